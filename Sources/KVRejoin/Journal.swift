@@ -58,7 +58,7 @@ final class Journal {
                 (number, sequence) = (number + 1, sequence + 1)
                 let moment: Moment = Moment(time: time, sequence: sequence, group: group)
                 switch change.kind {
-                case .arrived: break
+                case .arrived, .unchanged: break
                 case .transactionBegan:
                     transaction = change.transaction?.id
                     anchor = transaction.flatMap { transactions[$0] }

@@ -41,6 +41,9 @@ package final class Gateway {
         let count = queues?.frontEndCount ?? 1
         let counter = ConnectionCounter()
         let backEnd = BackEnd(options, node: node, frontEnds: count, counter: counter, now: now)
+        for change in options.parameters.changes(from: ConfiguredParameters()) {
+            backEnd.admin.apply(change)
+        }
         self.backEnd = backEnd
         self.queues = queues
         frontEnds = (0..<count).map {

@@ -57,6 +57,7 @@ package struct GatewayOptions: Sendable {
     package var dataset = DatasetOptions()
     package var region: RegionOptions = RegionOptions()
     package var moves = MoveLimits()
+    package var parameters: ConfiguredParameters = ConfiguredParameters()
 
     /// The default user's password; nil if it needs none.
     package var password: PasswordHash?

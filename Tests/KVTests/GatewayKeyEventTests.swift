@@ -51,6 +51,42 @@ import Testing
                 ])
     }
 
+    @Test(arguments: [
+        ("SET k 2 KEEPTTL", "overwritten k,set k"),
+        ("SET l 1", "overwritten l,type_changed l,set l"),
+        ("INCREX k BYFLOAT 1 PERSIST", "incrbyfloat k,persist k"),
+        ("GEOADD g 1 1 a", "new g,zadd g"), ("ZADD z INCR 1 a", "zincr z"),
+        ("ZMPOP 1 z MAX", "zpopmax z,del z"), ("LMPOP 1 l RIGHT", "rpop l,del l"),
+        ("LMOVE l m LEFT RIGHT", "new m,rpush m,lpop l,del l"), ("LTRIM l 0 -1", "ltrim l"),
+        ("ZUNIONSTORE k 1 z", "overwritten k,type_changed k,zunionstore k"),
+        ("XADD s MAXLEN 1 2 a b", "xadd s,xtrim s"), ("XADD s MAXLEN 2 2 a b", "xadd s"),
+        ("XGROUP DESTROY s g", "xgroup-destroy s"),
+        ("XREADGROUP GROUP g c STREAMS s >", "xgroup-createconsumer s"),
+    ])
+    func `events depend on what a command has done`(command: String, events: String) {
+        _ = client.call(
+            "CONFIG SET notify-keyspace-events EAnoc", "SET k 1 EX 99", "RPUSH l a", "ZADD z 1 a",
+            "XADD s 1 a b", "XGROUP CREATE s g 0")
+        _ = listener.call("PSUBSCRIBE __keyevent@0__:*")
+        #expect(heard(after: command).joined(separator: ",") == events)
+    }
+
+    @Test
+    func
+        `equal writes in one entry have an event each, and do not shift the revisions of watchers`()
+    {
+        func watched(on harness: GatewayHarness) -> String {
+            let watcher = harness.connect()
+            _ = watcher.call("KV.WATCH k")
+            _ = harness.connect().call("SET k 1", "SET k 1", "SET k2 1")
+            return watcher.answer
+        }
+        _ = listener.call("PSUBSCRIBE __keyevent@0__:*")
+        let changes: String = watched(on: harness)
+        #expect(heard() == ["set k", "set k", "set k2"])
+        #expect(changes.contains("k2") && changes == watched(on: GatewayHarness()))
+    }
+
     @Test func `TTLs of hash fields have the events of Redis`() throws {
         let kv = StoreBench()
         kv.store.news.isWatched = true

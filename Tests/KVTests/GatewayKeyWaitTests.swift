@@ -286,6 +286,7 @@ import Testing
         _ = client.call("BLPOP q 0")
         #expect(other.call("CLIENT LIST").contains("flags=b"))
         #expect(other.call("INFO clients").contains("blocked_clients:1"))
+        #expect(other.call("INFO clients").contains("total_blocking_keys_on_nokey:0"))
         let harness = GatewayHarness { $0.maximumCollectedBytes = 1000 }
         let name = String(repeating: "q", count: 1000)
         #expect(

@@ -172,6 +172,7 @@ import Testing
             other.call("MULTI", "SET l \(value)", "EXEC").hasPrefix("+OK|\(refusal)|-EXECABORT"))
         #expect(other.call("WATCH \(value + value)") == refusal)
         client.hangUp()
+        #expect(other.call("MULTI", "EXEC").hasPrefix("+OK|-EXECABORT"))
         #expect(other.call("MULTI", "SET l \(value)", "EXEC") == "+OK|+QUEUED|*1|+OK")
         #expect(harness.collectedBytes == 0)
     }
@@ -243,7 +244,7 @@ import Testing
                 "+QUEUED|_"))
     }
 
-    @Test func `a key that nobody can confirm is not watched`() {
+    @Test func `a WATCH that fails aborts the next transaction`() {
         client.ask("WATCH k")
         harness.turn()
         harness.fail(ReadError.unavailable)
@@ -252,7 +253,16 @@ import Testing
             client.answer
                 == "-CLUSTERDOWN no leader confirmed the read: retry, or send READONLY to allow stale reads; not executed"
         )
-        #expect(client.call("SET k 1", "MULTI", "GET k", "EXEC") == "+OK|+OK|+QUEUED|*1|$1|1")
+        #expect(client.call("MULTI", "SET k 1", "EXEC").hasPrefix("+OK|+QUEUED|-EXECABORT"))
+        #expect(client.call("MULTI", "GET k", "EXEC") == "+OK|+QUEUED|*1|$-1")
+    }
+
+    @Test(arguments: [("WATCH k", true), ("UNWATCH", true), ("WATCH other", false)])
+    func `a failed WATCH is forgotten when it is repeated or withdrawn`(next: String, runs: Bool) {
+        client.ask("WATCH k")
+        harness.turn()
+        harness.fail(ReadError.unavailable)
+        #expect(client.call(next, "MULTI", "SET k 1", "EXEC").hasSuffix("*1|+OK") == runs)
     }
 }
 

@@ -31,8 +31,8 @@ extension GatewayHarness {
         #expect(client.call("AUTH bob else", "HELLO 2 AUTH bob else") == "\(wrong)|\(wrong)")
         #expect(
             client.call("AUTH bob secret", "GET k", "ACL WHOAMI", "NOTHING")
-                == "+OK|-NOPERM this user has no permissions to run the 'get' command"
-                + "|-NOPERM this user has no permissions to run the 'acl|whoami' command"
+                == "+OK|-NOPERM User bob has no permissions to run the 'get' command"
+                + "|-NOPERM User bob has no permissions to run the 'acl|whoami' command"
                 + "|-ERR unknown command 'NOTHING', with args beginning with: ")
     }
 
@@ -67,12 +67,12 @@ extension GatewayHarness {
         ("", "READONLY", ""), ("", "PING", "ping"),
     ]) func `each may do what his rules say`(rules: String, line: String, refusal: String) {
         let answer = harness.user(rules).call(line)
-        let texts = ["keys": "access one of the keys", "channels": "access one of the channels"]
+        let texts = ["keys": "access a key", "channels": "access a channel"]
         if refusal.isEmpty {
             #expect(!answer.contains("NOPERM"))
         } else {
             let text = texts[refusal] ?? "run the '\(refusal)' command"
-            #expect(answer.hasPrefix("-NOPERM this user has no permissions to \(text)"))
+            #expect(answer.hasPrefix("-NOPERM ") && answer.contains("o permissions to \(text)"))
         }
     }
 

@@ -4,6 +4,7 @@ import Raft
 import SwiftRaftPlatform
 import Testing
 
+@testable import KVServer
 @testable import kvd
 
 @Suite struct `Settings as people write them` {
@@ -32,6 +33,46 @@ import Testing
         "; note\rdata-dir = /h/b // note",
     ]) func `a path is the one that was meant`(line: String) throws {
         #expect(try options(line).dataDirectory == "/h/b")
+    }
+
+    @Test func `the file takes every parameter with the value that CONFIG GET shows`() throws {
+        let harness = GatewayHarness { $0.process.port = 6379 }
+        let words = harness.connect().call("CONFIG GET *").split(
+            separator: "|", omittingEmptySubsequences: false)
+        #expect(words.count > 100)
+        for index in stride(from: 2, to: words.count, by: 4) {
+            #expect(problem("\(words[index]) \"\(words[index + 2])\"") == nil)
+        }
+        #expect(try options("requirepass 'a #b'").password?.literal == "a #b".bytes)
+    }
+
+    @Test(arguments: [
+        "proxy-address off", "tls-auth-clients no", "tls-optional false", "replicas 3",
+        "standby-user default", "archive-retention 7d", "archive-verify-interval 1d",
+    ])
+    func `writing out a default changes nothing`(line: String) throws {
+        #expect(try options(line) == options(""))
+    }
+
+    @Test(arguments: [
+        "appendonly no", "save 60 1", "timeout -1", "notify-keyspace-events Q", "databases 64",
+        "cluster-enabled yes",
+    ])
+    func `the file refuses what CONFIG SET refuses`(line: String) {
+        #expect(problem(line)?.message.contains("in c:1") == true)
+    }
+
+    @Test func `parameters apply at the start, and at a reload if they have changed`() throws {
+        var (old, new) = (GatewayOptions(), GatewayOptions())
+        old.parameters = try options("timeout 2m\nslowlog-max-len 5").parameters
+        new.parameters = try options("slowlog-max-len 5").parameters
+        let harness = GatewayHarness { $0.parameters = old.parameters }
+        let client = harness.connect()
+        #expect(
+            client.call("CONFIG GET timeout", "CONFIG SET slowlog-max-len 7").hasSuffix("|120|+OK"))
+        harness.backEnd.change(from: old, to: new)
+        #expect(client.call("CONFIG GET timeout").hasSuffix("|0"))
+        #expect(client.call("CONFIG GET slowlog-max-len").hasSuffix("|7"))
     }
 
     @Test func `quotes protect a path, and so does a shell`() throws {
@@ -123,7 +164,7 @@ import Testing
         ("data-dir = /x/\u{FFFD}", "UTF-8"), ("max-memory = 1,5gb", "ambiguous"),
         ("max-memory = 1.500mb", "ambiguous"), ("max-clients = 10.000", "ambiguous"),
         ("election-timeout = 5", "100 to 60000 milliseconds"), ("[kvd]", "sections"),
-        ("port 6379", "use client-address"), ("max-client = 5", "did you mean max-clients?"),
+        ("port 6380", "use client-address"), ("max-client = 5", "did you mean max-clients?"),
         ("initial-cluster = 1=a:1,\n  2=b:2", "write it on one line"),
         ("client-address = 6379", "write HOST:PORT"), ("client-address = *:6379", "0.0.0.0"),
         ("client-address = 127.0.0.010:1", "leading zeros"),
@@ -136,7 +177,10 @@ import Testing
         #expect(problem(file)?.isTemporary == false)
     }
 
-    @Test(arguments: ["requirepass hunter2", "client-address = redis://u:hunter2@a:1"])
+    @Test(arguments: [
+        "masterauth hunter2", "requirepass hunter2\npassword-file /x",
+        "client-address = redis://u:hunter2@a:1",
+    ])
     func `an error does not repeat a password`(file: String) throws {
         let message = try #require(problem(file)).message
         #expect(message.contains("password-file") && !message.contains("hunter2"))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import Raft
 import Testing
 
 @Suite struct `SORT` {
@@ -34,6 +35,11 @@ import Testing
         try kv.run("ZADD z 1 x 2 y 3 w")
         #expect(try kv.ask("SORT_RO l BY nosort") == .list("c", "a", "b"))
         #expect(try kv.ask("SORT_RO z BY nosort DESC LIMIT 0 2") == .list("w", "y"))
+        try kv.run("RPUSH unsorted b c a")
+        #expect(try kv.run("SORT unsorted BY nosort DESC LIMIT 0 2") == .list("a", "c"))
+        kv.version = StoreFeature.release3Commands.version
+        #expect(try kv.run("SORT unsorted BY nosort DESC LIMIT 0 2") == .list("b", "c"))
+        kv.version = StoreFeature.release4Replies.version
     }
 
     @Test func `STORE replaces what was there`() throws {

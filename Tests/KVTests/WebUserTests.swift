@@ -13,8 +13,8 @@ import Testing
         #expect(web.ask("GET /v1/kv/a", bob) == "200 1")
         #expect(
             web.ask("GET /v1/kv/b", bob)
-                == "403 {\"error\":\"NOPERM\",\"message\":\"this user has no permissions to access one of the"
-                + " keys used as arguments\",\"outcome\":\"not executed\"}\n")
+                == "403 {\"error\":\"NOPERM\",\"message\":\"No permissions to access"
+                + " a key\",\"outcome\":\"not executed\"}\n")
         #expect(web.ask("PUT /v1/kv/a", bob, body: "2").hasPrefix("403"))
         #expect(web.ask("DELETE /v1/cluster/members/1", bob).hasPrefix("403"))
         #expect(web.ask("GET /v1/events", bob).hasPrefix("403"))

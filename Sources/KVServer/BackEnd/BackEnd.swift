@@ -21,7 +21,7 @@ package final class BackEnd {
     let blocked: BlockedClients
     let tracking: KeyTracking
     private let operations: OperatorRequests
-    private let admin: AdminRequests
+    let admin: AdminRequests
     private let exports: Exports
     private let runner: RequestRunner
     private var notices: NoticeReceiver
@@ -125,6 +125,7 @@ package final class BackEnd {
         if new.dataset.evictionPolicy != old.dataset.evictionPolicy {
             dataLimit.policy = new.dataset.evictionPolicy
         }
+        for change in new.parameters.changes(from: old.parameters) { admin.apply(change) }
         member.changeView {
             $0.maximumClients = new.maximumClients
             $0.password = new.password
@@ -188,13 +189,16 @@ package final class BackEnd {
         if service != nil { agent?.applied(store, at: index, isNext: isNext) }
         guard isNext else { return restartEvents(from: store) }
         var isInParts = false
-        while let changes = store.news.takeChanges() {
-            isInParts = changes.numbers.lowerBound > 0
-            if !isInParts { blocked.checkKeys(in: changes.bytes, of: store) }
-            watchers.record(changes, at: index)
-            tracking.record(changes)
-            pubSub.publishKeyEvents(changes.bytes)
-            service?.relayKeyEvents(changes.bytes)
+        let hasUnchanged: Bool = store.news.takeHasUnchanged()
+        while let all = store.news.takeChanges() {
+            if let changes = hasUnchanged ? all.withoutUnchanged : all {
+                isInParts = changes.numbers.lowerBound > 0
+                if !isInParts { blocked.checkKeys(in: changes.bytes, of: store) }
+                watchers.record(changes, at: index)
+                tracking.record(changes)
+            }
+            pubSub.publishKeyEvents(all.bytes)
+            service?.relayKeyEvents(all.bytes)
         }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.
@@ -219,6 +223,9 @@ package final class BackEnd {
     private func restartEvents(from store: borrowing KVStore) {
         while store.news.takeChanges() != nil {}
         store.news.isWatched = true
+        store.news.hasEventListeners = { [weak self] in
+            self?.pubSub.wantsKeyEvents == true || self?.service?.relaysKeyEvents == true
+        }
         pubSub.publish([])
         watchers.restartHistory()
         blocked.checkAllKeys(of: store)

@@ -199,7 +199,7 @@ enum AdminRequest {
 enum ConfigChange {
     case maximumMemory(Int?)
     case evictionPolicy(EvictionPolicy)
-    case keyEvents(KeyEvents)
+    case keyEvents(KeyEvents?)
     case refusalLogLength(Int)
     case idleSeconds(UInt64)
     case slowMicroseconds(Int64), slowLogLength(Int)

@@ -24,7 +24,8 @@ enum AccessControl {
         // A denied CLIENT or CONFIG shows the kind of client just as well as one that runs.
         connection.info.view.noteDataCommand()
         let context: RefusalLog.Context = connection.transaction.isQueuing ? .transaction : .command
-        let step = TransactionCommands.reject(command, ErrorText.refusal(refusal), on: connection)
+        let step = TransactionCommands.reject(
+            command, ErrorText.refusal(refusal, of: user.name), on: connection)
         // As in Redis, an unknown subcommand is not logged. Client libraries send them to detect features.
         let isUnknown =
             arguments.count > 1 && !command.spec.subcommands.isEmpty

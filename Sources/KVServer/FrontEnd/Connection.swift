@@ -83,6 +83,7 @@ final class Connection {
         context.countError(text)
         calls.note(.failed)
         info.refusalCount &+= 1
+        info.lastRefusalFailsWatch = FailedWatches.counts(text)
         return answer { $0.error(text, to: &$1) }
     }
 

@@ -117,6 +117,8 @@ struct ClientInfo {
     var acceptsRedirects = false
     /// The number of commands that the front end has refused.
     var refusalCount = 0
+    /// Whether ``FailedWatches`` counts the error of the last refusal.
+    var lastRefusalFailsWatch: Bool = false
     var view = ClientView()
 
     init(id: UInt64, address: String, connectedAt: UInt64) {

@@ -14,7 +14,7 @@ struct InsertedReply {
 struct ConnectionTransaction {
     /// True between `MULTI` and `EXEC`.
     private(set) var isQueuing = false
-    /// True if a command was refused while queuing, so that `EXEC` must fail.
+    /// True if a `WATCH` has failed or a command was refused while queuing, so that `EXEC` must fail.
     private(set) var isAborted = false
     /// The approximate memory that the transaction takes.
     private(set) var byteCount = 0
@@ -29,6 +29,7 @@ struct ConnectionTransaction {
 
     private(set) var commands = Transaction()
     private(set) var watchedCount = 0
+    var failedWatches: FailedWatches = FailedWatches()
     private var reads: [TransactionRead] = []
     private var longestCommand = 0
     private var inserted: [InsertedReply] = []
@@ -51,7 +52,7 @@ struct ConnectionTransaction {
     /// The number of queued commands; -1 outside `MULTI`.
     var queuedCount: Int { isQueuing ? commands.count + inserted.count : -1 }
 
-    mutating func begin() { isQueuing = true }
+    mutating func begin() { (isQueuing, isAborted) = (true, !failedWatches.isEmpty) }
 
     /// Makes `EXEC` fail, if commands are being queued.
     mutating func abort() { isAborted = isQueuing }
@@ -68,6 +69,7 @@ struct ConnectionTransaction {
         unsafe key.withUnsafeBytes { unsafe commands.watch($0, in: database, revision: revision) }
         byteCount += key.count + Self.bytesPerWatchedKey
         watchedCount += 1
+        failedWatches.remove(key, in: database)
     }
 
     /// Counts the memory of a queued command.

@@ -141,7 +141,11 @@ struct ReplyRouter {
         let number = awaited.number
         switch awaited.effect {
         case .watchKeys(let keys, let database):
-            guard case .revisions(let revisions) = reply else { break }
+            guard case .revisions(let revisions) = reply else {
+                if case .refused(let text) = reply, !FailedWatches.counts(text) { break }
+                connection.transaction.failedWatches.add(keys, in: database)
+                break
+            }
             for (key, revision) in zip(keys, revisions) {
                 connection.transaction.watch(key, in: database, revision: revision)
             }

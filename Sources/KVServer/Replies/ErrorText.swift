@@ -34,6 +34,8 @@ enum ErrorText {
         "ERR KV.REVISION key revision is a condition for a transaction: send MULTI first, or omit the revision"
     static let notInTransaction = "ERR Command not allowed inside a transaction"
     static let transactionDiscarded = "EXECABORT Transaction discarded because of previous errors."
+    static let watchFailed: String =
+        "EXECABORT Transaction discarded because WATCH failed: retry from WATCH; not executed"
     static let tooMuchCollected =
         "BUSY the memory limit for queued transactions and watched keys is reached: retry later, or use a smaller transaction; not executed"
     static let tooManyWaits =
@@ -56,12 +58,12 @@ enum ErrorText {
         + " at the same time"
     static let syntax = "ERR syntax error"
 
-    static func refusal(_ refusal: Refusal) -> String {
-        let prefix = "NOPERM this user has no permissions to"
-        return switch refusal {
-        case .command(let name): "\(prefix) run the '\(name)' command"
-        case .key: "\(prefix) access one of the keys used as arguments"
-        case .channel: "\(prefix) access one of the channels used as arguments"
+    static func refusal(_ refusal: Refusal, of user: [UInt8]) -> String {
+        switch refusal {
+        case .command(let name):
+            "NOPERM User \(String(decoding: user, as: UTF8.self)) has no permissions to run the '\(name)' command"
+        case .key: "NOPERM No permissions to access a key"
+        case .channel: "NOPERM No permissions to access a channel"
         case .option(let name):
             "ERR \(name) option of SORT denied due to insufficient ACL permissions."
         }

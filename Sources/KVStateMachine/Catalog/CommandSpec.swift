@@ -34,8 +34,8 @@ package struct CommandSpec: Sendable {
     var optionsVersion: MachineVersion = .first
     /// True if only members may send it.
     package internal(set) var isInternal: Bool = false
-    /// Whether the command tells the ``ChangeRecorder`` of its changes itself, from ``StoreFeature/exactChanges`` on.
-    var recordsOwnChanges: Bool = false
+    /// The feature from which on the command records its changes itself; nil if the ``ChangeRecorder`` finds them.
+    var recordsOwnChangesFrom: StoreFeature?
     /// Whether the command pauses between its arguments, although it cannot be split into smaller commands.
     var pausesBetweenArguments: Bool = false
     package private(set) var keySpecs: [KeySpec] {
@@ -277,11 +277,23 @@ extension CommandSpec {
         as type: KeyEvents? = nil, onRemoval removal: EventRule.Removal? = nil
     ) -> CommandSpec {
         changing {
-            $0.events = EventRule(
-                name: name, nameForLaterKeys: laterKeys, nameWithTTL: withTTL,
-                type: type ?? events.type, removal: removal ?? events.removal)
+            ($0.events.name, $0.events.nameForLaterKeys) = (name, laterKeys)
+            $0.events.nameWithTTL = withTTL
+            $0.events.type = type ?? events.type
+            $0.events.removal = removal ?? events.removal
         }
     }
+
+    /// Names the events for each variant that the command reports in its ``EventHint``.
+    func notifying(variants: [EventVariant: [String]]) -> CommandSpec {
+        changing { $0.events.variants = variants }
+    }
+
+    /// For a command that replaces a key's value whatever its type.
+    var overwriting: CommandSpec { changing { $0.events.replacement = .overwrites } }
+
+    /// For a command that deletes its destination and creates it again.
+    var recreating: CommandSpec { changing { $0.events.replacement = .recreates } }
 
     var withoutNotifications: CommandSpec { notifying(as: []) }
 
@@ -306,7 +318,9 @@ extension CommandSpec {
         changing { $0.optionsVersion = feature.version }
     }
 
-    var recordingOwnChanges: CommandSpec { changing { $0.recordsOwnChanges = true } }
+    func recordingOwnChanges(from feature: StoreFeature) -> CommandSpec {
+        changing { $0.recordsOwnChangesFrom = feature }
+    }
 
     /// For a command that may have any number of arguments.
     var pausingBetweenArguments: CommandSpec { changing { $0.pausesBetweenArguments = true } }

@@ -20,10 +20,23 @@ package struct KeyEvents: OptionSet, Sendable {
     /// Publishes the key's name on the channel `__keyevent@<db>__:<event>`.
     package static let byEvent = KeyEvents(rawValue: 1 << 11)
 
-    /// The flag letter of each bit.
-    private static let letters = Array("g$lshzxetdKE".utf8)
-    private static let types = KeyEvents(rawValue: 1 << 10 - 1)
-    package static let all = KeyEvents(rawValue: 1 << 12 - 1)
+    static let new: KeyEvents = KeyEvents(rawValue: 1 << 12)
+    static let overwritten: KeyEvents = KeyEvents(rawValue: 1 << 13)
+    static let typeChanged: KeyEvents = KeyEvents(rawValue: 1 << 14)
+    /// kvd has no arrays, so this class has no events.
+    private static let arrays: KeyEvents = KeyEvents(rawValue: 1 << 15)
+
+    /// The flag of each class, in the order in which Redis reports them.
+    private static let letters: [(letter: Unicode.Scalar, events: KeyEvents)] = [
+        ("g", .generic), ("$", .strings), ("l", .lists), ("s", .sets), ("h", .hashes),
+        ("z", .sortedSets), ("x", .expired), ("e", .evicted), ("t", .streams), ("d", .modules),
+        ("a", .arrays), ("n", .new), ("o", .overwritten), ("c", .typeChanged), ("K", .byKey),
+        ("E", .byEvent),
+    ]
+    /// The classes of the flag `A`.
+    private static let types: KeyEvents = [KeyEvents(rawValue: 1 << 10 - 1), .arrays]
+    /// The flags `AKE`.
+    package static let all: KeyEvents = [.types, .byKey, .byEvent]
 
     /// Parses a value of `notify-keyspace-events`. Returns nil if it contains an unknown flag.
     package init?(_ text: [UInt8]) {
@@ -31,8 +44,8 @@ package struct KeyEvents: OptionSet, Sendable {
         for letter in text {
             if letter == UInt8(ascii: "A") {
                 formUnion(Self.types)
-            } else if let bit = Self.letters.firstIndex(of: letter) {
-                insert(KeyEvents(rawValue: 1 << UInt16(bit)))
+            } else if let flag = Self.letters.first(where: { $0.letter.value == letter }) {
+                insert(flag.events)
             } else {
                 return nil
             }
@@ -44,67 +57,11 @@ package struct KeyEvents: OptionSet, Sendable {
     /// The flags in the format that Redis reports.
     package var text: String {
         let hasAllTypes = isSuperset(of: Self.types)
-        let named = Self.letters.enumerated().filter { bit, _ in
-            rawValue & 1 << UInt16(bit) != 0 && !(hasAllTypes && bit < 10)
-        }
-        return (hasAllTypes ? "A" : "") + String(decoding: named.map(\.element), as: UTF8.self)
+        let named: KeyEvents = hasAllTypes ? subtracting(Self.types) : self
+        return (hasAllTypes ? "A" : "")
+            + Self.letters.filter { named.contains($0.events) }.map { String($0.letter) }.joined()
     }
 
     /// True if a channel or pattern refers only to keyspace notifications, that is, it starts with `__key`.
     package static func areMeant(by name: [UInt8]) -> Bool { name.starts(with: "__key".utf8) }
-}
-
-/// The keyspace notifications of a command.
-struct EventRule: Sendable {
-    /// What is published when the command removes a key.
-    enum Removal { case event, del, eventAndDel }
-
-    /// nil for the command's own name.
-    var name: String?
-    /// The name for a key other than the first, such as a destination.
-    var nameForLaterKeys: String?
-    /// The name if the key has a TTL afterwards.
-    var nameWithTTL: String?
-    /// Empty if the command has no notifications.
-    var type: KeyEvents
-    var removal: Removal
-}
-
-extension Change {
-    /// The keyspace events for this change, under their Redis names.
-    package var events: [(name: String, type: KeyEvents)] {
-        let del: [(name: String, type: KeyEvents)] = kind == .set ? [] : [("del", .generic)]
-        if cause == .fieldExpiry { return [("hexpired", .hashes)] + del }
-        guard let command = cause.command else {
-            return kind == .expired ? [("expired", .expired)] : []
-        }
-        let rule: EventRule = command.spec.events
-        guard kind != .replaced, !rule.type.isEmpty else { return [] }
-        if let effect = cause.fieldEffect.eventName {
-            return [rule.name, effect].compactMap { $0.map { ($0, rule.type) } } + del
-        }
-        let special: String? =
-            cause.isOfLaterKey ? rule.nameForLaterKeys : deadline != nil ? rule.nameWithTTL : nil
-        let name: String = special ?? rule.name ?? command.name
-        guard kind == .deleted else {
-            return [(name, rule.type)]
-                + (deadline != nil && name == "set" ? [("expire", .generic)] : [])
-        }
-        return switch rule.removal {
-        case .event: [(name, rule.type)]
-        case .del: del
-        case .eventAndDel: [(name, rule.type)] + del
-        }
-    }
-}
-
-extension Change.FieldEffect {
-    fileprivate var eventName: String? {
-        switch self {
-        case .none: nil
-        case .expires: "hexpire"
-        case .persisted: "hpersist"
-        case .deleted: "hdel"
-        }
-    }
 }

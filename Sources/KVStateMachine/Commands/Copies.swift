@@ -16,7 +16,7 @@ enum CopyCommands: CommandFamily {
             return .ok
         }
         .using(.at(1, .take), .at(2, .overwrite))
-        .notifying("rename_from", laterKeys: "rename_to", onRemoval: .event)
+        .recreating.notifying("rename_from", laterKeys: "rename_to", onRemoval: .event)
         .loading(.metadata),
         .write(
             171, "renamenx", 3, .fast, .generic, since: "1.0.0",
@@ -30,7 +30,7 @@ enum CopyCommands: CommandFamily {
             return .integer(1)
         }
         .using(.at(1, .take), .at(2, "OW insert"))
-        .notifying("rename_from", laterKeys: "rename_to", onRemoval: .event)
+        .recreating.notifying("rename_from", laterKeys: "rename_to", onRemoval: .event)
         .loading(.metadata),
         .storeWrite(
             172, "copy", -3, [.denyoom, .expands], .generic, since: "6.2.0", "Copy a key",
@@ -47,9 +47,9 @@ enum CopyCommands: CommandFamily {
             }
         ) { store, call throws(KVError) in
             try copy(&call, in: &store.databases)
-        }.recordingOwnChanges
+        }.recordingOwnChanges(from: .exactChanges)
             .using(.at(1, .read), .at(2, .overwrite))
-            .notifying("copy_to")
+            .recreating.notifying("copy_to")
             .loading(.metadata)
             .routed(.copy),
     ]

@@ -18,6 +18,7 @@ enum DatabaseCommands: CommandFamily {
         ) { store, call throws(KVError) in
             move(call.key(), to: try call.target(), by: call.command, in: &store.databases)
         }
+        .recordingOwnChanges(from: .release4Replies)
         .notifying("move_from", laterKeys: "move_to", onRemoval: .event)
         .loading(.metadata)
         .routed(.otherDatabases),
@@ -50,6 +51,11 @@ enum DatabaseCommands: CommandFamily {
         let moved: (entry: Entry, deadline: Int64?)? = databases.change(command.database) {
             keyspace in
             guard !isTaken, let position = keyspace.find(key) else { return nil }
+            defer {
+                if keyspace.semantics.has(.release4Replies) {
+                    keyspace.recordChange(of: key, by: Change.Cause(command))
+                }
+            }
             return keyspace.take(key, at: position)
         }
         guard let moved else { return .integer(0) }

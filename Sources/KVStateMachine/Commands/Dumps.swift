@@ -45,7 +45,7 @@ enum DumpCommands: CommandFamily {
             if deadline == .max, call.semantics.has(.boundaryFixes) { deadline = .max - 1 }
             return try RestoreWork(
                 key.bytes.bytes, deadline: deadline, payload: payload.bytes, call.semantics)
-        }.keyFlags(.overwrite).loading(.nothing),
+        }.keyFlags(.overwrite).recreating.loading(.nothing),
     ]
 }
 

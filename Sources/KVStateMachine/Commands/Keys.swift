@@ -9,13 +9,15 @@ enum KeyCommands: CommandFamily {
             keys: .all
         ) {
             delete(&$1, in: &$0)
-        }.recordingOwnChanges.keyFlags("RM delete").loading(.nothing).withTips(.byKey, .sum),
+        }.recordingOwnChanges(from: .exactChanges).keyFlags("RM delete").loading(.nothing).withTips(
+            .byKey, .sum),
         .write(
             16, "unlink", -2, .fast, .generic, since: "4.0.0", "Delete keys",
             syntax: "key [key ...]", keys: .all
         ) {
             delete(&$1, in: &$0)
-        }.recordingOwnChanges.keyFlags("RM delete").loading(.nothing).withTips(.byKey, .sum),
+        }.recordingOwnChanges(from: .exactChanges).keyFlags("RM delete").loading(.nothing).withTips(
+            .byKey, .sum),
         .read(
             17, "exists", -2, .fast, .generic, since: "1.0.0", "Count how many of the keys exist",
             syntax: "key [key ...]",

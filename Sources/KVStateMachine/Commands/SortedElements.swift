@@ -63,9 +63,11 @@ struct SortedElements {
         }
     }
 
-    /// Without an order of its own, a sorted set is read from its end.
+    /// Without an order of its own, a sorted set or a list is read from its end.
     private var isReadBackwards: Bool {
-        !isSorted && options.isReversed && elements.type.layout == .scores
+        !isSorted && options.isReversed
+            && (elements.type.layout == .scores
+                || elements.type.layout == .sequence && semantics.has(.release4Replies))
     }
 
     private func nextPlaces(_ count: Int) -> Range<Int> {

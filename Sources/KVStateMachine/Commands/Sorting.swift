@@ -19,13 +19,13 @@ enum SortCommands: CommandFamily {
             return SortedReply(
                 try SortedElements(of: key, options, for: call, in: keyspace), call.command,
                 in: keyspace.allocator)
-        }.recordingOwnChanges
+        }.recordingOwnChanges(from: .exactChanges)
             .using(
                 .at(1, .read), KeySpec(.unknown(), .read),
                 KeySpec(.unknown(after: "STORE"), .overwrite)
             )
             .inCategory([.set, .sortedSet, .list, .dangerous])
-            .notifying("sortstore", as: .lists)
+            .overwriting.notifying("sortstore", as: .lists)
             .loading(.sort)
             .routed(.sort),
         .read(

@@ -15,17 +15,19 @@ package struct Change {
         case arrived
         /// They enclose this group's changes in a transaction across groups. See ``Change/transaction``.
         case transactionBegan, transactionEnded
+        /// A command has keyspace events, but has left the key as it was. See ``News/noteUnchanged(_:in:by:)``.
+        case unchanged
 
-        /// False if the record is about more than one key.
+        /// True if the record is the change of one key.
         package var isOfKey: Bool { self == .set || self == .deleted || self == .expired }
     }
 
-    /// What a command with a `FIELDS` clause has done to the fields, apart from setting their values.
-    package enum FieldEffect: UInt16 {
-        case none, expires, persisted, deleted
-    }
+    /// What a key was before a command wrote it.
+    enum OldKey: UInt16 { case unknown, missing, sameType, otherType }
 
     /// What has changed a key.
+    ///
+    /// Bits 0 to 9 hold the command, 10 and 11 the ``OldKey``, 12 to 14 the ``EventVariant``, and 15 ``isOfLaterKey``.
     package struct Cause: Equatable {
         let rawValue: UInt16
 
@@ -34,8 +36,9 @@ package struct Change {
         /// No command: fields of the hash have expired.
         package static let fieldExpiry: Cause = Cause(rawValue: 0xFFF0)
         private static let othersBit: UInt16 = 1 << 15
-        /// Two bits from here on hold the ``FieldEffect``. The bits below hold the command.
-        private static let effectShift: UInt16 = 12
+        private static var commandMask: UInt16 { 0x3FF }
+        private static var oldKeyShift: UInt16 { 10 }
+        private static var variantShift: UInt16 { 12 }
 
         private init(rawValue: UInt16) { self.rawValue = rawValue }
 
@@ -44,8 +47,19 @@ package struct Change {
             rawValue = command.place | (isFirst ? 0 : Self.othersBit)
         }
 
-        init(_ command: CommandID, _ effect: FieldEffect) {
-            rawValue = command.place | effect.rawValue << Self.effectShift
+        /// Adds details to the cause of a command.
+        @inline(__always)
+        func with(_ variant: EventVariant, _ oldKey: OldKey = .unknown) -> Cause {
+            Cause(
+                rawValue: rawValue | UInt16(variant.number) &<< Self.variantShift | oldKey.rawValue
+                    &<< Self.oldKeyShift)
+        }
+
+        /// The cause without the details that a machine version does not log.
+        func limited(to semantics: Semantics) -> Cause {
+            guard semantics.lacks(.release4Replies), let command else { return self }
+            return Cause(command, isFirst: !isOfLaterKey).with(
+                command.spec.group == .hash ? variant : .standard)
         }
 
         fileprivate init(from reader: inout ByteReader) throws(DecodingFailure) {
@@ -56,7 +70,7 @@ package struct Change {
         var logged: UInt16 { command.map { rawValue ^ $0.place ^ $0.spec.number } ?? rawValue }
 
         init?(logged: UInt16) {
-            let number: UInt16 = logged & (1 << Self.effectShift - 1)
+            let number: UInt16 = logged & Self.commandMask
             if logged >= Self.fieldExpiry.rawValue {
                 rawValue = logged
             } else if let command = CommandID(logged: number) {
@@ -69,13 +83,12 @@ package struct Change {
         /// The command; nil if none has.
         package var command: CommandID? {
             guard rawValue < Self.fieldExpiry.rawValue else { return nil }
-            return CommandID.all[Int(rawValue & (1 << Self.effectShift - 1))]
+            return CommandID.all[Int(rawValue & Self.commandMask)]
         }
 
-        /// What the command has done to fields of a hash.
-        package var fieldEffect: FieldEffect {
-            FieldEffect(rawValue: rawValue >> Self.effectShift & 3) ?? .none
-        }
+        var variant: EventVariant { EventVariant(UInt8(rawValue >> Self.variantShift & 7)) }
+
+        var oldKey: OldKey { OldKey(rawValue: rawValue >> Self.oldKeyShift & 3) ?? .unknown }
 
         /// Whether the command has named another key before: where an element comes from, for instance.
         package var isOfLaterKey: Bool { rawValue & Self.othersBit != 0 }
@@ -158,6 +171,23 @@ package struct Change {
         } catch {
             preconditionFailure("the changes of an entry: \(error)")
         }
+    }
+
+    /// Removes the records of the kind ``Kind/unchanged``.
+    static func removingUnchanged(from changes: [UInt8]) -> [UInt8] {
+        var reader: ByteReader = ByteReader(changes)
+        var kept: [UInt8] = []
+        while reader.remaining > 0 {
+            let start: Int = reader.position
+            // No record has this database, so nothing is copied.
+            do throws(DecodingFailure) { _ = try Change(from: &reader, in: .max) } catch {
+                preconditionFailure("the changes of an entry: \(error)")
+            }
+            if changes[start] != Kind.unchanged.rawValue {
+                kept += changes[start..<reader.position]
+            }
+        }
+        return kept
     }
 
     /// The group that slots have arrived from, and the entry of its log that released them.

@@ -12,9 +12,15 @@ struct ChangeRecorder {
         let key: [UInt8]
     }
 
+    /// A key before the current command. Both properties are nil if it did not exist.
+    private struct OldState {
+        let digest: UInt64?
+        let type: UInt8?
+    }
+
     private let news: News
-    /// For each key that the current command has written, its earlier state digest, or nil if it did not exist.
-    private var written: [Location: UInt64?] = [:]
+    /// The keys that the current command has written.
+    private var written: [Location: OldState] = [:]
     private var isTracking: Bool = false
 
     init(_ news: News) { self.news = news }
@@ -31,7 +37,10 @@ struct ChangeRecorder {
         case .command:
             guard isTracking else { break }
             let location: Location = Location(database: database, key: key.bytes.bytes)
-            if written[location] == nil { written[location] = .some(entry?.stateDigest(key.hash)) }
+            if written[location] == nil {
+                written[location] = OldState(
+                    digest: entry?.stateDigest(key.hash), type: entry?.typeNumber)
+            }
         case .expiry: news.note(.expired, key.bytes, in: database)
         case .fieldExpiry(removesKey: true):
             news.note(.expired, key.bytes, in: database, by: .fieldExpiry)
@@ -59,6 +68,8 @@ struct ChangeRecorder {
     mutating func beginTracking() {
         written.removeAll()
         isTracking = true
+        news.hint = EventHint()
+        if !news.streamsWithNewConsumer.isEmpty { news.streamsWithNewConsumer = [] }
     }
 
     mutating func endTracking(
@@ -67,20 +78,34 @@ struct ChangeRecorder {
     ) {
         for (index, name) in keys.names.enumerated() where !written.isEmpty {
             let location: Location = Location(database: keyspace.number, key: name)
-            let found: UInt64?? =
+            let found: OldState? =
                 keys.mayRepeat ? written[location] : written.removeValue(forKey: location)
             guard let before = found else { continue }
-            name.withView { bytes in
-                let key: Key = Key(bytes)
-                let entry: Entry? = keyspace.peek(key)
-                guard entry?.stateDigest(key.hash) != before else { return }
-                news.note(
-                    entry == nil ? .deleted : .set, bytes, entry, in: keyspace.number,
-                    by: cause(index == 0))
+            let variant: EventVariant =
+                news.streamsWithNewConsumer.contains(name) ? .createdConsumer : news.hint.variant
+            name.withView {
+                record(Key($0), from: before, in: keyspace, by: cause(index == 0).with(variant))
             }
         }
         written.removeAll()
         isTracking = false
+    }
+
+    private func record(
+        _ key: Key, from old: OldState, in keyspace: borrowing Keyspace, by cause: Change.Cause
+    ) {
+        guard let entry = keyspace.peek(key) else {
+            if old.digest != nil { news.note(.deleted, key.bytes, in: keyspace.number, by: cause) }
+            return
+        }
+        let cause: Change.Cause = cause.with(
+            cause.variant,
+            old.type == nil ? .missing : old.type == entry.typeNumber ? .sameType : .otherType)
+        if entry.stateDigest(key.hash) != old.digest {
+            news.note(.set, key.bytes, entry, in: keyspace.number, by: cause)
+        } else if news.hint.isUnconditional || cause.command?.spec.events.replacement != .updates {
+            news.noteUnchanged(entry, in: keyspace.number, by: cause)
+        }
     }
 }
 
@@ -96,7 +121,10 @@ struct NamedKeys {
         )
         // A list that is rotated is popped and pushed.
         mayRepeat = !isExact || positions.last == 2 && call.command.spec.group == .list
-        if positions.areNotedApart || isExact && call.command.spec.recordsOwnChanges { return }
+        if positions.areNotedApart { return }
+        if let feature = call.command.spec.recordsOwnChangesFrom, call.semantics.has(feature) {
+            return
+        }
         var rest: CommandCall = call
         rest.position = 0
         if positions.areInStreams, let request = try? StreamRequest(&rest) {
@@ -142,13 +170,32 @@ extension Keyspace {
         _ body: (inout Keyspace) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         let (digest, expiredKeys): (UInt64, Int) = (shards[key.hash].digest, expired.keys)
+        withStorage { $0[key.hash].trace = WriteTrace() }
+        news.hint = EventHint()
         let result: Result = try body(&self)
-        guard shards[key.hash].digest != digest, unsafe news.isWatched else { return result }
+        let (trace, hint): (WriteTrace, EventHint) = (shards[key.hash].trace, news.hint)
+        let isChanged: Bool = shards[key.hash].digest != digest
+        guard isChanged || trace.hasStored || hint.isUnconditional, unsafe news.isWatched else {
+            return result
+        }
+        let wasPurged: Bool = expired.keys != expiredKeys
         if let entry = shards[key.hash].entry(ofChanged: key, at: now) {
-            news.note(.set, key.bytes, entry, in: number, by: cause)
-        } else if expired.keys == expiredKeys {
-            news.note(.deleted, key.bytes, in: number, by: cause)
+            let cause: Change.Cause = cause.with(
+                hint.variant, trace.oldKey(of: entry, wasPurged: wasPurged))
+            if isChanged {
+                news.note(.set, key.bytes, entry, in: number, by: cause)
+            } else {
+                news.noteUnchanged(entry, in: number, by: cause)
+            }
+        } else if isChanged, !wasPurged {
+            news.note(.deleted, key.bytes, in: number, by: cause.with(hint.variant))
         }
         return result
+    }
+
+    /// Records the present state of a key that a command has changed.
+    func recordChange(of key: Key, by cause: Change.Cause) {
+        let entry: Entry? = peek(key)
+        news.note(entry == nil ? .deleted : .set, key.bytes, entry, in: number, by: cause)
     }
 }

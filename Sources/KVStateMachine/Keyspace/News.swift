@@ -12,6 +12,12 @@ package final class News {
         package var bytes: [UInt8]
         /// Which of the entry's changes these are, counted from 0.
         package let numbers: Range<Int>
+
+        /// Only the numbered records, which are the same on all members; nil if there are none.
+        package var withoutUnchanged: Changes? {
+            numbers.isEmpty
+                ? nil : Changes(bytes: Change.removingUnchanged(from: bytes), numbers: numbers)
+        }
     }
 
     /// What was published.
@@ -47,6 +53,15 @@ package final class News {
     /// Which of the entry's changes these are, counted from 0.
     @exclusivity(unchecked) private var numbers = 0..<0
     private var filled = Queue<Changes>()
+
+    /// What the running command has reported for its keyspace notifications.
+    @safe @exclusivity(unchecked) var hint: EventHint = EventHint()
+    /// The streams in which the running command has created a consumer. Only looked up.
+    @safe @exclusivity(unchecked) var streamsWithNewConsumer: Set<[UInt8]> = []
+    /// Tells whether a client listens to keyspace notifications.
+    package var hasEventListeners: () -> Bool = { false }
+    /// Its answer for the current entry; nil until a command needs it.
+    @safe @exclusivity(unchecked) private var recordsUnchanged: Bool?
 
     /// True while the commands of each entry are recorded in a ``CommandTrace``.
     @exclusivity(unchecked) package var isTracing = false
@@ -141,6 +156,22 @@ package final class News {
         let deadline = entry.map { $0.hasDeadline ? $0.deadline : .max } ?? .max
         append(kind, key, value, deadline, in: database, by: cause)
     }
+
+    /// Notes the events of a command that has left a key as it was, if a client listens.
+    ///
+    /// Members differ in these records. So they have no number, and take too little space to decide whether a watcher can resume.
+    @inline(never)
+    func noteUnchanged(_ entry: Entry, in database: UInt8, by cause: Change.Cause) {
+        if recordsUnchanged == nil { recordsUnchanged = hasEventListeners() }
+        guard recordsUnchanged == true, filled.count < Self.mostParts / 4 else { return }
+        append(
+            .unchanged, entry.key, nil, entry.hasDeadline ? entry.deadline : .max, in: database,
+            by: cause)
+        unsafe numbers = numbers.lowerBound..<numbers.upperBound - 1
+    }
+
+    /// Call this once after each entry. Returns whether its changes may have records of the kind ``Change/Kind/unchanged``.
+    package func takeHasUnchanged() -> Bool { recordsUnchanged.take() == true }
 
     /// Notes a change that a transaction has made to the copy of a key.
     func note(_ event: KeyResult.Event, of key: ByteView) {

@@ -107,10 +107,15 @@ private enum FunctionRequest {
         switch word.lowercased() {
         case "load" where !call.isEmpty:
             let mayReplace = call.count > 1 && call.take("REPLACE")
+            while call.semantics.has(.release4Replies), call.has(2), call.take("REPLACE") {}
             let text = call.next()
             guard call.isEmpty else { throw KVError("ERR Unknown option given: \(text.text)") }
             self = .load(text.bytes, mayReplace: mayReplace)
         case "delete" where call.count == 1: self = .delete(call.next().text)
+        case "flush" where call.has(2) && call.semantics.has(.release4Replies):
+            throw KVError(
+                "ERR unknown subcommand or wrong number of arguments for '\(word)'. Try FUNCTION HELP."
+            )
         case "flush":
             guard call.isEmpty || call.take("ASYNC") || call.take("SYNC"), call.isEmpty else {
                 throw KVError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
@@ -130,7 +135,9 @@ private enum FunctionRequest {
                 "ERR wrong number of arguments for 'function|\(word.lowercased())' command")
         case _:
             throw KVError(
-                "ERR unknown subcommand '\(word)'. Try FUNCTION LOAD, LIST, STATS, DELETE or FLUSH."
+                "ERR unknown subcommand '\(word)'. Try FUNCTION "
+                    + (call.semantics.has(.release4Replies)
+                        ? "HELP." : "LOAD, LIST, STATS, DELETE or FLUSH.")
             )
         }
     }

@@ -148,8 +148,12 @@ internal import Raft
     var isCold: Bool { isEvictable && cell.isCold }
 
     var type: DataType {
-        let number = unsafe (header.pointee.valueLength & Self.typeBits) >> Self.typeShift
-        return DataType.numbered(UInt8(number + 1)) ?? .string
+        DataType.numbered(typeNumber) ?? .string
+    }
+
+    @inline(__always)
+    var typeNumber: UInt8 {
+        unsafe UInt8((header.pointee.valueLength & Self.typeBits) >> Self.typeShift) + 1
     }
 
     @inline(__always)

@@ -17,6 +17,7 @@ struct Shard: ~Copyable {
 
     /// The entry that was counted last, until any is counted no more: so it is always one of the table's.
     private var lastAdded: Entry?
+    var trace: WriteTrace = WriteTrace()
 
     /// What entries carry that the last capture has passed, or that came after it had been begun; the others are older.
     var epoch = Entry.Epoch()
@@ -97,6 +98,7 @@ struct Shard: ~Copyable {
     ) -> Entry {
         let entry = position.entry
         subtract(entry, hash)
+        trace.removedType = entry.typeNumber
         if entry.takes(value.count, in: epoch), !canExpire || entry.canExpire {
             entry.overwrite(value)
             entry.revision = revision
@@ -175,6 +177,7 @@ struct Shard: ~Copyable {
         assert(entry.epoch == epoch, "a deadline for an entry that a capture needs")
         digest &-= entry.stateDigest(hash)
         entry.revision = revision
+        trace.hasStored = true
         if let deadline {
             deadlines.set(entry, to: deadline)
         } else {
@@ -187,6 +190,7 @@ struct Shard: ~Copyable {
     mutating func remove(at position: KeyTable.Position, _ hash: KeyHash) {
         let entry = position.entry
         subtract(entry, hash)
+        trace.removedType = entry.typeNumber
         deadlines.forget(entry)
         if slotIndex != nil { index(entry, hash, isPresent: false) }
         table.remove(at: position)
@@ -208,6 +212,7 @@ struct Shard: ~Copyable {
         entry.revision = revision
         entry.epoch = epoch
         table.insert(entry, hash: hash)
+        trace.hasInserted = true
         if let deadline { deadlines.set(entry, to: deadline) }
         if slotIndex != nil { index(entry, hash, isPresent: true) }
         add(entry, hash)
@@ -270,6 +275,7 @@ struct Shard: ~Copyable {
 
     mutating func add(_ entry: Entry, _ hash: KeyHash) {
         lastAdded = entry
+        trace.hasStored = true
         digest &+= entry.stateDigest(hash)
         payloadBytes += entry.payloadBytes
         keyBytes += KeyCost.bytes(of: entry)

@@ -12,15 +12,12 @@ package protocol LongWork {
     /// Has the cold values of the next slice loaded: see ``Keyspace/prepareSlice(keeping:_:)``.
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool
 
-    /// What the finished work has done to the fields of a hash, for its notifications.
-    var fieldEffect: Change.FieldEffect { get }
 }
 
 extension LongWork {
     /// By default, all values were loaded before the command began, and stay in memory until it ends.
     func isReady(for _: Int, in _: borrowing Keyspace) -> Bool { true }
 
-    var fieldEffect: Change.FieldEffect { .none }
 }
 
 /// The same as ``LongWork`` for work that uses the whole store.
@@ -64,7 +61,9 @@ struct KeyspaceWork: StoreWork {
 
     /// Continues a command that has changed nothing so far.
     init(_ work: any LongWork, of call: CommandCall, in keyspace: borrowing Keyspace) {
+        let hint: EventHint = keyspace.news.hint
         (command, keys, self.work) = (call.command, keyspace.hook.beginCommand(call), work)
+        keyspace.news.hint = hint
     }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
@@ -74,9 +73,7 @@ struct KeyspaceWork: StoreWork {
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         store.databases.change(command.database) { keyspace in
             guard let reply = work.proceed(&steps, on: &keyspace) else { return nil }
-            keyspace.hook.endCommand(keys, in: keyspace) { _ in
-                Change.Cause(command, work.fieldEffect)
-            }
+            keyspace.hook.endCommand(keys, in: keyspace) { _ in Change.Cause(command) }
             return reply
         }
     }

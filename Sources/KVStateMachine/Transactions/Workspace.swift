@@ -28,6 +28,7 @@ final class Workspace {
     private(set) var failure: StepOutcome?
     private let state: ShardState
     private let news: News
+    private let semantics: Semantics
     /// Only looked up.
     private var copies: [[UInt8]: Copy] = [:]
     private var order: [Copy] = []
@@ -42,6 +43,7 @@ final class Workspace {
 
     init(_ state: ShardState, in store: inout KVStore) {
         self.state = state
+        semantics = store.semantics
         // This creates the keyspace, which has a record of changes of its own.
         news = store.databases.change(Databases.workspace) { $0.news }
     }
@@ -196,7 +198,8 @@ final class Workspace {
                 if overwrittenBytes > Self.maximumOverwrittenBytes { _ = copy.events.popLast() }
                 copy.events.append(
                     KeyResult.Event(
-                        kind: change.kind, cause: change.cause, value: change.value,
+                        kind: change.kind, cause: change.cause.limited(to: semantics),
+                        value: change.value,
                         deadline: change.deadline))
             }
         }

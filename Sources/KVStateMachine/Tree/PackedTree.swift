@@ -13,11 +13,13 @@ final class PackedTree {
     @safe @exclusivity(unchecked) private var removed: [TreeNode] = []
     /// Bytes that its shard has counted.
     private(set) var countedBytes = 0
-    // In this order the properties take 38 bytes, which fit a malloc chunk of 64.
+    // In this order the properties take 39 bytes, which fit a malloc chunk of 64.
     /// Bytes of nodes that had to be copied because they are shared, since the count was last taken.
     @safe @exclusivity(unchecked) private(set) var copiedBytes: UInt32 = 0
     /// Whether there is something else in it than when this was last made false.
     @safe @exclusivity(unchecked) var isChanged = false
+    /// Whether a stream has got a consumer since this was last made false.
+    @safe @exclusivity(unchecked) var hasNewConsumer: Bool = false
     /// Whether the fields of a hash are in insertion order, as of ``prepareForEviction()``; nil without a ``ValueCache``.
     var isUnsortedHash: Bool?
 

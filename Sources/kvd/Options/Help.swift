@@ -161,6 +161,21 @@ enum Help {
                                       The pause between checks of all archived objects,
                                       or off (default: 1d).
 
+        Parameters of CONFIG SET:
+          --timeout SECONDS           Disconnect idle clients, unless 0 (default: 0).
+          --notify-keyspace-events FLAGS
+                                      The keyspace notifications to send, as in Redis.
+          --slowlog-log-slower-than MICROSECONDS
+                                      The slow log's threshold (default: 10000).
+          --slowlog-max-len N         Entries in the slow log (default: 128).
+          --latency-monitor-threshold MS
+                                      Record latency spikes from this duration on; 0
+                                      records none (default: 0).
+          --latency-tracking yes|no   Keep latency histograms (default: yes).
+          --latency-tracking-info-percentiles LIST
+                                      For INFO latencystats (default: 50 99 99.9).
+          --acllog-max-len N          Entries in ACL LOG (default: 128).
+
         Other options:
           --scrub-interval DURATION   Verify and repair all files this often; off does
                                       so only for kvcli check disk (default: 7d).
@@ -182,8 +197,8 @@ enum Help {
         Signals:
           SIGTERM, SIGINT  Transfer leadership, finish pending commands and exit.
           SIGHUP           Reload max-memory and its policy, max-clients, the password,
-                           the log options and the TLS files. Other changes need a
-                           restart.
+                           the log options, the parameters of CONFIG SET and the TLS
+                           files. Other changes need a restart.
 
         Exit codes:
           0  Stopped cleanly.

@@ -17,6 +17,12 @@ struct Secrets {
             guard let own = cluster else { throw file.error("requires --cluster-secret-file") }
             cluster = own.accepting(try clusterSecret(in: file))
         }
+        if let setting = settings["requirepass"] {
+            guard settings["password-file"] == nil else {
+                throw setting.error("conflicts with password-file: remove one of the two")
+            }
+            self.password = SecretFile(contents: Array(setting.value.utf8))
+        }
         guard let file = settings["password-file"] else { return }
         let password = SecretFile(contents: try read(file))
         guard !password.literal.isEmpty else {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVServer
 import KVStateMachine
 import Raft
 import RaftTransport
@@ -57,13 +58,14 @@ struct ServerOptions: Equatable {
     var electionTimeout: Interval
     /// Whether a leader answers reads by itself for a while, see `CoreOptions.usesLeases`.
     var usesLeases: Bool
+    var parameters: ConfiguredParameters
     var logLevel: Log.Level
     var logFormat: Log.Format
     /// Settings that work but should be corrected.
     var warnings: [LogRecord]
 
     /// What can be set.
-    static let names =
+    static let names: [String] =
         SentinelOptions.names + ShardingOptions.names + ResidentMemoryOptions.names
         + ScrubOptions.names + StandbyOptions.names + ArchiveOptions.names + [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
@@ -73,7 +75,7 @@ struct ServerOptions: Equatable {
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
             "io-threads", "log-level", "max-memory-policy", "evict-at-key-limit",
             "log-format",
-        ] + TLSSettings.names
+        ] + TLSSettings.names + ConfiguredParameters.names
 
     /// Reads and checks everything that was given.
     init(_ settings: Settings) throws(OptionsError) {
@@ -177,6 +179,7 @@ struct ServerOptions: Equatable {
             try settings["election-timeout"]?.duration(in: 100...60_000, unit: "milliseconds")
             ?? .milliseconds(300)
         usesLeases = try settings["leases"]?.truth() ?? false
+        parameters = try RedisParameters.read(settings, clientPort: clientAddress.port)
         logLevel =
             try settings["log-level"]?.choice(Log.Level.self, synonyms: Log.Level.synonyms) ?? .info
         logFormat = try settings["log-format"]?.choice(Log.Format.self) ?? .text

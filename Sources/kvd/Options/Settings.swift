@@ -21,8 +21,17 @@ struct Settings {
     /// Long enough for any file of settings, short enough to notice that it is something else.
     private static let fileLimit = 1 << 20
 
+    /// Default values that count as not given, because the setting otherwise turns something on or needs another one.
+    private static let neutralValues: [String: [String]] = [
+        "proxy-address": ["off", "OFF", "Off"], "value-cache": ["-1"], "standby-user": ["default"],
+        "archive-retention": ["7d"], "archive-snapshot-interval": ["1d"],
+        "archive-verify-interval": ["1d"], "requirepass": [""],
+    ]
+
     /// The setting of that name, if it was given.
-    subscript(name: String) -> Setting? { given[name] }
+    subscript(name: String) -> Setting? {
+        given[name].flatMap { Self.neutralValues[name]?.contains($0.value) == true ? nil : $0 }
+    }
 
     /// The setting of that name, which must have been given.
     func required(_ name: String, _ purpose: String) throws(OptionsError) -> Setting {
@@ -115,11 +124,15 @@ struct Settings {
         var seen: [String: Int] = [:]
         for entry in try ConfigFile.entries(in: text, path: path) {
             let place = "\(path):\(entry.line)"
-            guard let name = SettingName.matching(entry.name, among: names) else {
+            guard
+                let match = SettingName.matching(
+                    entry.name, among: names + RedisParameters.fileNames)
+            else {
                 let advice = SettingName.advice(for: entry.name, among: names) { $0 }
                 throw OptionsError(
                     "\(place): unknown setting \"\(entry.name.prefix(60))\"; \(advice)")
             }
+            let name: String = RedisParameters.synonyms[match] ?? match
             if let first = seen.updateValue(entry.line, forKey: name) {
                 throw OptionsError("\(place): \(name) is already set on line \(first)")
             }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVServer
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform
@@ -26,6 +27,8 @@ struct SettingsChange {
         }
         take("log-level", \.logLevel)
         take("log-format", \.logFormat)
+        taken += ConfiguredParameters.names.filter { old.parameters[$0] != new.parameters[$0] }
+        options.parameters = new.parameters
         wait("data-dir", \.dataDirectory)
         wait("peer-address", \.peerAddress)
         wait("advertise-peer-address", \.advertisedPeerAddress)

@@ -59,6 +59,8 @@ extension ShardingOptions {
         let groups: Int = try settings["groups"]?.integer(in: 1...ClusterMap.maximumGroups) ?? 1
         guard let setting = settings["replicas"] else { return (groups, nil) }
         let replicas: Int = try setting.integer(in: 1...7)
+        // The default applies only to several groups.
+        if groups == 1, replicas == 3, nodeCount != 3 { return (groups, nil) }
         guard replicas <= nodeCount else {
             throw setting.error(
                 "\(replicas) replicas need \(replicas) nodes, but the cluster starts with \(nodeCount)"

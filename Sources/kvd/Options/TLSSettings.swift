@@ -34,7 +34,13 @@ struct TLSSettings: Equatable {
 
     /// Reads what was given; nil if nothing was.
     init?(_ settings: Settings) throws(OptionsError) {
-        guard let given = Self.names.lazy.compactMap({ settings[$0] }).first else { return nil }
+        // An option that is turned off does not ask for TLS.
+        let asking: [Setting] = Self.names.compactMap { name in
+            settings[name].flatMap {
+                !name.hasSuffix("-file") && Setting.truth(of: $0.value) == false ? nil : $0
+            }
+        }
+        guard let given = asking.first else { return nil }
         func file(_ name: String) throws(OptionsError) -> String {
             guard let setting = settings[name] else {
                 throw given.error(

@@ -25,6 +25,7 @@ extension ServerOptions {
                 ])
         }
         gateway.clientMemory = clientMemory
+        gateway.parameters = parameters
         gateway.dataset.maximumBytes = maximumMemory
         gateway.dataset.evictionPolicy = evictionPolicy
         residentMemory?.fit(&gateway)

@@ -87,6 +87,8 @@ def adapt(folder):
     for unit in ["acl", "acl-v2"]:
         path = folder / f"tests/unit/{unit}.tcl"
         text = path.read_text().split("\nset server_path ")[0].replace(" external:skip", "", 1)
+        # Redis 7.2 has reworded these errors.
+        text = re.sub(r"(NOPERM\*(?:key|channel))s", r"\1", text)
         # One test asks about many commands, of which kvd lacks MIGRATE.
         path.write_text(re.sub(r".* MIGRATE .*\n", "", text))
     # One test assumes that commands on different connections run in the order in which it sends them.

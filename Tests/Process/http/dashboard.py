@@ -282,7 +282,7 @@ def check_refusals(ui):
     ui.rows.first.get_by_role("button", name="Edit").click()
     ui.settle()
     # The field may have a TTL, so the page does not fall back to HSET, which would remove it.
-    ui.submit("Save", {"Value": "refused"}, "no permissions")
+    ui.submit("Save", {"Value": "refused"}, "permissions to")
     ui.page.locator("#slow").get_by_role("button").click()
     see(ui.page.locator("#slow")).to_contain_text(re.compile("Cannot read the slow log.*permis"))
     ui.page.locator("#clients").get_by_role("button", name="Disconnect").first.click()

@@ -144,7 +144,7 @@ final class AdminRequests {
         }
     }
 
-    private func apply(_ change: ConfigChange) {
+    func apply(_ change: ConfigChange) {
         switch change {
         case .maximumMemory(let bytes): dataLimit.own = bytes
         case .evictionPolicy(let policy): dataLimit.policy = policy
@@ -183,9 +183,6 @@ final class AdminRequests {
     private func value(of parameter: ConfigParameter) -> String {
         switch parameter {
         case .aclLogLength: String(refusals.limit)
-        case .appendOnly: "yes"
-        case .appendSync: "always"
-        case .save: ""
         case .databases: String(member.view.routing == nil ? KVStore.databaseCount : 1)
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.configured ?? 0)
@@ -198,23 +195,20 @@ final class AdminRequests {
             } ?? "-1"
         case .keyEvents: pubSub.keyEvents?.text ?? ""
         case .port: String(member.options.process.port)
-        case .maximumValue: String(KVStore.maximumValueBytes)
         case .timeout: String(member.view.observation.idleSeconds)
         case .clusterEnabled: member.view.routing == nil ? "no" : "yes"
-        case .replicaReadOnly, .slaveReadOnly: "no"
         case .ioThreads: String(max(1, member.options.process.ioThreads))
         case .slowThreshold, .commandLogThreshold: String(member.view.observation.slowMicroseconds)
         case .slowLogLength, .commandLogLength: String(member.diagnostics.slowLog.limit)
-        case .largeRequestBytes, .largeReplyBytes: "-1"
         case .latencyThreshold: String(member.diagnostics.latency.thresholdMilliseconds)
         case .latencyTracking: member.diagnostics.statistics.tracksLatency ? "yes" : "no"
         case .percentiles:
             member.diagnostics.statistics.percentiles.map(CommandStatistics.text(of:))
                 .joined(separator: " ")
-        // The sizes at which the reply of `OBJECT ENCODING` changes.
-        case .hashEntries, .integerSetEntries: "512"
-        case .sortedSetEntries: "128"
-        case .hashValueBytes, .sortedSetValueBytes: "64"
+        case .appendOnly, .appendSync, .save, .maximumValue, .replicaReadOnly, .slaveReadOnly,
+            .largeRequestBytes, .largeReplyBytes, .hashEntries, .integerSetEntries,
+            .sortedSetEntries, .hashValueBytes, .sortedSetValueBytes:
+            parameter.constant ?? ""
         }
     }
 }

@@ -109,6 +109,16 @@ struct InfoReport {
             ("blocked_clients", String(blocked.count + (member.groups?.blockedCount ?? 0))),
             ("tracking_clients", String(member.tracking.clients)),
             ("paused_actions", member.view.pause?.rawValue ?? "none"),
+        ] + blockingKeys
+    }
+
+    /// In a sharded cluster, clients wait in the back ends of the groups, which report no such figures.
+    private var blockingKeys: [(name: String, value: String)] {
+        guard member.view.routing == nil else { return [] }
+        let counts: (all: Int, ofGroups: Int) = blocked.keyCounts
+        return [
+            ("total_blocking_keys", String(counts.all)),
+            ("total_blocking_keys_on_nokey", String(counts.ofGroups)),
         ]
     }
 

@@ -38,6 +38,7 @@ final class BlockedClients {
     }
 
     var count: Int { commands.count - uncounted }
+    var keyCounts: (all: Int, ofGroups: Int) { queues.keyCounts }
 
     func contains(clientID: UInt64) -> Bool { commands[clientID] != nil }
 

@@ -115,6 +115,16 @@ struct KeyQueues {
     /// No element of ``claimTimes`` is earlier.
     private(set) var nextClaimTime: Int64?
 
+    /// The number of keys that clients wait for, and of those that a consumer group waits for.
+    var keyCounts: (all: Int, ofGroups: Int) {
+        guard awaitsGroups else { return (subjects.count, 0) }
+        // unordered: they are only counted
+        let ofGroups: Int = subjects.values.count {
+            $0.contains { if case .delivery = $0 { true } else { false } }
+        }
+        return (subjects.count, ofGroups)
+    }
+
     /// True if a client has to learn when a key becomes a string.
     var awaitsGroups: Bool { groupQueues > 0 }
 

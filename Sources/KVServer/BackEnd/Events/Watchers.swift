@@ -238,7 +238,7 @@ extension Change {
         case .expired: "expired"
         case .replaced: "begin"
         case .arrived: "arrived"
-        case .transactionBegan, .transactionEnded: "progress"
+        case .transactionBegan, .transactionEnded, .unchanged: "progress"
         }
     }
 }

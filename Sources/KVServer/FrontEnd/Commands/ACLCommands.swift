@@ -44,10 +44,11 @@ enum ACLCommands {
         case "help" where count == 2: return connection.answer(lines: help)
         case "setuser", "deluser", "getuser", "list", "users", "dryrun", "whoami", "help":
             return connection.refuse(ErrorText.wrongArity("acl|\(word)"))
-        case _:
+        case "cat", "log", "genpass":
             return connection.refuse(
-                "ERR unknown subcommand or wrong number of arguments for '\(arguments.string(at: 1).prefix(128))'."
-                    + " Try ACL HELP.")
+                "ERR unknown subcommand or wrong number of arguments for '\(arguments.string(at: 1))'. Try ACL HELP."
+            )
+        case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "ACL"))
         }
     }
 
@@ -63,7 +64,8 @@ enum ACLCommands {
         if let id = CommandID(named: words[0]),
             let refusal = connection.login.user?.refusal(of: id, words)
         {
-            return connection.refuse(ErrorText.refusal(refusal))
+            return connection.refuse(
+                ErrorText.refusal(refusal, of: connection.login.user?.name ?? []))
         }
         guard connection.context.view.isServing else {
             return connection.refuse(connection.context.view.unavailableError)

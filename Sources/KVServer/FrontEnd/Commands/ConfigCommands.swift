@@ -6,7 +6,7 @@ internal import RESP
 /// Validates `CONFIG` commands. It owns nothing.
 enum ConfigCommands {
     /// Why a value is invalid, in the words of Redis.
-    private struct InvalidValue: Error {
+    struct InvalidValue: Error {
         let reason: String
     }
 
@@ -57,7 +57,7 @@ enum ConfigCommands {
         return connection.ask(.setConfig(changes), then: .changeLoad)
     }
 
-    private static func change(of parameter: ConfigParameter, to text: String) throws(InvalidValue)
+    static func change(of parameter: ConfigParameter, to text: String) throws(InvalidValue)
         -> ConfigChange
     {
         switch parameter {
@@ -74,7 +74,8 @@ enum ConfigCommands {
             return .evictionPolicy(policy)
         case .keyEvents:
             guard let events = KeyEvents(Array(text.utf8)) else {
-                throw InvalidValue(reason: "Invalid event class character. Use 'Ag$lshzxeKEtd'.")
+                throw InvalidValue(
+                    reason: "Invalid event class character. Use 'Ag$lshzxeKEtdnoca'.")
             }
             return .keyEvents(events)
         case .aclLogLength: return .refusalLogLength(try integer(text, in: 0...1024))

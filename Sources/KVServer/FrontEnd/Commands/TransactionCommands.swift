@@ -22,8 +22,10 @@ enum TransactionCommands {
             return connection.refuse(ErrorText.withoutMulti("EXEC"))
         }
         if connection.transaction.isAborted {
+            let isGuarded: Bool = connection.transaction.failedWatches.isEmpty
             end(on: connection)
-            return connection.refuse(ErrorText.transactionDiscarded)
+            return connection.refuse(
+                isGuarded ? ErrorText.transactionDiscarded : ErrorText.watchFailed)
         }
         let transaction = connection.transaction
         let start = connection.context.outbox.payload.bytes.count
@@ -98,8 +100,15 @@ enum TransactionCommands {
     }
 
     /// Ends the transaction if a refused command is an `EXEC` inside `KV.IDEM` or `KV.ONCE`, as a refused plain `EXEC` does.
+    /// Remembers the keys of a refused `WATCH`.
     @inline(never)
     static func noteRefusal(of arguments: RequestArguments, on connection: Connection) {
+        if !connection.transaction.isQueuing, connection.info.lastRefusalFailsWatch,
+            arguments.matches(0, "WATCH")
+        {
+            connection.transaction.failedWatches.add(
+                arguments.all(from: 1), in: connection.database)
+        }
         if connection.transaction.isQueuing, CommandCommands.unwrapped(arguments).matches(0, "EXEC")
         {
             end(on: connection)

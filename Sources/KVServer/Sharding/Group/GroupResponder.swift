@@ -67,6 +67,11 @@ final class GroupResponder {
         }
     }
 
+    /// True if a client of any node may listen to this replica's keyspace notifications.
+    var relaysKeyEvents: Bool {
+        !listeners.isEmpty || switchboard.wantsKeyEvents.load(ordering: .relaxed)
+    }
+
     /// Passes an entry's changes on to the nodes whose clients listen to keyspace notifications.
     func relayKeyEvents(_ changes: [UInt8]) {
         guard group != .directory, backEnd.hasCaughtUp else { return }

@@ -262,6 +262,8 @@ final class GroupService {
         gate.postpone { [responder] in responder.relayKeyEvents(changes) }
     }
 
+    var relaysKeyEvents: Bool { responder.relaysKeyEvents }
+
     /// The directory's back end keeps the node's `ACL LOG`.
     func relay(_ refusal: Refusal, of user: [UInt8]) {
         switchboard.agent.add(.denied(user: user, refusal))

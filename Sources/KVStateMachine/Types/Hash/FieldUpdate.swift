@@ -11,6 +11,7 @@ struct FieldUpdate: LongWork {
     /// How many fields the current pass has left.
     private var left: Int
     private var isChecking: Bool
+    private var hasWritten: Bool = false
     /// The bytes of the values that the checking pass has found.
     private var replyBytes: Int = 0
     private var replies: [KVReply] = []
@@ -76,6 +77,7 @@ struct FieldUpdate: LongWork {
                 rest.take { proceed(&steps, &$0, editor) }
             }
             arguments = rest
+            keyspace.news.hint = EventHint(variant: eventVariant, isUnconditional: hasWritten)
             guard refusal == nil, left == 0 else { return refusal }
             return request.operation == .set ? .integer(1) : .array(replies)
         }
@@ -96,6 +98,7 @@ struct FieldUpdate: LongWork {
                 if left == 0 { (isChecking, left, call.position) = (false, request.fieldCount, 0) }
             } else {
                 steps -= Self.stepsPerChange
+                if value != nil { hasWritten = true }
                 bytes = 4 * bytes + (value.map { set(name, $0, editor) } ?? update(name, editor))
             }
             steps -= bytes / Semantics.bytesPerStep
@@ -136,6 +139,7 @@ struct FieldUpdate: LongWork {
         if code == 2 {
             editor.remove(name)
         } else if code == 1 {
+            hasWritten = true
             unsafe value.withUnsafeBytes {
                 _ = unsafe editor.set(name, ByteView($0), deadline: deadline)
             }
@@ -156,12 +160,12 @@ struct FieldUpdate: LongWork {
         }
     }
 
-    var fieldEffect: Change.FieldEffect {
-        if request.operation == .getAndDelete { return .deleted }
+    private var eventVariant: EventVariant {
+        if request.operation == .getAndDelete { return .deletedFields }
         return switch request.expiry ?? .keep {
-        case .keep: .none
-        case .remove: .persisted
-        case .at(let deadline): deadline <= now ? .deleted : .expires
+        case .keep: .standard
+        case .remove: .removedTTL
+        case .at(let deadline): deadline <= now ? .deletedFields : .setTTL
         }
     }
 }

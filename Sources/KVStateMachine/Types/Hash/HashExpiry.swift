@@ -77,13 +77,17 @@ enum FieldExpiryCommands: CommandFamily {
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ operation: FieldRequest.Operation,
         since: StaticString = "7.4.0", _ summary: StaticString, syntax: StaticString
     ) -> CommandSpec {
-        .longWrite(
+        let first: [String] = operation == .set ? ["hset"] : []
+        return .longWrite(
             number, name, arity, operation == .set ? [.denyoom, .fast] : .fast, .hash, since: since,
             summary, syntax: syntax, complexity: perField, from: .redis8Commands,
             check: checkFields(of: operation)
         ) { keyspace, call throws(KVError) in
             try FieldUpdate.begin(operation, &call, on: &keyspace)
-        }
+        }.notifying(variants: [
+            .setTTL: first + ["hexpire"], .removedTTL: first + ["hpersist"],
+            .deletedFields: first + ["hdel"],
+        ])
     }
 
     private static func expiry(

@@ -33,10 +33,11 @@ enum ListPopCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
             return try ListCommands.move(
-                from: source, try call.end(), to: target, try call.end(), in: &keyspace)
+                from: source, try call.end(), to: target, try call.end(), by: call.command,
+                in: &keyspace)
         }
         .using(.at(1, .take), .at(2, "RW insert"))
-        .notifying("rpop", laterKeys: "lpush")
+        .notifyingListMove
         .loading(.listEnd(nil))
         .reporting(flags: "write denyoom blocking"),
         .write(
@@ -50,10 +51,11 @@ enum ListPopCommands: CommandFamily {
                 return .elements(1)
             }
         ) { keyspace, call throws(KVError) in
-            try ListCommands.move(from: call.key(), .last, to: call.key(), .first, in: &keyspace)
+            try ListCommands.move(
+                from: call.key(), .last, to: call.key(), .first, by: call.command, in: &keyspace)
         }
         .using(.at(1, .take), .at(2, "RW insert"))
-        .notifying("rpop", laterKeys: "lpush")
+        .notifyingListMove
         .loading(.listEnd(nil))
         .reporting(flags: "write denyoom blocking"),
         MultiplePop.entry(
@@ -81,5 +83,14 @@ extension PackedTree {
         let reply = KVReply.bytes(elements.element(at: place).name.bytes)
         remove(place..<place + 1)
         return [reply]
+    }
+}
+
+extension CommandSpec {
+    /// The notifications of `LMOVE` and its relatives.
+    var notifyingListMove: CommandSpec {
+        notifying("rpop", laterKeys: "lpush")
+            .notifying(variants: [.at(.first): ["lpop"], .pushed(at: .last): ["rpush"]])
+            .recordingOwnChanges(from: .release4Replies)
     }
 }

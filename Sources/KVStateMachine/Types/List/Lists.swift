@@ -94,6 +94,7 @@ enum ListCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in
             let (key, start, stop) = (call.key(), try call.integer(), try call.integer())
+            keyspace.news.hint.isUnconditional = true
             return try keyspace.change(key, .list) { tree throws(KVError) in
                 let kept = tree.elements.places(from: start, through: stop)
                 tree.remove(kept.upperBound..<tree.count)
@@ -158,10 +159,12 @@ enum ListCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
-            return try move(from: source, try call.end(), to: target, try call.end(), in: &keyspace)
+            return try move(
+                from: source, try call.end(), to: target, try call.end(), by: call.command,
+                in: &keyspace)
         }
         .using(.at(1, .take), .at(2, "RW insert"))
-        .notifying("rpop", laterKeys: "lpush")
+        .notifyingListMove
         .loading(.listEnd(nil)),
         .write(
             75, "rpoplpush", 3, .denyoom, .list, since: "1.2.0",
@@ -169,10 +172,11 @@ enum ListCommands: CommandFamily {
             syntax: "source destination", keys: .two,
             complexity: "O(1)", from: .collections, check: answersElement
         ) { keyspace, call throws(KVError) in
-            try move(from: call.key(), .last, to: call.key(), .first, in: &keyspace)
+            try move(
+                from: call.key(), .last, to: call.key(), .first, by: call.command, in: &keyspace)
         }
         .using(.at(1, .take), .at(2, "RW insert"))
-        .notifying("rpop", laterKeys: "lpush")
+        .notifyingListMove
         .loading(.listEnd(nil)),
     ]
 
@@ -247,11 +251,13 @@ extension ListCommands {
     /// `LMOVE`, `RPOPLPUSH`, and the same for whoever waits
     static func move(
         from source: Key, _ sourceEnd: ListEnd, to target: Key, _ targetEnd: ListEnd,
+        by command: CommandID,
         in keyspace: inout Keyspace
     ) throws(KVError) -> KVReply {
         guard let position = keyspace.find(source) else { return .null }
         guard position.entry.type == .list else { throw .wrongType }
-        if let other = keyspace.find(target), other.entry.type != .list { throw .wrongType }
+        let targetType: DataType? = keyspace.find(target)?.entry.type
+        guard targetType ?? .list == .list else { throw .wrongType }
         let isSame = source.bytes == target.bytes
         let value: [UInt8] = try keyspace.change(source, .list) { tree throws(KVError) in
             let value = tree.takeName(at: tree.place(ofElementAt: sourceEnd))
@@ -262,6 +268,14 @@ extension ListCommands {
             try keyspace.change(target, .list) { tree throws(KVError) in
                 tree.insert(value, at: targetEnd)
             }
+        }
+        if keyspace.semantics.has(.release4Replies) {
+            // Redis reports the push first.
+            let push: Change.Cause = Change.Cause(command, isFirst: false)
+            keyspace.recordChange(
+                of: target,
+                by: push.with(.pushed(at: targetEnd), targetType == nil ? .missing : .sameType))
+            keyspace.recordChange(of: source, by: Change.Cause(command).with(.at(sourceEnd)))
         }
         return .bytes(value)
     }

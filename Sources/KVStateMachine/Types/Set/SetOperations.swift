@@ -14,18 +14,18 @@ enum SetOperationCommands: CommandFamily {
         ).loading(.combination).withTips(.unordered),
         store(93, "sinterstore", "Store the intersection of sets", .intersection)
             .using(.at(1, .overwrite), .from(2, .read))
-            .notifying(onRemoval: .del)
+            .overwriting.notifying(onRemoval: .del)
             .loading(.combination),
         store(94, "sunionstore", "Store the union of sets", .union)
             .using(.at(1, .overwrite), .from(2, .read))
-            .notifying(onRemoval: .del)
+            .overwriting.notifying(onRemoval: .del)
             .loading(.combination),
         store(
             95, "sdiffstore", "Store the difference between the first set and the others",
             .difference
         )
         .using(.at(1, .overwrite), .from(2, .read))
-        .notifying(onRemoval: .del)
+        .overwriting.notifying(onRemoval: .del)
         .loading(.combination),
         .read(
             96, "sintercard", -3, [], .set, since: "7.0.0",

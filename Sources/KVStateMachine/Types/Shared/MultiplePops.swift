@@ -23,6 +23,7 @@ enum MultiplePop {
         ) { keyspace, call throws(KVError) in
             if waits { _ = call.next() }
             let options = try PopOptions(&call, type)
+            keyspace.news.hint.variant = .at(options.end)
             for key in options.keys {
                 let name = key.bytes.bytes
                 let reply = try PoppedElements.pop(
@@ -36,7 +37,7 @@ enum MultiplePop {
                 if reply != .noArray { return reply }
             }
             return .noArray
-        }
+        }.notifying(variants: [.at(.last): [type.layout == .sequence ? "rpop" : "zpopmax"]])
     }
 }
 

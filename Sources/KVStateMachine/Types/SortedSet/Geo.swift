@@ -32,7 +32,7 @@ enum GeoCommands: CommandFamily {
                 }
                 return .integer(options.count(added: added, changed: changed))
             }
-        }.inCategory(.geo).keyFlags("RW update").loading(.coordinates),
+        }.inCategory(.geo).keyFlags("RW update").notifying("zadd").loading(.coordinates),
         places(221, "geopos", "Get the longitudes and latitudes of members", missing: .noArray) {
             .array([.double($0.longitude), .double($0.latitude)])
         }.inCategory(.geo),
@@ -136,7 +136,7 @@ enum GeoCommands: CommandFamily {
         }
         .inCategory(.geo)
         .using(.at(1, .overwrite), .at(2, .read))
-        .notifying(onRemoval: .del)
+        .overwriting.notifying(onRemoval: .del)
         .loading(.area),
     ]
 

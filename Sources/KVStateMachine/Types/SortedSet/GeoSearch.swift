@@ -42,7 +42,16 @@ struct GeoSearch {
         if form == .radius { centre = .place(try call.geoPoint()) }
         if form == .radiusByMember { centre = .member(call.next().bytes) }
         if form == .radius || form == .radiusByMember { area = try call.geoCircle() }
+        // An option may be repeated, and its last value counts. Its alternative may not follow it.
+        let mayRepeat: Bool = call.semantics.has(.release4Replies) && centre == nil
         while !call.isEmpty {
+            var (hasMember, hasPlace, hasCircle, hasBox): (Bool, Bool, Bool, Bool) = (
+                false, false, false, false
+            )
+            if case .member = centre { hasMember = mayRepeat }
+            if case .place = centre { hasPlace = mayRepeat }
+            if case .circle = area?.area { hasCircle = mayRepeat }
+            if case .box = area?.area { hasBox = mayRepeat }
             if call.take("WITHDIST") {
                 hasDistances = true
             } else if call.take("WITHHASH") {
@@ -61,13 +70,13 @@ struct GeoSearch {
                 let count = try call.integer()
                 guard count > 0 else { throw KVError("ERR COUNT must be > 0") }
                 limit = Int(count)
-            } else if centre == nil, call.take("FROMMEMBER"), !call.isEmpty {
+            } else if centre == nil || hasMember, call.take("FROMMEMBER"), !call.isEmpty {
                 centre = .member(call.next().bytes)
-            } else if centre == nil, call.take("FROMLONLAT"), call.count >= 2 {
+            } else if centre == nil || hasPlace, call.take("FROMLONLAT"), call.has(2) {
                 centre = .place(try call.geoPoint())
-            } else if area == nil, call.take("BYRADIUS"), call.count >= 2 {
+            } else if area == nil || hasCircle, call.take("BYRADIUS"), call.has(2) {
                 area = try call.geoCircle()
-            } else if area == nil, call.take("BYBOX"), call.count >= 3 {
+            } else if area == nil || hasBox, call.take("BYBOX"), call.has(3) {
                 area = try call.geoBox()
             } else if call.semantics.has(.redis8Replies), centre == nil, area == nil, call.has(2),
                 call.take("BYPOLYGON")

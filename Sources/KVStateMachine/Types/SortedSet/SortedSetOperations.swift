@@ -12,7 +12,7 @@ enum SortedSetOperationCommands: CommandFamily {
                 """, .union
         )
         .using(.at(1, .overwrite), KeySpec(.counted(2), .read))
-        .notifying(onRemoval: .del)
+        .overwriting.notifying(onRemoval: .del)
         .loading(.combination),
         store(
             141, "zinterstore", "2.0.0", "Store the intersection of sorted sets",
@@ -23,7 +23,7 @@ enum SortedSetOperationCommands: CommandFamily {
             .intersection
         )
         .using(.at(1, .overwrite), KeySpec(.counted(2), .read))
-        .notifying(onRemoval: .del)
+        .overwriting.notifying(onRemoval: .del)
         .loading(.combination),
         store(
             142, "zdiffstore", "6.2.0",
@@ -31,7 +31,7 @@ enum SortedSetOperationCommands: CommandFamily {
             syntax: "destination key-count key [key ...]", .difference
         )
         .using(.at(1, .overwrite), KeySpec(.counted(2), .read))
-        .notifying(onRemoval: .del)
+        .overwriting.notifying(onRemoval: .del)
         .loading(.combination),
         combine(
             143, "zunion", "Get the union of sorted sets",

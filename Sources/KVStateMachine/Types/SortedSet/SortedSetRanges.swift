@@ -67,7 +67,7 @@ enum SortedSetRangeCommands: CommandFamily {
                 target, elements, range.places(in: elements), in: keyspace.allocator)
         }
         .using(.at(1, .overwrite), .at(2, .read))
-        .notifying(onRemoval: .del)
+        .overwriting.notifying(onRemoval: .del)
         .loading(.rangeCopy),
     ]
 

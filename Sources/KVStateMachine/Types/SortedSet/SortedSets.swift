@@ -20,7 +20,7 @@ enum SortedSetCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in try addMembers(&call, in: &keyspace) }.keyFlags(
             "RW update"
-        ).loading(.scores),
+        ).notifying(variants: [.incremented: ["zincr"]]).loading(.scores),
         .write(
             101, "zrem", -3, .fast, .sortedSet, since: "1.2.0", "Remove members from a sorted set",
             syntax: "key member [member ...]",
@@ -232,6 +232,7 @@ extension SortedSetCommands {
     {
         let key = call.key()
         let options = try AddOptions(&call).validated(call)
+        if options.increments { keyspace.news.hint.variant = .incremented }
         // Nothing changes if one of the scores is none.
         var rest = call
         while !rest.isEmpty {

@@ -167,7 +167,7 @@ struct GroupRead: LongWork {
         guard stream.id == nil, var work = claim.take() else { return true }
         let now: Int64 = keyspace.now
         var room: EntryRoom = room
-        let isDone: Bool = keyspace.changeAgain(stream.key, .stream) { tree in
+        let isDone: Bool = keyspace.changeGroups(of: stream.key) { tree in
             withMember { work.proceed(for: $0, in: tree, at: now, &room, &steps) }
         }
         self.room = room
@@ -220,7 +220,7 @@ struct GroupRead: LongWork {
             byteSteps += semantics.steps(forBytes: entry?.bytes.count ?? 0)
             return true
         }
-        let part = keyspace.changeAgain(stream.key, .stream) { tree in
+        let part = keyspace.changeGroups(of: stream.key) { tree in
             withMember { member in
                 guard let id = stream.id else {
                     return tree.deliver(

@@ -25,7 +25,7 @@ enum StreamClaimCommands: CommandFamily {
         }
         .keyFlags("RW update")
         .requiring { _ in .all }
-        .withoutNotifications
+        .notifyingGroupChanges
         .loading(.streamIDs())
         .withTips(.varies),
         .longWrite(
@@ -47,7 +47,7 @@ enum StreamClaimCommands: CommandFamily {
         }
         .keyFlags("RW delete")
         .requiring { _ in .all }
-        .withoutNotifications
+        .notifyingGroupChanges
         .loading(.autoClaim)
         .withTips(.varies),
     ]
@@ -221,7 +221,7 @@ private struct Claim {
     /// From machine version 11 on, the consumer exists and has been seen even if it has claimed nothing.
     func finish(in keyspace: inout Keyspace) {
         guard semantics.has(.consumerActivity), number == nil else { return }
-        _ = keyspace.changeAgain(key, .stream) { noteConsumer(in: $0, isActive: false) }
+        _ = keyspace.changeGroups(of: key) { noteConsumer(in: $0, isActive: false) }
     }
 
     private func noteConsumer(in tree: PackedTree, isActive: Bool = true) -> UInt64 {
@@ -263,7 +263,7 @@ private struct ClaimedEntries: LongWork {
             guard measuredCount == ids.count else { return nil }
         }
         moveGroup(in: &keyspace)
-        keyspace.changeAgain(claim.key, .stream) { tree in
+        keyspace.changeGroups(of: claim.key) { tree in
             while steps > 0, !isDone {
                 if case .taken(let reply) = claim.take(ids[next], from: tree, &steps) {
                     taken.append(reply)
@@ -299,7 +299,7 @@ private struct ClaimedEntries: LongWork {
     /// Carries out `LASTID`, once.
     mutating func moveGroup(in keyspace: inout Keyspace) {
         guard let last = lastID.take(), last > .zero else { return }
-        keyspace.changeAgain(claim.key, .stream) { tree in
+        keyspace.changeGroups(of: claim.key) { tree in
             unsafe group.withUnsafeBytes {
                 let name = unsafe ByteView($0)
                 guard var group = tree.elements.group(name), last > group.last else { return }
@@ -335,7 +335,7 @@ private struct ClaimedRange: LongWork {
     }
 
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
-        let isDone = keyspace.changeAgain(claim.key, .stream) { tree in
+        let isDone = keyspace.changeGroups(of: claim.key) { tree in
             while steps > 0 {
                 next = firstDelivery(in: tree.elements)
                 guard let id = next, attempts > 0, count > 0, claim.room > 0 else { return true }

@@ -19,7 +19,8 @@ enum StreamDeletionCommands: CommandFamily {
                 return request.noneFound
             }
             return DeletedEntries(key, request, acknowledgingIn: nil)
-        }.keyFlags("RW delete").notifying("xdel").loading(.streamIDs()),
+        }.keyFlags("RW delete").notifying("xdel").loading(.streamIDs())
+            .notifying(variants: [.keptEntries: []]),
         .longWrite(
             491, "xackdel", -6, .fast, .stream, since: "8.2.0",
             "Acknowledge entries of a consumer group and delete them",
@@ -35,7 +36,8 @@ enum StreamDeletionCommands: CommandFamily {
                 return request.noneFound
             }
             return DeletedEntries(key, request, acknowledgingIn: group.number)
-        }.keyFlags("RW update delete").notifying("xdel").loading(.streamIDs()),
+        }.keyFlags("RW update delete").notifying("xdel").loading(.streamIDs())
+            .notifying(variants: [.keptEntries: []]),
     ]
 
     private static let cost: StaticString =
@@ -110,6 +112,7 @@ private struct DeletedEntries: LongWork {
     private var replies: [KVReply] = []
     /// True if the current id has been acknowledged, and the work has paused since.
     private var isAcknowledged: Bool = false
+    private var hasDeleted: Bool = false
 
     init(_ key: ByteView, _ request: DeletionRequest, acknowledgingIn group: UInt64?) {
         self.key = key.bytes
@@ -139,6 +142,7 @@ private struct DeletedEntries: LongWork {
                 steps -= 1
             }
         }
+        keyspace.news.hint.variant = hasDeleted ? .standard : .keptEntries
         return replies.count == ids.count ? .array(replies) : nil
     }
 
@@ -153,6 +157,8 @@ private struct DeletedEntries: LongWork {
         guard let isDeletable = references.prepareToDelete(id, in: tree, &steps) else { return nil }
         guard isDeletable else { return Self.stillReferenced }
         steps -= Semantics.current.steps(forBytes: tree.elements.entry(id)?.bytes.count ?? 0)
-        return tree.delete([id]) > 0 || isAcknowledged ? Self.deleted : Self.notFound
+        guard tree.delete([id]) > 0 else { return isAcknowledged ? Self.deleted : Self.notFound }
+        hasDeleted = true
+        return Self.deleted
     }
 }

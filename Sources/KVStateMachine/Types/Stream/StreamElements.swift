@@ -331,6 +331,7 @@ extension PackedTree {
         let old = elements.consumer(name, of: group)
         var number = old?.number ?? 0
         if number == 0 {
+            hasNewConsumer = true
             number = takeNumber()
             put(StreamElement.name.name(group, number), name.bytes)
         }

@@ -24,6 +24,7 @@ enum StreamGroupCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in
             let change = try GroupChange(&call)
+            keyspace.news.hint.variant = change.eventVariant
             if case .removeConsumer(let name) = change.action {
                 let elements = try keyspace.elements(of: Key(change.key), .stream)
                 let group = try change.group(in: elements)
@@ -37,10 +38,11 @@ enum StreamGroupCommands: CommandFamily {
                 tree throws(KVError) in
                 try change.carryOut(on: tree, at: call.now, semantics)
             }
+            if case .move = change.action { keyspace.news.hint.isUnconditional = true }
             return FinishedWork(reply: reply)
         }
         .using(.at(2, "RW update"))
-        .withoutNotifications
+        .notifyingGroupChanges
         .loading(.streamGroup)
         .containing(
             .init("create", -5, "write denyoom", [.stream, .write], key: "RW insert"),
@@ -181,6 +183,16 @@ private struct GroupChange {
             action =
                 subcommand == "create"
                 ? .create(after: id, makesStream: makesStream) : .move(to: id)
+        }
+    }
+
+    var eventVariant: EventVariant {
+        switch action {
+        case .create: .createdGroup
+        case .move: .movedGroup
+        case .remove: .destroyedGroup
+        case .addConsumer: .createdConsumer
+        case .removeConsumer: .deletedConsumer
         }
     }
 

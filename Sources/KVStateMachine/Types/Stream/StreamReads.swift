@@ -53,7 +53,7 @@ enum StreamReadCommands: CommandFamily {
             return GroupRead(request, for: call, keyspace.semantics)
         }
         .using(KeySpec(.streams(from: 4), .read))
-        .withoutNotifications
+        .notifyingGroupChanges
         .loading(.groupRead),
     ]
 

@@ -163,6 +163,8 @@ struct TrimmingByReference: LongWork {
             return references.survey(tree.elements, &steps) && trim(tree, &steps)
         }
         guard isDone else { return nil }
+        keyspace.news.hint.variant =
+            removed > 0 ? .trimmed : addedID == nil ? .keptEntries : .standard
         return addedID.map { .bytes($0.text) } ?? .integer(Int64(removed))
     }
 

@@ -25,7 +25,8 @@ enum StreamCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let key = call.key()
             return try addEntry(to: key, &call, in: &keyspace)
-        }.keyFlags("RW update").loading(.streamTrimming).withTips(.varies),
+        }.keyFlags("RW update").loading(.streamTrimming).withTips(.varies)
+            .notifying(variants: [.trimmed: ["xadd", "xtrim"], .keptEntries: []]),
         .read(
             401, "xlen", 2, .fast, .stream, since: "5.0.0",
             "Get the number of entries of a stream", syntax: "key", from: .streams
@@ -76,7 +77,8 @@ enum StreamCommands: CommandFamily {
                 guard !tree.isEmpty, let trimming = options.trimming else { return .integer(0) }
                 return .integer(Int64(tree.trim(trimming)))
             }
-        }.keyFlags("RW delete").loading(.streamTrimming).withTips(.varies),
+        }.keyFlags("RW delete").loading(.streamTrimming).withTips(.varies)
+            .notifying(variants: [.keptEntries: []]),
         .write(
             406, "xsetid", -3, [.denyoom, .fast], .stream, since: "5.0.0",
             "Set the last id of a stream",
@@ -85,6 +87,7 @@ enum StreamCommands: CommandFamily {
             check: afterKey { call throws(KVError) in _ = try StreamState(&call) }
         ) { keyspace, call throws(KVError) in
             let (key, state) = (call.key(), try StreamState(&call))
+            keyspace.news.hint.isUnconditional = true
             let semantics = keyspace.semantics
             return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard !tree.isEmpty else { throw .noKey }
@@ -151,6 +154,7 @@ extension StreamCommands {
         var token: ProducerToken?
         if let option = options.idempotency { token = option.token(for: call, in: keyspace) }
         var work: TrimmingByReference?
+        var variant: EventVariant = .standard
         let reply: KVReply = try keyspace.change(key, .stream) { tree throws(KVError) in
             guard options.createsStream || !tree.isEmpty else { return .null }
             // Redis sends its replicas the id that it has chosen. It has added that entry, so the entry is no duplicate.
@@ -158,6 +162,7 @@ extension StreamCommands {
                 var settings: IdempotencySettings = tree.elements.idempotency
                 settings.duplicates = settings.duplicates.oneMore
                 tree.setIdempotency(settings)
+                variant = .keptEntries
                 return .bytes(known.text)
             }
             let head: StreamHead = tree.elements.stream
@@ -168,9 +173,10 @@ extension StreamCommands {
                 return .null
             }
             addition.add(to: tree, after: head)
-            if let trimming = options.trimming { _ = tree.trim(trimming) }
+            if let trimming = options.trimming, tree.trim(trimming) > 0 { variant = .trimmed }
             return .bytes(id.text)
         }
+        keyspace.news.hint.variant = variant
         if let work { keyspace.unfinished = work }
         return reply
     }

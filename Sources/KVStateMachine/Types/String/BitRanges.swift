@@ -73,7 +73,7 @@ enum BitRangeCommands: CommandFamily {
         }
         .inCategory(.bitmap)
         .using(.at(2, .overwrite), .from(3, .read))
-        .notifying("set")
+        .overwriting.notifying("set")
         .loading(.strings),
     ]
 

@@ -16,6 +16,11 @@ enum BoundedIncrementCommands: CommandFamily {
             let key: Key = call.key()
             return try BoundedIncrement(&call).apply(to: key, in: &keyspace)
         }.notifying("incrby")
+            .notifying(variants: [
+                .setTTL: ["incrby", "expire"], .removedTTL: ["incrby", "persist"],
+                .standard.byFloat: ["incrbyfloat"], .setTTL.byFloat: ["incrbyfloat", "expire"],
+                .removedTTL.byFloat: ["incrbyfloat", "persist"],
+            ])
     ]
 }
 
@@ -112,11 +117,16 @@ private struct BoundedIncrement {
         guard position?.entry.isString ?? true else { throw .wrongType }
         let (text, reply) = try outcome(for: position?.entry.value)
         guard let text else { return .array(reply) }
-        let keepsTTL: Bool = keepsExistingTTL && position?.entry.hasDeadline == true
-        unsafe text.withUnsafeBytes {
-            keyspace.store(
-                key, at: position, unsafe ByteView($0), expiry: keepsTTL ? .keep : expiry)
-        }
+        let hadTTL: Bool = position?.entry.hasDeadline == true
+        let expiry: SetArguments.Expiry = keepsExistingTTL && hadTTL ? .keep : expiry
+        text.withView { keyspace.store(key, at: position, $0, expiry: expiry) }
+        let variant: EventVariant =
+            switch expiry {
+            case .keep: .standard
+            case .none: hadTTL ? .removedTTL : .standard
+            case .at: .setTTL
+            }
+        keyspace.news.hint.variant = if case .decimal = amount { variant.byFloat } else { variant }
         return .array(reply)
     }
 

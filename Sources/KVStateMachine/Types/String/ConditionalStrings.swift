@@ -52,7 +52,8 @@ enum ConditionalStringCommands: CommandFamily {
             return PairWrites(KeptArguments(pairs), options)
         }
         .using(KeySpec(.counted(1, step: 2), .overwrite))
-        .notifying("set")
+        .overwriting.notifying("set")
+        .notifying(variants: [.keptTTL: ["set"], .setTTL: ["expire", "set"]])
         .loading(.nothing)
         .withTips(.byKey, .allSucceed),
     ]
@@ -147,6 +148,7 @@ struct PairWrites: LongWork {
                 steps -= 1 + value.count / CommandCall.bytesPerStep
                 keyspace.recordingChange(of: key, by: Change.Cause(call.command)) {
                     $0.store(key, at: $0.find(key), value, expiry: options.expiry)
+                    if case .at = options.expiry { $0.news.hint.variant = .setTTL }
                 }
             }
         }

@@ -119,6 +119,7 @@ private struct StoredLogs: LongWork {
             let key = unsafe Key(ByteView($0))
             keyspace.store(merged.log, key, at: keyspace.find(key))
         }
+        keyspace.news.hint.isUnconditional = true
         return .ok
     }
 }

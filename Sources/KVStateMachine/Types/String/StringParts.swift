@@ -50,7 +50,8 @@ enum StringPartCommands: CommandFamily {
             keys: .pairsTogether,
             complexity: "O(N) where N is the number of keys.", from: .collections
         ) { PairWrites(KeptArguments($1), SetArguments(condition: .ifAbsent)) }
-        .pausingBetweenArguments.keyFlags("OW insert").notifying("set").loading(.nothing),
+        .pausingBetweenArguments.keyFlags("OW insert").overwriting.notifying("set").loading(
+            .nothing),
         .write(
             165, "incrbyfloat", 3, [.denyoom, .fast, .expands], .string, since: "2.6.0",
             "Add to the decimal number stored at a key", syntax: "key increment",

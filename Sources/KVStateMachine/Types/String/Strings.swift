@@ -18,6 +18,7 @@ enum StringCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in try set(&call, in: &keyspace) }
         .keyFlags("RW access update variable_flags")
         .requiring { $0.dropFirst(2).contains { $0.matches("GET") } ? .all : .write }
+        .overwriting.notifying(variants: [.keptTTL: ["set"]])
         .loading(.oldStringIfRead),
         .write(
             3, "setnx", 3, [.denyoom, .fast], .string, since: "1.0.0",
@@ -31,7 +32,7 @@ enum StringCommands: CommandFamily {
             "Set the value of a key and its time to live in seconds", syntax: "key seconds value",
             check: afterKey { call throws(KVError) in _ = try call.expiry(.seconds) }
         ) { keyspace, call throws(KVError) in try set(&call, expiresIn: .seconds, in: &keyspace) }
-        .keyFlags(.overwrite).notifying("set").loading(.nothing),
+        .keyFlags(.overwrite).overwriting.notifying("set").loading(.nothing),
         .write(
             5, "psetex", 4, .denyoom, .string, since: "2.6.0",
             "Set the value of a key and its time to live in milliseconds",
@@ -39,13 +40,13 @@ enum StringCommands: CommandFamily {
             check: afterKey { call throws(KVError) in _ = try call.expiry(.milliseconds) }
         ) { keyspace, call throws(KVError) in
             try set(&call, expiresIn: .milliseconds, in: &keyspace)
-        }.keyFlags(.overwrite).notifying("set").loading(.nothing),
+        }.keyFlags(.overwrite).overwriting.notifying("set").loading(.nothing),
         .write(
             6, "getset", 3, [.denyoom, .fast], .string, since: "1.0.0",
             "Set the value of a key and return the old value", syntax: "key value",
             check: answersValues
-        ) { set($1.key(), $1.next(), SetArguments(returnsOldValue: true), in: &$0) }.notifying(
-            "set"),
+        ) { set($1.key(), $1.next(), SetArguments(returnsOldValue: true), in: &$0) }
+        .overwriting.notifying("set"),
         .write(
             29, "getdel", 2, .fast, .string, since: "6.2.0",
             "Get the value of a key and delete the key", syntax: "key", from: .scanAndGetDel,
@@ -76,7 +77,7 @@ enum StringCommands: CommandFamily {
             }
             return .ok
         }
-        .keyFlags(.overwrite)
+        .keyFlags(.overwrite).overwriting
         .notifying("set")
         .loading(.nothing)
         .withTips(.byKey, .allSucceed),
@@ -241,7 +242,9 @@ extension Keyspace {
     ) {
         switch expiry {
         case .none: store(key, at: position, value, deadline: nil)
-        case .keep: store(key, at: position, value)
+        case .keep:
+            store(key, at: position, value)
+            news.hint.variant = .keptTTL
         case .at(let deadline): store(key, at: position, value, deadline: deadline)
         }
     }

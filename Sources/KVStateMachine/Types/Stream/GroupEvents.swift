@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension CommandSpec {
+    /// The notifications of a command for consumer groups. Delivering an entry has none.
+    var notifyingGroupChanges: CommandSpec {
+        notifying(variants: [
+            .standard: [], .createdGroup: ["xgroup-create"], .movedGroup: ["xgroup-setid"],
+            .destroyedGroup: ["xgroup-destroy"], .createdConsumer: ["xgroup-createconsumer"],
+            .deletedConsumer: ["xgroup-delconsumer"],
+        ])
+    }
+}
+
+extension Keyspace {
+    /// Continues to change a stream, and reports it if that creates a consumer.
+    mutating func changeGroups<Result>(of key: [UInt8], _ body: (PackedTree) -> Result) -> Result {
+        var hasNewConsumer: Bool = false
+        let result: Result = changeAgain(key, .stream) { tree in
+            tree.hasNewConsumer = false
+            defer { hasNewConsumer = tree.hasNewConsumer }
+            return body(tree)
+        }
+        if hasNewConsumer, unsafe news.isWatched { news.streamsWithNewConsumer.insert(key) }
+        return result
+    }
+}
