@@ -5,6 +5,9 @@ A reply must equal that of Redis, in RESP2 and RESP3. If only Valkey has the com
 equal that of Valkey. The commands are the lines of redis_edge_cases.txt, and random ones from
 command_templates.py. Replies whose order Redis does not define are sorted first.
 
+In half of the rounds, the keyspace events of each command must also equal those of Redis. In a
+quarter, commands also run inside MULTI blocks and scripts.
+
 With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read from disk.
 
 With --groups, the random commands go to the proxy port of a sharded cluster, also inside MULTI
@@ -40,14 +43,13 @@ import conda_tools
 import wire
 from across_groups import slot_mover
 from cluster import VALUE_CACHE, Cluster, Member, clean_environment, expect, free_ports, wait_until
-from command_templates import COMMON, REDIS_ONLY, VALKEY_ONLY, Generator
+from command_templates import COMBINATIONS, COMMON, REDIS_ONLY, VALKEY_ONLY, Combination, Generator
+from event_comparison import MARKER, EventListener
 from reply_comparison import Wire3, is_same, normal
 from script import run, say
 from sharded import Sharded
 
 KEY = re.compile(r"[dklshztpwy]\d|ordered")
-#: kvd refuses these in scripts.
-BLOCKING = re.compile(r"^B[LRZ]| BLOCK ")
 #: A sharded cluster runs the commands for all keys only on their own. The others have errors that
 #: only one of kvd and Redis finds while it queues them.
 UNBATCHED = {"KEYS *", "DBSIZE", "OBJECT FOO x", "GEORADIUS w 1 1 300 KM STORE w WITHDIST"}
@@ -69,6 +71,9 @@ def differences(command, expected, found):
     if isinstance(command, Batch) and isinstance(expected, list) and isinstance(found, list):
         for part in zip(command.commands, expected, found, strict=True):
             yield from differences(*part)
+    elif isinstance(command, Combination) and str(expected)[:5] == str(found)[:5] == "-ERR ":
+        # Both refuse it, but each may name another mistake.
+        return
     elif not is_same(expected := normal(command, expected), found := normal(command, found)):
         yield command, expected, found
 
@@ -79,6 +84,9 @@ class Comparison:
     def __init__(self, ports, left_out):
         self.redis, self.valkey, self.tested = (Wire3(port, timeout=30) for port in ports)
         self.count = 0
+        self.event_count = 0
+        #: Those of Redis and of the tested server, while events are compared.
+        self.listeners = []
         self.differing = set()
         self._left_out = left_out
 
@@ -93,14 +101,26 @@ class Comparison:
     def first_difference(self, cases, uses_valkey):
         """Sends (template, command) pairs in one pipeline. Returns whether a reply differs."""
         servers = [self.redis, self.tested] + ([self.valkey] if uses_valkey else [])
+        if self.listeners:
+            cases = list(with_markers(cases))
         for server in servers:
             commands = [for_redis(it) if server is self.redis else it for _, it in cases]
             server.send_bytes(b"".join(wire.encode(*command) for command in commands))
         replies = [[it.receive() for it in servers] for _ in cases]
-        for (template, command), (redis, tested, *valkey) in zip(cases, replies, strict=True):
+        markers = [index for index, (_, command) in enumerate(cases) if command is MARKER]
+        events = {index - 1: [it.until_marker() for it in self.listeners] for index in markers}
+        for index, (template, command) in enumerate(cases):
+            if command is MARKER:
+                continue
+            redis, tested, *valkey = replies[index]
             name, expected = ("Valkey", *valkey) if template in VALKEY_ONLY else ("Redis", redis)
             self.count += 1
-            for part, wanted, found in differences(command, expected, tested):
+            unequal = list(differences(command, expected, tested))
+            if index in events:
+                self.event_count += len(events[index][0])
+                if events[index][0] != events[index][1]:
+                    unequal.append((command, *events[index]))
+            for part, wanted, found in unequal:
                 self.differing.add(template)
                 say(f"  {shlex.join(part)}"[:300])
                 if part is not command or isinstance(command, Batch):
@@ -113,6 +133,16 @@ class Comparison:
 def for_redis(command):
     """A command that changes the data of Redis as this one changes the data of Valkey."""
     return ["DELEX", command[1], "IFEQ", command[2]] if command[0] == "DELIFEQ" else command
+
+
+def with_markers(cases):
+    """Adds a marker after each command, or after the EXEC of a queued one."""
+    is_queuing = False
+    for template, command in cases:
+        yield template, command
+        is_queuing = command[0] == "MULTI" or (is_queuing and command[0] != "EXEC")
+        if not is_queuing:
+            yield template, MARKER
 
 
 def with_consumers(cases):
@@ -136,7 +166,7 @@ def with_batches(cases, draw):
         is_possible = keys and not any(it in UNBATCHED or it in VALKEY_ONLY for it, _ in part)
         if not is_possible or draw.random() < 0.4:
             yield from part
-        elif draw.random() < 0.5 and not any(BLOCKING.search(it) for it, _ in part):
+        elif draw.random() < 0.5:
             words = ["EVAL", SCRIPT, str(len(keys)), *keys, json.dumps(commands)]
             yield "EVAL", Batch(words, commands)
         else:
@@ -159,7 +189,7 @@ def run_round(comparison, seed, count, has_batches=False):
     """Starts without keys, and starts again without a template whose reply differs."""
     protocol, uses_valkey = 2 + seed % 2, seed % 4 >= 2
     generator = Generator(seed)
-    templates = COMMON + (VALKEY_ONLY * 3 if uses_valkey else REDIS_ONLY)
+    templates = COMMON + (VALKEY_ONLY * 3 if uses_valkey else REDIS_ONLY + COMBINATIONS * 3)
     templates = [it for it in templates if comparison.is_wanted(it.split(" "))]
     comparison.reset(protocol)
     while count > 0:
@@ -239,13 +269,17 @@ def body(options):
             ports.append(stack.enter_context(reference(f"{options.test}-server")))
         comparison = Comparison(ports, {word.upper() for word in options.without})
         run_edge_cases(comparison)
-        for seed in range(options.seed, options.seed + options.rounds):
-            run_round(comparison, seed, options.commands)
+        for number in range(options.rounds):
+            if number == options.rounds // 2:
+                comparison.listeners = [EventListener(port) for port in (ports[0], ports[2])]
+            run_round(comparison, options.seed + number, options.commands, number % 4 == 3)
         expect(not comparison.differing, f"{len(comparison.differing)} kinds of commands differ")
         if options.test == "kvd" and os.environ.get(VALUE_CACHE) == "0":
             expect_cold_values(follower, comparison.count)
             cluster.wait_equal()
+        expect(comparison.event_count or not options.rounds, "no keyspace event was compared")
         say(f"{comparison.count:,} replies equal those of Redis and Valkey")
+        say(f"{comparison.event_count:,} keyspace events equal those of Redis")
 
 
 def add_options(parser):

@@ -10,6 +10,9 @@ In a template, a word of one letter is a placeholder:
     f F           a score that is exact in binary, a score at the edge of the range
     e n g o T     a stream ID, a new stream ID, a group, a consumer, a Unix time far in the future
 
+A word in braces lists options, with "_" between the words of one option. A command gets up to four
+of them in any order, so they may repeat or conflict.
+
 OBJECT is missing because its replies depend on a value's history. INCRBYFLOAT gets only numbers
 that are exact in binary, because kvd adds in decimal and Redis does not.
 """
@@ -149,6 +152,38 @@ XDELEX t ACKED IDS 2 e e|XDELEX x DELREF IDS 1 e|XTRIM t MAXLEN c ACKED|XTRIM t 
 XADD t KEEPREF MAXLEN 9 n m m|XADD t ACKED MAXLEN 5 n m m
 """)
 
+#: They are compared only with Redis.
+COMBINATIONS = _templates("""
+SET x v {NX,XX,GET,EX_900,PX_900000,EXAT_T,PXAT_1,KEEPTTL,IFEQ_v,IFNE_v,IFDEQ_D}
+GETEX k {EX_900,PX_900000,EXAT_T,PXAT_1,PERSIST}|MSETEX 2 k v x v {NX,XX,EX_900,EXAT_T,KEEPTTL}
+INCREX k {BYINT_i,SATURATE,LBOUND_j,UBOUND_i,EX_900,PXAT_1,PERSIST,ENX}
+INCREX d0 BYFLOAT f {SATURATE,LBOUND_f,UBOUND_f,EXAT_T,PERSIST,ENX}
+EXPIREAT x T {NX,XX,GT,LT}|EXPIRE x -1 {NX,XX,GT,LT}|COPY x x {REPLACE,DB_0}
+LCS k k {LEN,IDX,MINMATCHLEN_j,WITHMATCHLEN}|BITCOUNT k j j {BIT,BYTE}|BITPOS k 0 j {j,BIT,BYTE}
+BITFIELD k {GET_u4_c,SET_i5_c_j,INCRBY_u3_c_j,OVERFLOW_SAT,OVERFLOW_WRAP}
+HEXPIREAT h T {NX,GT} FIELDS 2 m m|HGETEX h {EXAT_T,PXAT_1,PERSIST} FIELDS 2 m m
+HSETEX h {FNX,FXX,EXAT_T,KEEPTTL} FIELDS 2 m v m v|HSCAN ordered 0 {MATCH_-*,COUNT_2,NOVALUES}
+LPOS l m {RANK_j,COUNT_j,MAXLEN_j}|LMPOP 2 l x LEFT {COUNT_c}|BLMPOP 0.001 2 l l RIGHT {COUNT_c}
+LMOVE l l LEFT LEFT|BLMOVE l l RIGHT RIGHT 0.001|SINTERCARD 2 s s {LIMIT_j}
+SORT l ALPHA {ASC,DESC,LIMIT_j_j,BY_nothing,STORE_x}|SORT y {ASC,DESC,LIMIT_j_j,STORE_l}
+SORT_RO z {ALPHA,DESC,LIMIT_j_j,BY_nothing}
+ZADD z {NX,XX,GT,LT,CH,INCR} f m|ZADD z {NX,XX,GT,LT,CH} f m f m|ZMPOP 2 z x MAX {COUNT_c}
+BZMPOP 0.001 2 z z MAX {COUNT_c}|ZRANGE z j j {BYSCORE,REV,LIMIT_j_j,WITHSCORES}
+ZRANGESTORE x z j j {BYSCORE,REV,LIMIT_j_j,WITHSCORES}|ZRANGE z - + {BYLEX,BYSCORE,WITHSCORES}
+ZRANGEBYSCORE z f f {WITHSCORES,LIMIT_j_j,REV}|ZREVRANGE z j j {WITHSCORES,LIMIT_j_j,BYSCORE}
+ZUNION 2 z s {WEIGHTS_f_f,AGGREGATE_MIN,AGGREGATE_SUM,WITHSCORES}|ZDIFF 2 z s {WITHSCORES}
+ZINTERSTORE x 2 z z {WEIGHTS_f_f,AGGREGATE_MAX,WITHSCORES}|ZINTERCARD 2 z s {LIMIT_j}
+GEOADD w {NX,XX,CH} f f m|GEORADIUS w f f 300 KM {ASC,DESC,COUNT_999,ANY,WITHDIST,WITHHASH}
+GEOSEARCH w FROMLONLAT f f BYRADIUS 300 KM {DESC,COUNT_999,ANY,WITHCOORD,WITHDIST,BYBOX_9_9_KM}
+GEOSEARCH w FROMLONLAT f f BYBOX 900 900 KM {FROMLONLAT_f_f,BYBOX_400_400_KM}
+XADD t {NOMKSTREAM,MAXLEN_c,MINID_e,LIMIT_c,DELREF,ACKED} n m m
+XTRIM t {MAXLEN_c,MINID_=_e,LIMIT_c,KEEPREF,ACKED}|XRANGE t - + {COUNT_j}
+XREAD {COUNT_j,NOACK} STREAMS t e|XREADGROUP GROUP g o {COUNT_j,NOACK} STREAMS t t > 0
+XGROUP CREATE t g e ENTRIESREAD j MKSTREAM|XSETID t n {ENTRIESADDED_90,MAXDELETEDID_e}
+XCLAIM t g o 0 e e {FORCE,JUSTID,RETRYCOUNT_j,IDLE_j,LASTID_e}|XAUTOCLAIM t g o 0 e {COUNT_j,JUSTID}
+XDELEX t {KEEPREF,DELREF,ACKED} IDS 2 e e|XINFO STREAM t {FULL,COUNT_j}
+""")
+
 VALKEY_ONLY = _templates("""
 ZSCAN z 0 COUNT 1000 NOSCORES|DELIFEQ k v|DELIFEQ x v
 GEOSEARCH w BYPOLYGON 3 -2.1 -2.2 3.3 0.1 0.4 3.6
@@ -175,6 +210,10 @@ _CHOICES = {
 }
 
 
+class Combination(list):
+    """The words of a command with random options. It may have several mistakes."""
+
+
 class Generator:
     """Fills in templates. The same seed gives the same commands."""
 
@@ -184,7 +223,14 @@ class Generator:
 
     def command(self, template):
         name, *words = template.split(" ")
-        return [name, *map(self._word, words)]
+        filled = [name, *(self._word(part) for word in words for part in self._options(word))]
+        return Combination(filled) if "{" in template else filled
+
+    def _options(self, word):
+        if not word.startswith("{"):
+            return [word]
+        chosen = self.random.choices(word[1:-1].split(","), k=self.random.randrange(5))
+        return [part for option in chosen for part in option.split("_")]
 
     def _word(self, word):
         if len(word) == 2 and word[0] == "(":
