@@ -27,7 +27,7 @@ public struct LuaLibrary: Sendable {
     private static func steps(in revision: LuaRevision) -> Int {
         switch revision {
         case .original: 250_000
-        case .boundedWork, .boundedCompilation: 500_000
+        case .boundedWork, .boundedCompilation, .largeScripts: 500_000
         }
     }
 
@@ -36,7 +36,7 @@ public struct LuaLibrary: Sendable {
         let reason =
             switch revision {
             case .original: "a library has \(steps) steps to register its functions"
-            case .boundedWork, .boundedCompilation:
+            case .boundedWork, .boundedCompilation, .largeScripts:
                 "the library took more than \(steps) steps to register its functions. Move the work into the functions"
             }
         return LuaSyntaxError("FUNCTION LOAD timeout: \(reason)")

@@ -38,7 +38,14 @@ public struct LuaMachine: ~Copyable {
     ///
     /// It is fixed for a machine, because scripts can observe how much memory the libraries take.
     package let hasRedis8Libraries: Bool
-    let limits: LuaLimits
+    /// The limits of the scripts that start from now on.
+    package var limits: LuaLimits
+    /// Whether the last script has ended with an error that Redis would not have raised.
+    package private(set) var endedAtLimit: Bool = false
+    var metLimits: LimitRecord = LimitRecord()
+    var listAnswer: ListAnswer = ListAnswer()
+    /// The steps that the running native function must not use.
+    var withheldSteps: Int = 0
     /// Built while native functions make a string.
     var output = Block<UInt8>()
 
@@ -110,6 +117,8 @@ public struct LuaMachine: ~Copyable {
     ) {
         if isRunning { reset() }
         heap.budget.revision = revision
+        heap.allow(limits.memory)
+        metLimits = LimitRecord()
         stepsLeft = limits.steps - min(spent, limits.steps)
         self.name = name
         self.random = Random(seed: random)
@@ -182,6 +191,9 @@ public struct LuaMachine: ~Copyable {
         }
     }
 
+    /// ``stepsLeft`` for a hot path. A getter that does not mutate makes another module copy the machine.
+    package mutating func remainingSteps() -> Int { stepsLeft }
+
     /// Takes steps away from the script, for what its host does for it: nobody is to wait longer for that.
     public mutating func charge(_ steps: Int) { stepsLeft -= min(steps, limits.steps) }
 
@@ -192,7 +204,8 @@ public struct LuaMachine: ~Copyable {
         case .finished(let count):
             event = .finished(reply(of: count > 0 ? stack[top - count] : .nil))
         }
-        if case .finished = event {
+        if case .finished(let reply) = event {
+            endedAtLimit = metLimits.explains(reply)
             reset()
         }
         return event

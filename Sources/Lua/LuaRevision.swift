@@ -4,7 +4,7 @@
 ///
 /// Replicas must stop a script at the same instruction and give the same reply. A released revision therefore never
 /// changes: a new charge or a new message needs a new revision.
-public enum LuaRevision: Sendable {
+public enum LuaRevision: Sendable, Comparable {
     /// The first rules. Some operations scan or copy any amount of data for a constant number of steps.
     case original
     /// Every operation is charged in proportion to the bytes and elements it touches, and stops when the steps run
@@ -13,6 +13,8 @@ public enum LuaRevision: Sendable {
     /// Compiling is charged for its work, and accepts every text that Lua 5.1 accepts. Memory that a failed operation
     /// has taken counts against the script's limit.
     case boundedCompilation
+    /// The rules for limits that allow seconds and gigabytes. The machine also reports whether a limit has ended a script.
+    case largeScripts
 
     /// The reply of a script that has exceeded its step limit.
     var stepLimitError: [UInt8] {
@@ -21,6 +23,10 @@ public enum LuaRevision: Sendable {
         case .boundedWork, .boundedCompilation:
             Array(
                 "ERR Script exceeded its step limit and was stopped. Do less work in one script"
+                    .utf8)
+        case .largeScripts:
+            Array(
+                "ERR Script exceeded its step limit and was stopped. Do less work in one script, or raise script-max-steps"
                     .utf8)
         }
     }

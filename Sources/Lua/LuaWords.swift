@@ -4,8 +4,13 @@
 ///
 /// Each element is a copy. ``withUnsafeWords(_:)`` copies nothing.
 public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
+    // Only the start of each array is in use. Overwriting the rest costs less than appending and removing.
     @usableFromInline var bytes: [UInt8] = []
     @usableFromInline var ends: [Int] = []
+    /// The number of words.
+    public private(set) var endIndex: Int = 0
+    /// The length of all words together.
+    public private(set) var byteCount: Int = 0
 
     /// Creates a command from its words.
     public init(_ words: [[UInt8]] = []) {
@@ -15,11 +20,8 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
     /// Always 0.
     @inlinable public var startIndex: Int { 0 }
 
-    /// The number of words.
-    @inlinable public var endIndex: Int { ends.count }
-
-    /// The length of all words together.
-    @inlinable public var byteCount: Int { bytes.count }
+    /// Whether two commands have the same words.
+    public static func == (a: LuaWords, b: LuaWords) -> Bool { a.elementsEqual(b) }
 
     /// A copy of a word.
     public subscript(index: Int) -> [UInt8] { Array(bytes[range(of: index)]) }
@@ -40,8 +42,18 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
 
     @inline(__always)
     mutating func append(_ word: UnsafeRawBufferPointer) {
-        unsafe bytes.append(contentsOf: word)
-        ends.append(bytes.count)
+        let start: Int = byteCount
+        byteCount += word.count
+        if byteCount > bytes.count {
+            bytes.removeLast(bytes.count - start)
+            unsafe bytes.append(contentsOf: word)
+        } else {
+            unsafe bytes.withUnsafeMutableBytes {
+                unsafe UnsafeMutableRawBufferPointer(rebasing: $0[start...]).copyMemory(from: word)
+            }
+        }
+        if endIndex < ends.count { ends[endIndex] = byteCount } else { ends.append(byteCount) }
+        endIndex += 1
     }
 
     mutating func append(_ word: ByteView) {
@@ -51,21 +63,26 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
 
     /// Appends the decimal digits of a number.
     mutating func append(_ number: Int64) {
-        if number < 0 { bytes.append(ASCII.minus) }
-        var power: UInt64 = 1
-        while number.magnitude / power >= 10 { power *= 10 }
-        while power > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(number.magnitude / power % 10))
-            power /= 10
+        var text: (UInt64, UInt64, UInt64) = (0, 0, 0)
+        unsafe withUnsafeMutableBytes(of: &text) { text in
+            var (start, rest): (Int, UInt64) = (text.count, number.magnitude)
+            repeat {
+                start -= 1
+                unsafe text[start] = UInt8(ascii: "0") + UInt8(rest % 10)
+                rest /= 10
+            } while rest > 0
+            if number < 0 {
+                start -= 1
+                unsafe text[start] = ASCII.minus
+            }
+            unsafe append(UnsafeRawBufferPointer(rebasing: text[start...]))
         }
-        ends.append(bytes.count)
     }
 
     /// Whether the storage is small enough to keep for the next command.
     var isSmall: Bool { bytes.count <= 16 << 10 && ends.count <= 1 << 10 }
 
     mutating func removeAll() {
-        bytes.removeAll(keepingCapacity: true)
-        ends.removeAll(keepingCapacity: true)
+        (byteCount, endIndex) = (0, 0)
     }
 }

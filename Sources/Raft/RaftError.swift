@@ -106,7 +106,7 @@ public enum ReadError: Error, Hashable, Sendable {
     case deadlineExceeded
     /// The caller cancelled the read.
     case cancelled
-    /// Too many reads are pending. Try again later.
+    /// Too many reads are pending, or the state machine was busy until the timeout. Try again later.
     case overloaded
     /// The member has stopped or is stopping.
     case stopped

@@ -20,7 +20,7 @@ import Testing
                 """
             let isRefused =
                 try kv.run("EVAL", text.bytes, "0".bytes)
-                == .error(KVError("ERR reply of script is too large"))
+                == .error(KVError("ERR reply of script is too large").afterRollback)
             #expect(isRefused, "\(item)")
         }
     }

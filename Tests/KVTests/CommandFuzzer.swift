@@ -46,7 +46,8 @@ struct CommandFuzzer {
     private static let scripts = [
         "return redis.call(unpack(ARGV))",
         "return cjson.encode({redis.pcall(unpack(ARGV)), math.random(99)})",
-        // How far it gets tells what the command is charged.
+        // The clock tells what the command is charged.
+        "for i = 1, 3 do redis.pcall(unpack(ARGV)) end return os.clock() * 2e8",
         "while true do redis.pcall(unpack(ARGV)) redis.pcall('INCR', 'turns') end",
     ]
     private static let paths =

@@ -43,7 +43,7 @@ private struct Work {
         let work = WorkProbe.measure { reply = bench.apply(script) }
         #expect(reply?.text == nil, "\(line)")
         let left = bench.store.scripting.preparedMachine().lua.stepsLeft
-        inScript = (work, LuaLimits().steps - left)
+        inScript = (work, bench.store.scripting.settings.stepLimit - left)
     }
 }
 

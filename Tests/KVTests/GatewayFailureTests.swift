@@ -62,7 +62,10 @@ import Testing
             ReadError.unavailable,
             "-CLUSTERDOWN no leader confirmed the read: retry, or send READONLY to allow stale reads; not executed"
         ),
-        (.overloaded, "-BUSY this member's read queue is full: retry later; not executed"),
+        (
+            .overloaded,
+            "-BUSY this member is busy with long commands or too many reads: retry later; not executed"
+        ),
         (.stopped, "-CLUSTERDOWN this member is shutting down: use another member; not executed"),
     ]) func `a read that can't be confirmed was not executed`(error: ReadError, reply: String) {
         let client = harness.connect()

@@ -166,7 +166,10 @@ extension StoreBench {
         #expect(try kv.eval("return redis.call('EXISTS', 'k')", by: "EVAL_RO") == .integer(0))
     }
 
-    @Test func `a script that takes too long is ended, and what it wrote stays`() throws {
+    @Test func `up to version 15, a script that takes too long is ended, and what it wrote stays`()
+        throws
+    {
+        kv.version = MachineVersion(15)
         let message =
             "ERR Script exceeded its step limit and was stopped. Do less work in one script"
         kv.limit(100_000)
@@ -189,6 +192,8 @@ extension StoreBench {
         let script = "EVAL local\ti=0;repeat\ti=i+1;until(i>20000)return(1) 0"
         let transaction = try `Transactions as commands of the store`.transaction(
             [], [script, script, "INCR n", script])
+        #expect(kv.apply(transaction).isRollback)
+        kv.version = MachineVersion(15)
         let ended = KVReply.error(
             KVError(
                 "ERR Script exceeded its step limit and was stopped. Do less work in one script"))

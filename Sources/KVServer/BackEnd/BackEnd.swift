@@ -63,7 +63,8 @@ package final class BackEnd {
         operations = OperatorRequests(member, memory, reads, writes, dataLimit)
         let info = InfoReport(
             member, memory, inFlight, dataLimit, pubSub, blocked, operations.saves)
-        admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info, operations)
+        admin = AdminRequests(
+            member, clients, reads, dataLimit, pubSub, blocked, info, operations, writes)
         notices = NoticeReceiver(
             clients: clients, memory: memory, pubSub: pubSub, watchers: watchers, blocked: blocked,
             tracking: tracking, operations: operations, admin: admin, exports: exports, locks: locks
@@ -244,6 +245,7 @@ package final class BackEnd {
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
         operations.observe(status)
         dataLimit.reconcile(status)
+        admin.scriptLimits.reconcile(status)
         exports.observe(status)
         // This decides which members' limits count, so it precedes eviction.
         service?.observe(status)

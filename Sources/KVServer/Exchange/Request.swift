@@ -200,6 +200,8 @@ enum ConfigChange {
     case maximumMemory(Int?)
     case evictionPolicy(EvictionPolicy)
     case keyEvents(KeyEvents?)
+    /// nil keeps a limit, and 0 restores its default.
+    case scriptLimits(steps: Int?, memory: Int?)
     case refusalLogLength(Int)
     case idleSeconds(UInt64)
     case slowMicroseconds(Int64), slowLogLength(Int)
@@ -221,6 +223,8 @@ enum ConfigParameter: String, CaseIterable {
     case evictionPolicy = "maxmemory-policy"
     case residentMemory = "resident-memory"
     case valueCache = "value-cache"
+    case scriptSteps = "script-max-steps"
+    case scriptMemory = "script-max-memory"
     case keyEvents = "notify-keyspace-events"
     case port
     case maximumValue = "proto-max-bulk-len"

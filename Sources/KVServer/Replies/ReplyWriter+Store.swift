@@ -204,7 +204,8 @@ extension ReadError {
         switch self {
         case .unavailable, .deadlineExceeded, .cancelled:
             "CLUSTERDOWN no leader confirmed the read: retry, or send READONLY to allow stale reads; not executed"
-        case .overloaded: "BUSY this member's read queue is full: retry later; not executed"
+        case .overloaded:
+            "BUSY this member is busy with long commands or too many reads: retry later; not executed"
         case .stopped: "CLUSTERDOWN this member is shutting down: use another member; not executed"
         }
     }

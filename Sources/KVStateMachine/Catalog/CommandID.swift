@@ -29,11 +29,28 @@ package import Raft
     }()
 
     private static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
-    /// Most of the same, to be found without a `String`.
-    private static let shortNamed: [CommandName: CommandID] = Dictionary(
-        uniqueKeysWithValues: all.filter {
-            $0.spec.name.utf8CodeUnitCount < CommandName.maximumLength
-        }.map { (CommandName($0.spec.name), $0) })
+    /// Most of the same, to be found without a `String`: a hash table with linear probing.
+    private static let shortNamed: [(name: CommandName, command: CommandID)?] = {
+        var table: [(name: CommandName, command: CommandID)?] = Array(
+            repeating: nil, count: 1 << tableBits)
+        for command in all where command.spec.name.utf8CodeUnitCount < CommandName.maximumLength {
+            let name: CommandName = CommandName(command.spec.name)
+            var slot: Int = name.slot(bits: tableBits)
+            while table[slot] != nil { slot = (slot + 1) % (1 << tableBits) }
+            table[slot] = (name, command)
+        }
+        return table
+    }()
+    private static var tableBits: Int { 11 }
+
+    private static func find(_ name: CommandName) -> CommandID? {
+        var slot: Int = name.slot(bits: tableBits)
+        while let entry = shortNamed[slot] {
+            if entry.name == name { return entry.command }
+            slot = (slot + 1) % (1 << tableBits)
+        }
+        return nil
+    }
 
     private static let numbered: [CommandID?] = {
         let highest = CommandSpec.all.reduce(0) { max($0, $1.number) }
@@ -65,7 +82,7 @@ package import Raft
     }
 
     init?(named name: UnsafeRawBufferPointer) {
-        let short: CommandID? = unsafe CommandName(name).flatMap { Self.shortNamed[$0] }
+        let short: CommandID? = unsafe CommandName(name).flatMap(Self.find)
         guard
             let found = unsafe short
                 ?? Self.named[String(decoding: name, as: UTF8.self).lowercased()]

@@ -163,7 +163,8 @@ package struct CommandSpec: Sendable {
             DatabaseCommands.all, DumpCommands.all, SortCommands.all, MessageCommands.all,
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
-            operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all, SearchCommands.all,
+            operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all,
+            ScriptSettingCommands.all, SearchCommands.all,
             CrossGroupCommands.all,
         ]).flatMap(\.self)
 }

@@ -38,7 +38,7 @@ package struct Keyspace: ~Copyable {
         (number, secret, clock) = (0, .none, LogClock())
         (allocator, lookups, sortLimit) = (SlabAllocator(), Lookups(), SortLimit())
         news = News()
-        hook = WriteHook(news)
+        hook = WriteHook(news, allocator)
         shards = Shards(secret, in: allocator)
     }
 
@@ -52,7 +52,7 @@ package struct Keyspace: ~Copyable {
         lookups = first.lookups
         sortLimit = first.sortLimit
         news = isVisible ? first.news : News()
-        hook = isVisible ? first.hook : WriteHook(news)
+        hook = isVisible ? first.hook : WriteHook(news, allocator)
         shards = first.makeShards()
     }
 
@@ -64,10 +64,13 @@ package struct Keyspace: ~Copyable {
     }
 
     /// Changes one key.
+    /// - Parameter part: See ``UndoLog/willWrite(_:_:part:in:)``.
     @inline(__always)
     private mutating func write<Result>(
-        _ key: Key, _ cause: WriteCause = .command, _ body: (inout Shard) -> Result
+        _ key: Key, at position: KeyTable.Position?, part: @autoclosure () -> Range<Int>? = nil,
+        _ cause: WriteCause = .command, _ body: (inout Shard) -> Result
     ) -> Result {
+        if hook.isUndoable { hook.undo.willWrite(key, position?.entry, part: part(), in: self) }
         let pending: WriteHook.PendingWrite? = announce(key, cause)
         let result: Result = body(&shards[key.hash])
         if let pending { hook.didChange(pending, in: self) }
@@ -78,6 +81,11 @@ package struct Keyspace: ~Copyable {
     private func announce(_ key: Key, _ cause: WriteCause) -> WriteHook.PendingWrite? {
         if case .command = cause, !hook.isListening { return nil }
         return hook.willChange(key, in: self, cause)
+    }
+
+    /// Reverses a write, after its ``Savepoint`` has stopped recording. Indexes see it, and watchers do not.
+    mutating func revert(_ key: Key, _ body: (inout Shard) -> Void) {
+        write(key, at: nil, .command, body)
     }
 
     // MARK: Keys
@@ -125,7 +133,7 @@ package struct Keyspace: ~Copyable {
     mutating func remove(
         _ key: Key, at position: KeyTable.Position, _ cause: WriteCause = .command
     ) {
-        write(key, cause) { $0.remove(at: position, key.hash) }
+        write(key, at: position, cause) { $0.remove(at: position, key.hash) }
     }
 
     /// Removes a key, if it exists.
@@ -138,19 +146,19 @@ package struct Keyspace: ~Copyable {
         entry: Entry, deadline: Int64?
     ) {
         let deadline: Int64? = position.entry.hasDeadline ? position.entry.deadline : nil
-        return (write(key) { $0.take(at: position, key.hash) }, deadline)
+        return (write(key, at: position) { $0.take(at: position, key.hash) }, deadline)
     }
 
     /// Adds a finished entry for a key that does not exist.
     mutating func adopt(_ entry: Entry, as key: Key, deadline: Int64?) {
         let revision: UInt32 = revision
-        write(key) { $0.adopt(entry, key.hash, deadline: deadline, revision: revision) }
+        write(key, at: nil) { $0.adopt(entry, key.hash, deadline: deadline, revision: revision) }
     }
 
     /// Gives a key a deadline, or takes it away.
     mutating func setDeadline(of key: Key, at position: KeyTable.Position, to deadline: Int64?) {
         let revision: UInt32 = revision
-        write(key) { shard in
+        write(key, at: position, part: 0..<0) { shard in
             let entry: Entry = shard.changeableEntry(
                 at: position, key.hash, canExpire: deadline != nil)
             shard.setDeadline(of: entry, key.hash, to: deadline, revision: revision)
@@ -185,7 +193,7 @@ package struct Keyspace: ~Copyable {
             return
         }
         let revision: UInt32 = revision
-        write(key) { shard in
+        write(key, at: position) { shard in
             guard let position else {
                 return shard.insert(key, value: value, deadline: deadline, revision: revision)
             }
@@ -201,7 +209,7 @@ package struct Keyspace: ~Copyable {
     mutating func store(_ key: Key, at position: KeyTable.Position?, _ value: ByteView) {
         passLong(value)
         let revision: UInt32 = revision
-        write(key) { shard in
+        write(key, at: position) { shard in
             guard let position else {
                 return shard.insert(key, value: value, deadline: nil, revision: revision)
             }
@@ -214,7 +222,7 @@ package struct Keyspace: ~Copyable {
         of key: Key, at position: KeyTable.Position?, with bytes: ByteView
     ) {
         let revision: UInt32 = revision
-        write(key) { shard in
+        write(key, at: position, part: 0..<0) { shard in
             guard let position else {
                 return shard.insert(key, value: bytes, deadline: nil, revision: revision)
             }
@@ -227,7 +235,9 @@ package struct Keyspace: ~Copyable {
         of key: Key, at position: KeyTable.Position, from offset: Int, with bytes: ByteView
     ) {
         let revision: UInt32 = revision
-        write(key) { $0.overwrite(at: position, key.hash, from: offset, bytes, revision: revision) }
+        write(key, at: position, part: offset..<offset + bytes.count) {
+            $0.overwrite(at: position, key.hash, from: offset, bytes, revision: revision)
+        }
     }
 
     // MARK: Collections
@@ -243,8 +253,17 @@ package struct Keyspace: ~Copyable {
         let tree: PackedTree =
             position?.entry.openCollection(type, in: shards[key.hash].epoch, allocator)
             ?? PackedTree(type, in: allocator)
+        let isUndoable: Bool = hook.isUndoable
+        if isUndoable, let old = position?.entry, old.isTree {
+            hook.undo.willEdit(tree, of: key, old, in: self)
+        }
         defer {
+            if tree.isRecorded { allocator.treeEdits.end(tree) }
             if tree.isChanged {
+                // A small collection was opened as a copy, so its entry is still unchanged.
+                if isUndoable, position?.entry.isTree != true {
+                    hook.undo.willWrite(key, position?.entry, in: self)
+                }
                 lookups.handledBytes &+= Self.bytesPerChange + Int(tree.copiedBytes)
                 let revision: UInt32 = revision
                 shards[key.hash].store(tree, key, at: position, revision: revision)
@@ -271,7 +290,7 @@ package struct Keyspace: ~Copyable {
     mutating func replace(_ key: Key, with tree: PackedTree, deadline: Int64? = nil) {
         remove(key)
         let revision: UInt32 = revision
-        write(key) { $0.store(tree, key, at: nil, deadline: deadline, revision: revision) }
+        write(key, at: nil) { $0.store(tree, key, at: nil, deadline: deadline, revision: revision) }
     }
 
     // MARK: All keys
@@ -280,7 +299,7 @@ package struct Keyspace: ~Copyable {
     mutating func exchangeKeys(with other: inout Shards) { swap(&shards, &other) }
 
     /// Raises the revisions of all keys, so that none is taken for a key of the same name from before a swap.
-    mutating func noteSwap() { swappedAt = clock.index }
+    mutating func noteSwap(at index: LogIndex) { swappedAt = index }
 
     /// Replaces the secret of a keyspace that has no keys.
     mutating func replaceSecret(by secret: PlaceSecret) {
@@ -314,7 +333,7 @@ package struct Keyspace: ~Copyable {
     mutating func adoptArrived(_ entry: Entry, as key: Key, deadline: Int64?) {
         // The lookup lets a growing table take its next step. It finds only a key that was routed wrongly.
         if let stray = shards[key.hash].find(key) { remove(key, at: stray, .slotArrival) }
-        write(key, .slotArrival) {
+        write(key, at: nil, .slotArrival) {
             $0.adopt(entry, key.hash, deadline: deadline, revision: entry.revision)
         }
     }

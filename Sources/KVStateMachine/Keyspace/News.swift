@@ -53,6 +53,8 @@ package final class News {
     /// Which of the entry's changes these are, counted from 0.
     @exclusivity(unchecked) private var numbers = 0..<0
     private var filled = Queue<Changes>()
+    /// How often the changes have been too many to keep.
+    private var overflowCount: Int = 0
 
     /// What the running command has reported for its keyspace notifications.
     @safe @exclusivity(unchecked) var hint: EventHint = EventHint()
@@ -112,6 +114,39 @@ package final class News {
     /// Withdraws the messages of a transaction that has been refused after its commands ran.
     func dropMessages(after count: Int, of index: LogIndex) {
         messages.removeLast(messageCount(of: index) - count)
+    }
+
+    /// How much had been noted at a ``Savepoint``.
+    struct Mark {
+        fileprivate let messageCount: Int
+        fileprivate let messageBytes: Int
+        fileprivate let partCount: Int
+        fileprivate let byteCount: Int
+        fileprivate let numbers: Range<Int>
+        fileprivate let overflowCount: Int
+    }
+
+    func mark(at index: LogIndex) -> Mark {
+        unsafe Mark(
+            messageCount: messageCount(of: index),
+            messageBytes: index == self.index ? messageBytes : 0, partCount: filled.count,
+            byteCount: changes.bytes.count, numbers: numbers, overflowCount: overflowCount)
+    }
+
+    /// Withdraws the messages and the changes that follow a mark of the same entry.
+    func withdraw(after mark: Mark, at index: LogIndex) {
+        dropMessages(after: mark.messageCount, of: index)
+        if index == self.index { messageBytes = mark.messageBytes }
+        guard overflowCount == mark.overflowCount else {
+            // If the entry had earlier changes, they have been dropped too, and watchers have to start over.
+            return mark.numbers.upperBound > 0 ? forget() : removeChanges()
+        }
+        if filled.count > mark.partCount {
+            unsafe changes.bytes = filled[mark.partCount].bytes
+            filled.removeLast(filled.count - mark.partCount)
+        }
+        unsafe changes.bytes.removeLast(changes.bytes.count - mark.byteCount)
+        unsafe numbers = mark.numbers
     }
 
     /// Takes the messages of the entry that was applied last.
@@ -226,11 +261,16 @@ package final class News {
         unsafe numbers = numbers.upperBound..<numbers.upperBound
     }
 
-    /// Says of all databases that they are others than before: whoever watches looks at them anew.
-    private func forget() {
+    private func removeChanges() {
         filled.removeAll()
         unsafe changes.bytes.removeAll(keepingCapacity: true)
         unsafe numbers = 0..<0
+    }
+
+    /// Says of all databases that they are others than before: whoever watches looks at them anew.
+    private func forget() {
+        overflowCount += 1
+        removeChanges()
         for database in 0..<KVStore.databaseCount { note(.replaced, in: UInt8(database)) }
     }
 

@@ -45,7 +45,13 @@ final class WriteHook {
     private var observers: [any WriteObserver] = []
     private var recorder: ChangeRecorder
 
-    init(_ news: News) { recorder = ChangeRecorder(news) }
+    /// True from a ``Savepoint`` to its end. Each write is then recorded in ``undo``.
+    @safe @exclusivity(unchecked) var isUndoable: Bool = false
+    let undo: UndoLog
+
+    init(_ news: News, _ allocator: SlabAllocator) {
+        (recorder, undo) = (ChangeRecorder(news), UndoLog(allocator))
+    }
 
     func add(_ observer: any WriteObserver) {
         observers.append(observer)

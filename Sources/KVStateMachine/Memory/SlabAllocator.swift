@@ -39,6 +39,8 @@
     @safe @exclusivity(unchecked) private var pass = 1
     /// Bytes that tree nodes take on the Swift heap. The nodes keep this figure up to date.
     @safe @exclusivity(unchecked) var nodeBytes = 0
+    /// Trees reach the record of their edits through here, so that they need no reference of their own.
+    let treeEdits: TreeEdits = TreeEdits()
 
     /// The cache whose values take blocks of this allocator; nil if all values stay in memory.
     @safe @exclusivity(unchecked) var cache: ValueCache? {

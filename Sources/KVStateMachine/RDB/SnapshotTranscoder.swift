@@ -162,7 +162,7 @@ struct SnapshotTranscoder {
         case .databaseCount:
             let left: UInt8 =
                 if let databasesLeft { databasesLeft } else {
-                    try reader.read() & ~SnapshotCodec.regionInDatabaseCount
+                    try reader.read() & SnapshotCodec.databaseCountBits
                 }
             (section, databasesLeft) = left > 0 ? (.database(nil), left - 1) : (.scriptCount, 0)
         case .scriptCount:

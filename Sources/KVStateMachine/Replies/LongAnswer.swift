@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftLua
+
 /// An answer that takes long to find: worked on in parts, while the store stays as it is.
 package final class LongAnswer {
     typealias Part = (borrowing Keyspace, inout Int) -> KVAnswer?
@@ -167,9 +169,14 @@ struct LoggedAnswer: StoreWork {
     /// See ``KVStore/execute(_:isInTransaction:steps:)``.
     private let isInTransaction: Bool
     private let semantics: Semantics
+    /// Set if the memory of a script limits the answer.
+    private let scriptLimits: LuaLimits?
 
     /// - Returns: nil if the answer can be given at once.
-    init?(_ answer: KVAnswer, isInTransaction: Bool, _ semantics: Semantics) {
+    init?(
+        _ answer: KVAnswer, isInTransaction: Bool, _ semantics: Semantics,
+        scriptLimits: LuaLimits? = nil
+    ) {
         switch answer {
         case .value, .reply: return nil
         case .later(let more): progress = .finding(more)
@@ -184,6 +191,7 @@ struct LoggedAnswer: StoreWork {
         }
         self.isInTransaction = isInTransaction
         self.semantics = semantics
+        self.scriptLimits = scriptLimits
     }
 
     static let bytesCopiedAtOnce = 8 << 10
@@ -199,7 +207,11 @@ struct LoggedAnswer: StoreWork {
         switch progress {
         case .finding(let answer):
             guard let found = answer.proceed(&steps, in: store) else { return nil }
-            if let refusal = store.refusal(of: found, isInTransaction: isInTransaction) {
+            if let scriptLimits {
+                guard found.byteCount <= scriptLimits.memory else {
+                    return .error(.scriptMemory(for: "the reply", scriptLimits))
+                }
+            } else if let refusal = store.refusal(of: found, isInTransaction: isInTransaction) {
                 return .error(refusal)
             }
             switch found {

@@ -13,6 +13,10 @@ struct ScriptEngine {
     var machine: ScriptMachine?
     /// The steps that the scripts of the current transaction have taken. Together they may take no more than one alone.
     var transactionSteps: Int?
+    /// Set by a script that a limit has stopped, until its transaction takes it.
+    var limitError: KVError?
+    var growth: ScriptGrowth = ScriptGrowth()
+    var settings: ScriptSettings = ScriptSettings()
     private var secret: PlaceSecret = .none
     private let clock: LogClock
     private let lookups: Lookups
@@ -28,14 +32,18 @@ struct ScriptEngine {
 
     /// The rules for scripts, and the wording of their errors, in the active machine version.
     var revision: LuaRevision {
+        if semantics.has(.scriptSettings) { return .largeScripts }
         if semantics.has(.boundedCompilation) { return .boundedCompilation }
         return semantics.has(.boundedWork) ? .boundedWork : .original
     }
 
     /// The machine, set up for the active machine version.
-    mutating func preparedMachine() -> ScriptMachine {
+    /// - Parameter limits: Those of a script. Function libraries register under the fixed default, also when they are restored.
+    mutating func preparedMachine(_ limits: LuaLimits = LuaLimits()) -> ScriptMachine {
         let machine: ScriptMachine = machine ?? ScriptMachine(secret: secret)
-        machine.use(revision, hasRedis8Libraries: semantics.has(.redis8Scripting))
+        machine.use(
+            revision, hasRedis8Libraries: semantics.has(.redis8Scripting),
+            limits: semantics.has(.scriptSettings) ? limits : LuaLimits())
         self.machine = machine
         return machine
     }
@@ -61,7 +69,7 @@ struct ScriptEngine {
         var meter: CompileMeter = CompileMeter()
         let result: Result<Compiled, KVError> = Result { () throws(KVError) in try body(&meter) }
         let excess: Int = meter.steps / ScriptRun.stepsOfMicrosecond - prepaid
-        if excess > 0, revision == .boundedCompilation {
+        if excess > 0, revision >= .boundedCompilation {
             lookups.handledBytes += excess * 1024
             try charge(microseconds: meter.steps / ScriptRun.stepsOfMicrosecond, prepaid: prepaid)
         }
@@ -73,9 +81,10 @@ struct ScriptEngine {
     mutating func charge(microseconds: Int, prepaid: Int = 0) throws(KVError) {
         let steps: Int = microseconds * ScriptRun.stepsOfMicrosecond
         transactionSteps? += steps - prepaid * ScriptRun.stepsOfMicrosecond
-        let taken: Int = min(transactionSteps ?? steps, LuaLimits().steps)
+        let limit: Int = semantics.has(.scriptSettings) ? settings.stepLimit : LuaLimits().steps
+        let taken: Int = min(transactionSteps ?? steps, limit)
         preparedMachine().ended(after: taken)
-        guard transactionSteps ?? 0 <= LuaLimits().steps else {
+        guard transactionSteps ?? 0 <= limit else {
             throw .transactionOutOfSteps(revision)
         }
     }

@@ -11,10 +11,20 @@ extension KVError {
     static let scriptTooLong = KVError(
         "TOOLARGE the script is longer than the limit of \(ScriptCache.longestText) bytes")
 
+    static let scriptDisplaced: KVError = KVError(
+        "BUSY the script was stopped early, because a script before it was too large: retry later"
+    )
+
+    static func scriptMemory(for purpose: String, _ limits: LuaLimits) -> KVError {
+        KVError(
+            "TOOLARGE \(purpose) needs more than the \(limits.memory) bytes of script-max-memory; use less data in one script"
+        )
+    }
+
     static func libraryTooLong(_ revision: LuaRevision) -> KVError {
         switch revision {
         case .original: KVError("TOOLARGE a script may have \(ScriptCache.longestText) bytes")
-        case .boundedWork, .boundedCompilation: scriptTooLong
+        case .boundedWork, .boundedCompilation, .largeScripts: scriptTooLong
         }
     }
 
@@ -24,7 +34,7 @@ extension KVError {
             KVError(
                 "TOOLARGE all libraries together may have \(limit) bytes; FUNCTION DELETE makes room"
             )
-        case .boundedWork, .boundedCompilation:
+        case .boundedWork, .boundedCompilation, .largeScripts:
             KVError(
                 "TOOLARGE function libraries would exceed the limit of \(limit) bytes. Remove one with FUNCTION DELETE"
             )
@@ -34,7 +44,7 @@ extension KVError {
     static func libraryPatternTooLong(_ revision: LuaRevision) -> KVError {
         switch revision {
         case .original: KVError("TOOLARGE the pattern is too long for so many libraries")
-        case .boundedWork, .boundedCompilation:
+        case .boundedWork, .boundedCompilation, .largeScripts:
             KVError(
                 "TOOLARGE matching the LIBRARYNAME pattern would take too long. Use a shorter pattern"
             )
@@ -45,7 +55,7 @@ extension KVError {
         switch revision {
         case .original:
             KVError("ERR the scripts and libraries of this transaction have taken too long")
-        case .boundedWork, .boundedCompilation:
+        case .boundedWork, .boundedCompilation, .largeScripts:
             KVError(
                 "ERR Scripts in this transaction exceeded their shared step limit. Split the transaction"
             )

@@ -3,88 +3,12 @@
 internal import Raft
 internal import SwiftRaftLua
 
-/// What scripts run on, one after the other; no part of the state.
-final class ScriptMachine {
-    /// What a client wants to be run.
-    enum Program {
-        case script(LuaScript)
-        case function(LuaLibrary.Function, of: LuaLibrary)
-
-        var flags: LuaScript.Flags? {
-            switch self {
-            case .script(let script): script.flags
-            case .function(let function, _): function.flags
-            }
-        }
-    }
-
-    var lua: LuaMachine
-    private let limits: LuaLimits
-    private let hashSeed: UInt64
-    /// The newest entry with a script, and how many others it has had before.
-    private var latest = (index: LogIndex.zero, place: UInt64(0))
-    /// Microseconds that the next one may take, going by the longest of late; as long as none was seen, by the limit.
-    private(set) var expectedTime = ScriptMachine.longestTime
-
-    /// As little is expected of none: the next may be another one, and a hundred under way are enough to be fast.
-    private static let shortestTime = 5000
-
-    /// Microseconds that any may take.
-    static var longestTime: Int { LuaLimits().steps / ScriptRun.stepsOfMicrosecond }
-
-    /// - Parameter secret: Keys the hashes of Lua's strings and tables, so that a client cannot choose colliding keys.
-    init(_ limits: LuaLimits = LuaLimits(), secret: PlaceSecret = .none) {
-        self.limits = limits
-        var random = SplitMix64(seed: ~secret.rawValue)
-        hashSeed = random.next()
-        lua = LuaMachine(limits: limits, seed: hashSeed, hasRedis8Libraries: true)
-    }
-
-    /// Selects the rules and the libraries for the scripts that start from now on.
-    func use(_ revision: LuaRevision, hasRedis8Libraries: Bool) {
-        if lua.hasRedis8Libraries != hasRedis8Libraries {
-            lua = LuaMachine(limits: limits, seed: hashSeed, hasRedis8Libraries: hasRedis8Libraries)
-        }
-        lua.revision = revision
-    }
-
-    /// - Parameter spent: Steps that other scripts of its transaction have taken.
-    /// - Returns: The steps of starting that count against the transaction too.
-    func start(
-        _ program: Program, keys: [[UInt8]], arguments: [[UInt8]], at index: LogIndex, spent: Int
-    ) -> Int {
-        let random = seed(at: index)
-        switch program {
-        case .script(let script):
-            lua.start(script, keys: keys, arguments: arguments, random: random, spent: spent)
-        case .function(let function, let library):
-            lua.start(
-                function, of: library, keys: keys, arguments: arguments, random: random,
-                spent: spent)
-        }
-        return lua.revision == .original ? 0 : max(0, limits.steps - spent) - lua.stepsLeft
-    }
-
-    /// Notes how many steps a script has taken.
-    func ended(after steps: Int) {
-        let time = min(steps / ScriptRun.stepsOfMicrosecond, Self.longestTime)
-        expectedTime = max(time, expectedTime - expectedTime / 128, Self.shortestTime)
-    }
-
-    /// What the next script's random numbers follow from: another one each time, and the same on all members.
-    private func seed(at index: LogIndex) -> UInt64 {
-        latest = (index, index == latest.index ? latest.place + 1 : 0)
-        return ValueDigest.folded(
-            index.rawValue ^ 0x9E37_79B9_7F4A_7C15, latest.place ^ 0xC2B2_AE3D_27D4_EB4F)
-    }
-}
-
 /// A script on its way from one command to the next.
 struct ScriptRun: StoreWork {
     private let machine: ScriptMachine
     /// How many steps it had when it began.
     private let steps: Int
-    private let rights: Rights
+    private let rights: ScriptRights
     /// Whose commands they are; nil if he may do everything.
     private let caller: User?
     /// Where its commands are carried out.
@@ -92,100 +16,78 @@ struct ScriptRun: StoreWork {
     private var hasWritten = false
     private var callCount: UInt32 = 0
     /// What the command has left to do that the script waits for.
-    private var work: (any StoreWork)?
+    private var work: (any StoreWork)? { didSet { hasWork = work != nil } }
+    /// Checked for every command. Looking at the work itself would copy it.
+    private var hasWork: Bool = false
     private var isReading = false
     /// The command that the script has called, while it waits for its values.
     private var waiting: KVCommand?
     /// Set in a transaction across groups.
     private var workspace: Workspace?
 
-    // In steps of Lua, of which the machine makes about 200 in a microsecond. What commands cost has to be counted, and the
-    // same on all members: else scripts could take any time.
+    /// The elements of a long reply that the script has yet to get.
+    private var feed: ElementFeed?
+    private let costs: ScriptCosts
+    /// Set by the first write, unless the script is part of a transaction.
+    private var savepoint: Savepoint?
+    /// Set when the script has ended.
+    private var outcome: (reply: KVReply, isUndone: Bool)?
+
+    /// The machine makes about this many steps of Lua in a microsecond.
     static let stepsOfMicrosecond = 200
-    private static let stepsOfCommand = 300
     /// For one part of a command that takes long, in its own steps.
     private static let stepsOfPart = 256
-    private static let stepsOfLongRead = 10
-    private static let stepsOfLongWrite = 300
-    /// For an element that is gone through, and for one that is answered.
-    private static let stepsOfElement = 8
-    private static let stepsOfItem = 100
-
-    /// The most bytes that a read may answer a script with: any value.
-    private static let longestAnswer = KVStore.maximumValueBytes + 1024
-    /// The most replies that a script gets of one command: it gets them in one go.
-    private static let mostItems = 1 << 18
-
-    /// What a script may do.
-    struct Rights {
-        let mayWrite: Bool
-        let mayAddData: Bool
-
-        /// - Parameters:
-        ///   - flags: What the script says of itself.
-        ///   - lacksRoom: Whether there is no room for more data.
-        init(_ flags: LuaScript.Flags?, mayWrite: Bool, lacksRoom: Bool) throws(KVError) {
-            let allowsFull = flags?.contains(.allowOOM) ?? false
-            let promisesNoWrites = flags?.contains(.noWrites) ?? false
-            if flags != nil, !promisesNoWrites {
-                guard mayWrite else {
-                    throw KVError(
-                        "ERR Can not execute a script with write flag using *_ro command.")
-                }
-                guard !lacksRoom || allowsFull else {
-                    throw KVError(
-                        "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
-                    )
-                }
-            }
-            self.mayWrite = mayWrite && !promisesNoWrites
-            mayAddData = !lacksRoom || allowsFull
-        }
-    }
 
     /// - Parameters:
     ///   - machine: Has started the script.
     ///   - startupSteps: What loading the script and its arguments took; counted as a part of the run.
     init(
-        on machine: ScriptMachine, _ rights: Rights, for caller: User?, database: UInt8,
+        on machine: ScriptMachine, _ rights: ScriptRights, for caller: User?, database: UInt8,
         startupSteps: Int
     ) {
         self.machine = machine
-        steps = machine.lua.stepsLeft + startupSteps
+        steps = machine.lua.remainingSteps() + startupSteps
+        costs = machine.lua.revision == .largeScripts ? .measured : .original
         self.rights = rights
         self.caller = caller
         self.database = database
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        if outcome != nil { return settle(&steps, on: &store) }
         while steps > 0 {
+            if let feed {
+                guard feed.isReady(in: store) else { return nil }
+                if feed.proceed(&steps, to: machine, store.semantics) { self.feed = nil }
+                continue
+            }
             if let command = waiting.take() {
-                let before: Int = machine.lua.stepsLeft
+                let before: Int = machine.lua.remainingSteps()
                 let reply: KVReply? = execute(command, isRead: isReading, on: &store)
                 if let reply {
                     answer(reply, store.semantics)
                 } else if waiting != nil {
                     return nil
                 }
-                steps -= 1 + (before - machine.lua.stepsLeft) / Self.stepsOfMicrosecond
+                steps -= 1 + (before - machine.lua.remainingSteps()) / Self.stepsOfMicrosecond
                 continue
             }
-            if let work, !store.isReady(for: work, Self.stepsOfPart) { return nil }
-            if var work = work.take() {
+            if hasWork, let work, !store.isReady(for: work, Self.stepsOfPart) { return nil }
+            if hasWork, var work = work.take() {
                 // What it is charged must not depend on how much is done at once here.
                 var left = Self.stepsOfPart
                 let reply = work.proceed(&left, on: &store)
                 steps -= max(Self.stepsOfPart - left, store.lookups.takeHandledSteps())
                 machine.lua.charge(
                     (Self.stepsOfPart - left)
-                        * (isReading ? Self.stepsOfLongRead : Self.stepsOfLongWrite))
+                        * (isReading ? costs.longRead : costs.longWrite))
                 if let reply { answer(reply, store.semantics) } else { self.work = work }
                 continue
             }
             // What commands take counts as well: they may take longer than the script.
-            let before = machine.lua.stepsLeft
+            let before = machine.lua.remainingSteps()
             defer {
-                steps -= max(1, (before - machine.lua.stepsLeft) / Self.stepsOfMicrosecond)
+                steps -= max(1, (before - machine.lua.remainingSteps()) / Self.stepsOfMicrosecond)
             }
             switch machine.lua.run(steps: min(steps, 1 << 32) * Self.stepsOfMicrosecond) {
             case .call(let words):
@@ -200,22 +102,70 @@ struct ScriptRun: StoreWork {
             case .mayCall(let words): machine.lua.answer(permission(for: words, in: store))
             case .log, .paused: continue
             case .finished(let reply):
-                let taken = self.steps - machine.lua.stepsLeft
-                store.scripting.transactionSteps? += taken
-                machine.ended(after: store.scripting.transactionSteps ?? taken)
-                return KVReply(reply)
+                finish(with: KVReply(reply), on: &store)
+                return settle(&steps, on: &store)
             }
         }
         return nil
     }
 
+    /// Decides whether the writes stay.
+    private mutating func finish(with reply: KVReply, on store: inout KVStore) {
+        let taken: Int = steps - machine.lua.remainingSteps()
+        store.scripting.transactionSteps? += taken
+        machine.ended(after: store.scripting.transactionSteps ?? taken)
+        guard machine.lua.endedAtLimit, case .error(var error) = reply else {
+            store.scripting.settings.noteReply(reply, afterSteps: taken, at: store.now)
+            return outcome = (reply, false)
+        }
+        if machine.lua.remainingSteps() <= 0,
+            let busy = store.scripting.settings.noteOverrun(
+                of: machine.lua.limits.steps, at: store.now)
+        {
+            error = busy
+        }
+        if store.scripting.transactionSteps != nil { store.scripting.limitError = error }
+        outcome = (.error(error.afterRollback), true)
+    }
+
+    /// Keeps or undoes the writes of a script that has ended.
+    private mutating func settle(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        guard let (reply, isUndone) = outcome else { return nil }
+        return savepoint?.end(undoing: isUndone, &steps, in: &store) ?? true ? reply : nil
+    }
+
     private func answer(_ reply: KVReply, _ semantics: Semantics) {
         let reply: KVReply = workspace?.finish(with: reply) ?? reply
+        if case .integer(let number) = reply { return machine.lua.answer(.integer(number)) }
+        if case .error(let error) = reply, error.isOwnLimit { machine.lua.noteLimit(error.text) }
         let count = reply.itemCount
-        machine.lua.charge(count * Self.stepsOfItem + reply.valueBytes / 4)
-        let tooLarge = KVReply.error(isReading ? .replyTooLarge : .replyGone)
-        let given = semantics.worded(count > Self.mostItems ? tooLarge : reply)
+        machine.lua.charge(count * costs.item + reply.valueBytes / costs.replyBytesPerStep)
+        let given = semantics.worded(
+            count > costs.maximumItems ? .error(isReading ? .replyTooLarge : .replyGone) : reply)
         machine.lua.answer(LuaReply(given, isRESP3: machine.lua.protocolVersion == 3, semantics))
+    }
+
+    /// Marks the refusal of a call that Redis would run. If the script does not handle it, its writes are undone.
+    private func own(_ error: KVError) -> KVError {
+        machine.lua.noteLimit(error.text)
+        return error
+    }
+
+    /// Opens the savepoint, and checks the limits that no gateway can check for a script.
+    private mutating func prepareWrite(_ command: CommandID, in store: inout KVStore)
+        throws(KVError)
+    {
+        if savepoint == nil, store.scripting.transactionSteps == nil {
+            savepoint = Savepoint(in: store)
+            store.scripting.growth = ScriptGrowth()
+        }
+        let taken: Int = machine.lua.limits.steps - machine.lua.remainingSteps()
+        guard store.scripting.growth.isDue(afterSteps: taken) else { return }
+        var growth: ScriptGrowth = store.scripting.growth
+        let refusal: KVError? = growth.refusal(
+            of: command, afterSteps: taken, machine.lua.limits, in: store)
+        store.scripting.growth = growth
+        if let refusal { throw refusal }
     }
 
     /// What `redis.acl_check_cmd` answers.
@@ -237,7 +187,7 @@ struct ScriptRun: StoreWork {
     }
 
     private func charge(for words: LuaWords) {
-        machine.lua.charge(Self.stepsOfCommand + words.byteCount / 16 * Self.stepsOfElement)
+        machine.lua.charge(costs.call + words.byteCount / 16 * costs.argumentBlock)
     }
 
     /// Carries out a command that the script has called.
@@ -282,21 +232,25 @@ struct ScriptRun: StoreWork {
                     "OOM command not allowed when used memory > 'maxmemory', or disks are full")
             }
             hasWritten = true
-            machine.lua.charge(command.spec.group.writeSteps)
+            machine.lua.charge(costs.write(command))
+            if store.semantics.has(.scriptRollback) { try prepareWrite(command, in: &store) }
         }
-        if store.semantics.has(.boundedWork) {
+        if words.count > 8, store.semantics.has(.boundedWork) {
             // Each further word may be a key or an element, however short it is.
-            let each = command.kind == .read ? Self.stepsOfCommand : command.spec.group.writeSteps
+            let each =
+                command.kind == .read ? ScriptCosts.original.call : command.spec.group.writeSteps
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
         command.database = database
         var encoded: KVCommand = try KVCommand(command, words, version: store.version)
         if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }
         if command.spec.usesIndexes, store.isSharded {
-            throw KVError("ERR scripts cannot use the indexes of a sharded cluster")
+            throw own(KVError("ERR scripts cannot use the indexes of a sharded cluster"))
         }
         if let sharding = store.sharding {
-            try sharding.checkSlot(ofScriptCall: encoded)
+            do throws(KVError) { try sharding.checkSlot(ofScriptCall: encoded) } catch {
+                throw own(error)
+            }
             workspace = sharding.workspace
         }
         return execute(encoded, isRead: command.kind == .read, on: &store)
@@ -320,19 +274,28 @@ struct ScriptRun: StoreWork {
             }
             // What takes long is only begun: how much is done of it at once must not differ between members.
             guard isRead else { return store.execute(&call, isInTransaction: true, steps: 0) }
-            let answer = store.answer(&call)
-            guard !answer.isFound || answer.byteCount <= Self.longestAnswer else {
-                return .error(.replyTooLarge)
-            }
-            guard let long = LoggedAnswer(answer, isInTransaction: true, store.semantics) else {
-                return KVReply(answer)
-            }
-            store.unfinished = long
-            return .null
+            return read(&call, in: &store)
         }
-        machine.lua.charge((store.lookups.passed - passed) * Self.stepsOfElement)
+        machine.lua.charge((store.lookups.passed - passed) * costs.element)
+        guard store.hasUnfinished else { return waiting == nil && feed == nil ? reply : nil }
         work = store.unfinished.take()
-        return work == nil && waiting == nil ? reply : nil
+        return nil
+    }
+
+    /// - Returns: The reply, which means nothing if ``feed`` or the store's unfinished work is set afterwards.
+    private mutating func read(_ call: inout CommandCall, in store: inout KVStore) -> KVReply {
+        let answer: KVAnswer = store.answer(&call)
+        let limits: LuaLimits? = store.semantics.has(.scriptSettings) ? machine.lua.limits : nil
+        if answer.isFound, answer.byteCount > limits?.memory ?? KVStore.maximumValueBytes + 1024 {
+            return .error(limits.map { .scriptMemory(for: "the reply", $0) } ?? .replyTooLarge)
+        }
+        guard
+            let long = LoggedAnswer(
+                answer, isInTransaction: true, store.semantics, scriptLimits: limits)
+        else { return KVReply(answer) }
+        if limits != nil, workspace == nil { feed = ElementFeed(answer, to: machine) }
+        if feed == nil { store.unfinished = long }
+        return .null
     }
 
     /// Answers a command that is the gateway's elsewhere.
@@ -362,7 +325,7 @@ struct ScriptRun: StoreWork {
             .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
             .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group, .forward:
-            throw .notInScript
+            throw own(.notInScript)
         }
     }
 }

@@ -106,9 +106,10 @@ enum ScriptCommands: CommandFamily {
             let caller = try caller(of: call.command, &words, among: store.users)
             guard keyCount <= words.count else { throw .syntax }
             let script = try find(&store, text)
-            let rights = try ScriptRun.Rights(
+            let rights = try ScriptRights(
                 script.flags, mayWrite: mayWrite, lacksRoom: call.command.lacksRoom)
-            let machine = store.scripting.preparedMachine()
+            let machine = store.scripting.preparedMachine(
+                store.scripting.settings.limits(at: store.now, within: store.limits))
             let startupSteps = machine.start(
                 script, keys: Array(words[..<keyCount]), arguments: Array(words[keyCount...]),
                 at: store.index, spent: store.scripting.transactionSteps ?? 0)

@@ -49,6 +49,8 @@ final class SearchIndexes: WriteObserver {
 
     private var indexes: [Index] = []
     private var discarded: [SearchIndex] = []
+    /// The catalog and the indexes at the ``Savepoint``, if they have been replaced since.
+    private var saved: (catalog: IndexCatalog, indexes: [Index])?
 
     func index(of definition: IndexDefinition) -> Index? {
         indexes.first { $0.contents.definition === definition }
@@ -62,6 +64,7 @@ final class SearchIndexes: WriteObserver {
 
     /// Keeps the indexes whose definitions stay, and begins to build the others.
     func replaceCatalog(by new: IndexCatalog, in keyspace: borrowing Keyspace) {
+        save(in: keyspace)
         if catalog.isEmpty, !new.isEmpty { keyspace.hook.add(self) }
         if new.isEmpty { keyspace.hook.remove(self) }
         catalog = new
@@ -74,6 +77,20 @@ final class SearchIndexes: WriteObserver {
                 old[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
                     ?? Index(definition, keyspace.secret)
             })
+    }
+
+    private func save(in keyspace: borrowing Keyspace) {
+        if keyspace.hook.isUndoable, saved == nil { saved = (catalog, indexes) }
+    }
+
+    /// After a rollback, the earlier indexes answer again without being rebuilt.
+    func endSavepoint(undoing isUndone: Bool, in keyspace: borrowing Keyspace) {
+        guard let old = saved.take(), isUndone else { return }
+        replaceIndexes(by: old.indexes)
+        let kept: Set<ObjectIdentifier> = Set(old.indexes.map { ObjectIdentifier($0.contents) })
+        discarded.removeAll { kept.contains(ObjectIdentifier($0)) }
+        replaceCatalog(by: old.catalog, in: keyspace)
+        hiddenUntil = -1
     }
 
     private func replaceIndexes(by new: [Index]) {
@@ -105,6 +122,7 @@ final class SearchIndexes: WriteObserver {
 
     func didReplaceKeys(of keyspace: borrowing Keyspace) {
         guard keyspace.number == 0 else { return }
+        save(in: keyspace)
         replaceIndexes(by: catalog.definitions.map { Index($0, keyspace.secret) })
     }
 
@@ -178,7 +196,7 @@ final class SearchIndexes: WriteObserver {
 
     /// Frees some of the memory of dropped indexes.
     func collectGarbage(_ steps: inout Int) {
-        while discarded.last?.dismantle(&steps) == true { discarded.removeLast() }
+        while saved == nil, discarded.last?.dismantle(&steps) == true { discarded.removeLast() }
         mayHaveWork = hasChanges || hasGarbage || unbuilt != nil
     }
 

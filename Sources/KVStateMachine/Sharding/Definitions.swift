@@ -14,13 +14,14 @@ package final class Definitions: Sendable {
     /// What the directory places its keys by.
     package let secret: UInt64
     /// The argument of `KV.DEFINE`: the version and the number of flushes in 8 bytes each, the functions, the indexes if
-    /// the top bit of that number says so, and the users if there are any.
+    /// the top bit of that number says so, the limits of scripts if the next bit does, and the users if there are any.
     private let encoded: [UInt8]
     private let scripts: [String: [UInt8]]
     private let texts: Set<[UInt8]>
     private let scriptsDigest: UInt64
 
     private static var hasIndexes: UInt64 { 1 << 63 }
+    private static var hasScriptLimits: UInt64 { 1 << 62 }
 
     package init(of store: borrowing KVStore, at index: LogIndex) {
         self.index = index
@@ -29,9 +30,14 @@ package final class Definitions: Sendable {
         var writer: ByteWriter = ByteWriter()
         writer.write(version)
         let catalog: IndexCatalog = store.search.catalog
-        writer.write((store.sharding?.scriptFlushes ?? 0) | (catalog.isEmpty ? 0 : Self.hasIndexes))
+        let settings: ScriptSettings = store.scripting.settings
+        var flagged: UInt64 = store.sharding?.scriptFlushes ?? 0
+        if !catalog.isEmpty { flagged |= Self.hasIndexes }
+        if settings.steps != 0 || settings.memory != 0 { flagged |= Self.hasScriptLimits }
+        writer.write(flagged)
         store.scripting.libraries.write(to: &writer)
         if !catalog.isEmpty { writer.write(raw: catalog.encoded) }
+        if flagged & Self.hasScriptLimits != 0 { settings.writeSettings(to: &writer) }
         if !store.users.isEmpty { store.users.write(to: &writer) }
         encoded = writer.bytes
         scripts = store.scripting.scripts.texts
@@ -80,18 +86,21 @@ package final class Definitions: Sendable {
         var reader: ByteReader = ByteReader(encoded)
         do throws(DecodingFailure) {
             let (version, flagged): (UInt64, UInt64) = (try reader.read(), try reader.read())
-            let flushes: UInt64 = flagged & ~hasIndexes
+            let flushes: UInt64 = flagged & ~(hasIndexes | hasScriptLimits)
             guard version > state.definitionsVersion else { return }
             let libraries = try FunctionLibraries(
                 restoring: &reader, secret: store.databases.first.secret,
                 reusing: store.scripting.libraries.all)
             let catalog: IndexCatalog =
-                flagged == flushes
+                flagged & hasIndexes == 0
                 ? IndexCatalog()
                 : try IndexCatalog(restoring: &reader, reusing: store.search.catalog)
+            var settings: ScriptSettings = store.scripting.settings
+            _ = settings.set(steps: 0, memory: 0)
+            if flagged & hasScriptLimits != 0 { try settings.readSettings(from: &reader) }
             store.users = reader.remaining == 0 ? .empty : try UserTable(restoring: &reader)
             store.search.replaceCatalog(by: catalog, in: store.databases.first)
-            store.scripting.libraries = libraries
+            (store.scripting.libraries, store.scripting.settings) = (libraries, settings)
             if flushes != state.scriptFlushes { store.scripting.scripts = ScriptCache() }
             (state.definitionsVersion, state.scriptFlushes) = (version, flushes)
         } catch {
@@ -131,7 +140,7 @@ extension KVStore {
 extension ShardState {
     func digest(ofDefinitionsIn store: borrowing KVStore) -> UInt64 {
         store.users.digest &+ store.scripting.libraries.digest &* 3 &+ scriptFlushes
-            &+ store.search.digest
+            &+ store.search.digest &+ store.scripting.settings.settingsDigest
     }
 
     /// Raises the directory's version if the last command has changed its definitions.

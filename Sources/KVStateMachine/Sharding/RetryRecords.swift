@@ -9,6 +9,7 @@ package enum RetryIdentity: Sendable {
     case token(CommandToken)
 
     package var isSome: Bool { if case .none = self { false } else { true } }
+    package var isToken: Bool { if case .token = self { true } else { false } }
 }
 
 /// The replies that a sharded store keeps for retries of `KV.ONCE` and `KV.IDEM`.

@@ -6,6 +6,11 @@
 final class RemovedShards {
     var shards: Shards
     private var place = 0
+    /// True while the flush may still be undone.
+    var isHeld: Bool = false
+
+    /// Whether the keys must not be freed yet.
+    var isNeeded: Bool { isHeld || shards.isCaptured }
 
     init(_ shards: consuming Shards) { self.shards = shards }
 

@@ -52,6 +52,12 @@ struct DataLimits {
             command.expands ? !command.isScript : call.turn > 0 && command.makesDataGrow
         return isUnmeasured && databases.datasetBytes - margin > data
     }
+
+    /// Whether a script must not add more, because the keys are far beyond the memory that a member has for them.
+    func refusesKeys(in databases: borrowing Databases) -> Bool {
+        guard let limit = members.keys.smallest() else { return false }
+        return databases.sum { $0.shards.keyBytes } - margin / 4 > limit
+    }
 }
 
 extension KVStore {

@@ -140,34 +140,44 @@ struct Databases: ~Copyable {
     mutating func flush(_ position: UInt8) {
         let held: KVStore.Statistics = read(position) { $0.statistics }
         guard held.keys > 0 else { return }
-        var removed: Shards = first.makeShards()
+        let removed: RemovedShards = RemovedShards(first.makeShards())
+        changeLayout { $0.noteFlush(of: position, removed) }
         change(position) { keyspace in
             keyspace.hook.willReplaceKeys(of: keyspace)
-            keyspace.exchangeKeys(with: &removed)
+            keyspace.exchangeKeys(with: &removed.shards)
             keyspace.hook.didReplaceKeys(of: keyspace)
         }
         // A few keys are freed at once. Otherwise the backlog could grow faster than it is freed.
-        if held.allocatedBytes > Self.bytesFreedAtOnce || removed.isCaptured
-            || !removed.removedNodes.isEmpty
+        if held.allocatedBytes > Self.bytesFreedAtOnce || removed.isNeeded
+            || !removed.shards.removedNodes.isEmpty
         {
             // The pause that this causes is where earlier removals are freed.
             if !flushed.isEmpty { first.lookups.handledBytes &+= held.allocatedBytes }
-            flushed.append(RemovedShards(removed))
+            flushed.append(removed)
         }
     }
 
     /// Exchanges the keys of two databases.
     mutating func swap(_ one: UInt8, _ other: UInt8) {
         guard one != other else { return }
+        changeLayout { $0.noteSwap(one, other) }
         for number in [one, other] { change(number) { $0.hook.willReplaceKeys(of: $0) } }
         var shards: Shards = first.makeShards()
         for number in [one, other, one] { change(number) { $0.exchangeKeys(with: &shards) } }
         for number in [one, other] {
             change(number) { keyspace in
-                keyspace.noteSwap()
+                keyspace.noteSwap(at: keyspace.clock.index)
                 keyspace.hook.didReplaceKeys(of: keyspace)
             }
         }
+    }
+
+    /// Records a flush or a swap that may have to be undone.
+    private func changeLayout(_ body: (inout DatabaseLayout) -> Void) {
+        guard first.hook.isUndoable else { return }
+        var layout: DatabaseLayout = first.hook.undo.layout.take() ?? DatabaseLayout(of: self)
+        body(&layout)
+        first.hook.undo.layout = layout
     }
 
     /// Replaces the secret of a store that has no keys.

@@ -84,7 +84,7 @@ struct IncrementalSnapshot {
             return databases.change(position) { $0.withStorage(body) }
         }
         for removed in databases.flushed
-        where removed.shards.place == section && removed.shards.isCaptured {
+        where removed.shards.place == section && removed.isNeeded {
             return body(&removed.shards)
         }
         return nil

@@ -85,6 +85,7 @@ extension KVStore {
     public var stateHash: UInt64? {
         var sum: UInt64 = databases.sum { $0.digest } &+ databases.first.secret.digest
         sum &+= scripting.scripts.digest &+ scripting.libraries.digest &+ users.digest
+        sum &+= scripting.settings.digest
         sum &+= limits.digest &+ (sharding?.digest ?? 0) &+ revisionOffset &+ search.digest
         sum &+= UInt64(bitPattern: region.stamp) &* 0x94D0_49BB_1331_11EB
         let time =

@@ -11,7 +11,7 @@ struct Reclaimer {
         -> Bool
     {
         let allocator: SlabAllocator = databases.first.allocator
-        return snapshot?.isGivenUp == true || databases.flushed.contains { !$0.shards.isCaptured }
+        return snapshot?.isGivenUp == true || databases.flushed.contains { !$0.isNeeded }
             || databases.sum { $0.shards.removedNodes.isEmpty ? 0 : 1 } > 0
             || allocator.hasSurplusSlabs || wantsCompaction(allocator) && snapshot == nil
     }
@@ -19,7 +19,7 @@ struct Reclaimer {
     /// About how many bytes were removed and can be freed, but are not yet.
     static func backlog(in databases: borrowing Databases) -> Int {
         var sum: Int = databases.sum { $0.shards.removedNodes.byteCount }
-        for removed in databases.flushed where !removed.shards.isCaptured {
+        for removed in databases.flushed where !removed.isNeeded {
             sum += removed.byteCount
         }
         return sum
@@ -50,7 +50,7 @@ struct Reclaimer {
         for position in databases.positions where databases.exists(position) {
             guard databases.read(position, { $0.shards.removedNodes.free(&left) }) else { return }
         }
-        guard let last = databases.flushed.lastIndex(where: { !$0.shards.isCaptured }) else {
+        guard let last = databases.flushed.lastIndex(where: { !$0.isNeeded }) else {
             return
         }
         if databases.flushed[last].free(steps) { databases.flushed.remove(at: last) }

@@ -18,6 +18,8 @@ enum SnapshotCodec {
     static var indexesInFormat: UInt8 { 128 }
     /// The first byte has no flag left, so this one is added to the number of further databases.
     static var regionInDatabaseCount: UInt8 { 128 }
+    static var scriptSettingsInDatabaseCount: UInt8 { 64 }
+    static var databaseCountBits: UInt8 { 31 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -72,6 +74,7 @@ enum SnapshotCodec {
         ]
         let hasRegion: Bool =
             store.region.stamp != 0 || !store.isSharded && store.revisionOffset != 0
+        let hasSettings: Bool = store.scripting.settings != ScriptSettings()
         var outline: [[UInt8]] = []
         var writer: ByteWriter = ByteWriter()
         writer.write(sections.filter(\.isPresent).reduce(format) { $0 &+ $1.flag })
@@ -87,7 +90,10 @@ enum SnapshotCodec {
             outline.append(writer.bytes)
             writer = ByteWriter()
             if position == 0 {
-                writer.write(UInt8(positions.count - 1) | (hasRegion ? regionInDatabaseCount : 0))
+                var count: UInt8 = UInt8(positions.count - 1)
+                if hasRegion { count |= regionInDatabaseCount }
+                if hasSettings { count |= scriptSettingsInDatabaseCount }
+                writer.write(count)
             }
         }
         if !scripts.isEmpty { scripts.write(to: &writer) }
@@ -104,6 +110,7 @@ enum SnapshotCodec {
             writer.write(store.revisionOffset)
             writer.write(store.region.stamp)
         }
+        if hasSettings { store.scripting.settings.write(to: &writer) }
         writer.write(store.stateHash ?? 0)
         return outline + [writer.bytes]
     }
@@ -116,7 +123,7 @@ enum SnapshotCodec {
         try restoreKeys(of: &store.databases.first, from: &reader, isManifest: isManifest)
         var last: UInt8 = 0
         let others: UInt8 = try reader.read()
-        for _ in 0..<others & ~regionInDatabaseCount {
+        for _ in 0..<others & databaseCountBits {
             let (start, number): (Int, UInt8) = (reader.position, try reader.read())
             guard number > last, number < KVStore.databaseCount else {
                 throw DecodingFailure("a further database, not \(number)", at: start)
@@ -152,6 +159,9 @@ enum SnapshotCodec {
         }
         if others & regionInDatabaseCount != 0 {
             (store.revisionOffset, store.region.stamp) = (try reader.read(), try reader.read())
+        }
+        if others & scriptSettingsInDatabaseCount != 0 {
+            try store.scripting.settings.restore(from: &reader)
         }
         // A restored store assumes that the version of its definitions is current.
         if let state = store.sharding {
@@ -297,7 +307,7 @@ extension KVStore {
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
     /// | … | the keys of database 0 |
-    /// | 1 | how many others there are, and 128 more if an order stamp follows below |
+    /// | 1 | how many others there are, 128 more if an order stamp follows below, and 64 more for the limits of scripts |
     /// | … | for each its number in 1 and its keys |
     /// | … | the scripts, if there are any (``ScriptCache/write(to:)``) |
     /// | … | the users, if there are any (``UserTable/write(to:)``) |
@@ -307,6 +317,7 @@ extension KVStore {
     /// | … | in a sharded store, the revision offset in 8 and the rest (``ShardState/write(to:)``) |
     /// | … | the definitions and aliases of the indexes, if there are any |
     /// | 16 | the revision offset and the order stamp, if there is a stamp, or an offset in an unsharded store |
+    /// | 24 | the limits of scripts, unless they are those of a new store |
     /// | 8 | the state's hash |
     ///
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Raft
+internal import SwiftRaftLua
 
 /// Commands that take effect together or not at all, and on which condition: one command of the log.
 ///
@@ -146,20 +147,49 @@ struct TransactionProgress {
     /// How far the command there has come, if it is a long one.
     private var keys: KeysProgress?
     private var work: (any StoreWork)?
+    /// True for one group's part of a transaction across groups, which cannot be undone by itself.
+    private let isPart: Bool
+    private var hasBegun: Bool = false
+    private var savepoint: TransactionSavepoint?
+    /// Set when the commands have ended. An error undoes them.
+    private var outcome: KVReply?
+
+    init(isPart: Bool = false) { self.isPart = isPart }
 
     /// As outside a transaction: so many bytes may be dozens of short elements.
     private static let argumentBytesPerStep = 128
 
-    /// Carries out the next commands, unless a watched key has changed; one that fails stops no other.
+    /// Carries out the next commands, unless a watched key has changed; one that fails stops no other, unless it meets a limit of kvd.
     /// - Parameter steps: How many, about; fewer if they are long.
     /// - Returns: The answer, when all is done.
     mutating func executePart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {
-        if position == 0 { store.scripting.transactionSteps = 0 }
-        let reply = executeItems(of: call, steps, on: &store)
-        if reply != nil { store.scripting.transactionSteps = nil }
-        return reply
+        if !exchange(&hasBegun, with: true) {
+            (store.scripting.transactionSteps, store.scripting.growth) = (0, ScriptGrowth())
+            if !isPart, store.semantics.has(.scriptRollback) {
+                savepoint = TransactionSavepoint(for: call, in: store)
+            }
+        } else if position == 0, store.semantics.lacks(.scriptRollback) {
+            store.scripting.transactionSteps = 0
+        }
+        guard let reply = outcome ?? executeItems(of: call, steps, on: &store) else { return nil }
+        store.scripting.transactionSteps = nil
+        let isUndone: Bool = if case .error = reply { true } else { false }
+        var left: Int = max(1, steps)
+        if savepoint?.end(undoing: isUndone, &left, in: &store) ?? true { return reply }
+        outcome = reply
+        return nil
+    }
+
+    /// The error of the last command, if that has met a limit of kvd.
+    private func limitError(of command: CommandID, in store: inout KVStore) -> KVError? {
+        if let error = store.scripting.limitError.take() { return error }
+        guard case .error(let error) = replies.last else { return nil }
+        // A script can return any text. Only the refusal to compile it comes without ``ScriptEngine/limitError``.
+        let isLimit: Bool =
+            command.isScript ? error == .transactionOutOfSteps(.largeScripts) : error.isOwnLimit
+        return isLimit ? error : nil
     }
 
     /// Executes a transaction without a pause.
@@ -198,6 +228,12 @@ struct TransactionProgress {
                     left -= store.lookups.takeHandledSteps()
                     left -= reply.valueBytes / CommandCall.bytesPerStep
                     add(workspace?.finish(with: reply) ?? reply, to: its.command, store.semantics)
+                }
+                if savepoint != nil || workspace != nil && store.semantics.has(.scriptRollback),
+                    let error = limitError(of: its.command, in: &store)
+                {
+                    workspace?.fail(with: error.afterRollback)
+                    return .error(error.afterTransactionRollback)
                 }
             }
             position = call.position

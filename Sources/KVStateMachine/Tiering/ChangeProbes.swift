@@ -42,6 +42,10 @@ extension Elements {
         guard places.count < count else { return }
         require(places.prefix(1))
         guard type.layout == .scores else { return require(places.suffix(1)) }
+        if keepsFew(without: places, semantics) {
+            require(0..<places.lowerBound)
+            return require(places.upperBound - 1..<count)
+        }
         probeScores(at: requireSlice(of: places, at: .last, steps, semantics))
     }
 

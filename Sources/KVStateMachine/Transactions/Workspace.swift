@@ -178,6 +178,9 @@ final class Workspace {
         return reply
     }
 
+    /// Discards the results of the commands, and ends the transaction with an error.
+    func fail(with error: KVError) { failure = failure ?? .ended(.error(error)) }
+
     private func replay(_ command: KVCommand, on copy: Copy) {
         copy.replays.append(command)
         ship(command.byteCount)

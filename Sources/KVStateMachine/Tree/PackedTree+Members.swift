@@ -62,13 +62,24 @@ extension PackedTree {
         if let secondary {
             key.withScore { _ = secondary.put(name, $0) }
         } else if !isSmall {
-            let secondary = PackedTree(.nameIndex, in: allocator)
-            elements.visit {
-                secondary.put($0.name, $0.value)
-                return true
-            }
-            replaceSecondary(with: secondary)
+            indexScores()
         }
+    }
+
+    private func indexScores() {
+        let secondary = PackedTree(.nameIndex, in: allocator)
+        elements.visit {
+            secondary.put($0.name, $0.value)
+            return true
+        }
+        replaceSecondary(with: secondary)
+    }
+
+    /// Takes members out of a sorted set, and indexes the others again: see ``Elements/keepsFew(without:_:)``.
+    func removeMostMembers(_ places: Range<Int>) {
+        replaceSecondary(with: nil)
+        remove(places)
+        if !isSmall { indexScores() }
     }
 
     /// Takes an element out by its place, be it of a sorted set.

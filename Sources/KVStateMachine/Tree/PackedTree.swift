@@ -22,6 +22,8 @@ final class PackedTree {
     @safe @exclusivity(unchecked) var hasNewConsumer: Bool = false
     /// Whether the fields of a hash are in insertion order, as of ``prepareForEviction()``; nil without a ``ValueCache``.
     var isUnsortedHash: Bool?
+    /// True while ``TreeEdits`` has to be told of each change.
+    @safe @exclusivity(unchecked) var isRecorded: Bool = false
 
     /// Creates an empty collection.
     init(_ type: DataType, in allocator: SlabAllocator) { root = TreeNode(type, in: allocator) }
@@ -82,6 +84,7 @@ extension PackedTree {
     /// - Complexity: O(log n).
     func insert(_ element: ByteView, at place: Int) {
         precondition(place >= 0 && place <= count, "an element at place \(place) of \(count)")
+        if isRecorded { allocator.treeEdits.willInsert(at: place, in: self) }
         let its = Extent(element, type)
         var copied = 0
         let more = changeRoot { node in
@@ -116,16 +119,22 @@ extension PackedTree {
     @inline(__always)
     func overwrite(_ element: ByteView, at place: Int) {
         var copied = 0
-        changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
+        let isNoted: Bool = isRecorded && allocator.treeEdits.admit(self)
+        changeRoot { root in
+            Self.overwrite(element, at: place, in: root, &copied) { old in
+                if isNoted { root.allocator.treeEdits.noteOverwritten(old, at: place, in: self) }
+            }
+        }
         finishChange(copied)
     }
 
     private static func overwrite(
-        _ element: ByteView, at place: Int, in node: TreeNode, _ copied: inout Int
+        _ element: ByteView, at place: Int, in node: TreeNode, _ copied: inout Int,
+        _ look: (ByteView) -> Void
     ) {
-        if node.isPage { return node.overwrite(element, at: place) }
+        if node.isPage { return node.overwrite(element, at: place, look) }
         let (index, start, _) = node.branch(holding: place)
-        node.change(index, &copied) { overwrite(element, at: place - start, in: $0, &$1) }
+        node.change(index, &copied) { overwrite(element, at: place - start, in: $0, &$1, look) }
         node.sumUp()
     }
 
@@ -139,7 +148,14 @@ extension PackedTree {
             return removeAll()
         }
         var copied = 0
-        _ = changeRoot { remove(at: place, from: $0, &copied, look) }
+        let isNoted: Bool = isRecorded && allocator.treeEdits.admit(self)
+        _ = changeRoot { root in
+            guard isNoted else { return remove(at: place, from: root, &copied, look) }
+            return remove(at: place, from: root, &copied) { old in
+                root.allocator.treeEdits.noteRemoved(old.bytes, at: place, from: self)
+                look(old)
+            }
+        }
         finishChange(copied)
     }
 
@@ -175,6 +191,7 @@ extension PackedTree {
             "elements at \(places) of \(count)")
         guard places.count > 1 else { return places.isEmpty ? () : remove(at: places.lowerBound) }
         guard places.count < count else { return removeAll() }
+        if isRecorded { allocator.treeEdits.willRemove(places, from: self) }
         var copied = 0
         changeRoot { remove(places, from: $0, &copied) }
         finishChange(copied)
@@ -207,6 +224,7 @@ extension PackedTree {
 
     /// Replaces all elements, except those of the secondary tree.
     func replaceRoot(with new: TreeNode) {
+        if isRecorded { allocator.treeEdits.keepRoot(of: self) }
         drop(root)
         root = new
         isChanged = true
@@ -214,12 +232,14 @@ extension PackedTree {
 
     /// Gives a sorted set another index of scores, or none.
     func replaceSecondary(with new: PackedTree?) {
+        if isRecorded { allocator.treeEdits.keepSecondary(of: self) }
         if let secondary { drop(secondary.root) }
         secondary = new
     }
 
     /// Changes the tree of a hash's ``ExpiringFields``, which exists only while it has elements.
     func changeSecondary(_ body: (PackedTree) -> Void) {
+        if isRecorded { allocator.treeEdits.keepSecondary(of: self) }
         let tree: PackedTree = secondary ?? PackedTree(.orderedIndex, in: allocator)
         body(tree)
         if tree.isEmpty { removed += tree.takeRemoved() }

@@ -185,7 +185,7 @@ extension LuaMachine {
         let prepaid: Int = 200 + text.count * 20
         try spend(prepaid)
         let revision: LuaRevision = heap.budget.revision
-        let isMetered: Bool = revision == .boundedCompilation
+        let isMetered: Bool = revision >= .boundedCompilation
         var meter: CompileMeter = CompileMeter(limit: isMetered ? prepaid + stepsLeft : .max)
         let result: Result<Program, SyntaxFault> = Result { () throws(SyntaxFault) in
             try Program.compile(Source(text: text.array, name: name), in: revision, meter: &meter)

@@ -236,7 +236,7 @@ extension LuaMachine {
             return .results(2)
         case .search: return try search(call)
         // Replicas must read the same time, so the clock counts steps: about 200 million take a second.
-        case .clock: return try one(Value(Double(limits.steps - stepsLeft) / 2e8))
+        case .clock: return try one(Value(Double(limits.steps - stepsLeft - withheldSteps) / 2e8))
         case .markArrays:
             if call.count > 0 { jsonOptions.marksArrays = argument(call, 1).isTrue }
             return try one(Value(jsonOptions.marksArrays))

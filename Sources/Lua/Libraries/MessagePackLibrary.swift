@@ -186,7 +186,7 @@ extension LuaMachine {
     }
 
     private mutating func table(depth: Int) throws(Fault) -> Value {
-        guard depth < 1000 else { throw fault("stack overflow") }
+        guard depth < 1000 else { throw limitFault("stack overflow") }
         return try heap.table()
     }
 

@@ -24,6 +24,7 @@ struct Pattern {
     private var depth = 0
 
     static let mostCaptures = 32
+    static var tooComplex: String { "pattern too complex" }
     /// Up to how many bytes the description of one byte costs no more than any other.
     private static let shortDescription = 8
     private static let escape = UInt8(ascii: "%")
@@ -70,7 +71,7 @@ struct Pattern {
     private mutating func match(_ s: Int, _ p: Int) throws(Failure) -> Int? {
         depth += 1
         defer { depth -= 1 }
-        guard depth <= 200 else { throw .malformed("pattern too complex") }
+        guard depth <= 200 else { throw .malformed(Self.tooComplex) }
         var (s, p) = (s, p)
         while p < pattern.count {
             try count()

@@ -153,7 +153,7 @@ extension LuaMachine {
 
     /// What a command's reply is to the script.
     mutating func value(of reply: LuaReply, depth: Int = 0) throws(Fault) -> Value {
-        guard depth < Self.deepest else { throw fault("reply nested too deeply") }
+        guard depth < Self.deepest else { throw limitFault("reply nested too deeply") }
         stepsLeft -= 5
         switch reply {
         case .integer(let integer): return Value(Double(integer))
@@ -196,16 +196,16 @@ extension LuaMachine {
         do throws(Fault) {
             return try reply(of: value, depth: 0, &room)
         } catch {
-            if case .outOfSteps = error { return .error(heap.budget.revision.stepLimitError) }
+            if case .outOfSteps = error { return limitReply(heap.budget.revision.stepLimitError) }
             let message = room < 0 ? "reply of script is too large" : "reached lua stack limit"
-            return .error(Array("ERR \(message)".utf8))
+            return limitReply(Array("ERR \(message)".utf8))
         }
     }
 
     private mutating func reply(
         of value: Value, depth: Int, _ room: inout Int
     ) throws(Fault) -> LuaReply {
-        room -= 16
+        room -= revision >= .largeScripts ? 48 : 16
         guard depth < Self.deepest, room >= 0 else { throw .outOfMemory }
         try surcharge(10)
         switch value.kind {

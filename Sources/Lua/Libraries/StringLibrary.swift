@@ -95,7 +95,8 @@ extension LuaMachine {
 
     private mutating func pattern(_ text: ByteView, _ pattern: ByteView) -> Pattern {
         stepsLeft -= 30
-        return Pattern(pattern, in: text, steps: min(max(stepsLeft, 0), Self.mostPatternSteps))
+        let limit: Int = Self.mostPatternSteps + (revision >= .largeScripts ? 32 * text.count : 0)
+        return Pattern(pattern, in: text, steps: min(max(stepsLeft, 0), limit))
     }
 
     /// Finds a pattern, and takes what that costs.
@@ -111,7 +112,7 @@ extension LuaMachine {
             case .malformed(let message):
                 // The search for a closing bracket may have read the whole pattern.
                 try surcharge(pattern.pattern.count / 4)
-                throw fault(message)
+                throw message == Pattern.tooComplex ? limitFault(message) : fault(message)
             case .outOfSteps: throw .outOfSteps
             }
         }

@@ -29,7 +29,7 @@ extension LuaMachine {
     }
 
     private mutating func extendStack(_ end: Int) throws(Fault) {
-        guard end <= Self.stackSize else { throw fault("stack overflow") }
+        guard end <= Self.stackSize else { throw limitFault("stack overflow") }
         while stack.count < end { stack.append(.nil) }
     }
 
@@ -102,7 +102,8 @@ extension LuaMachine {
                 top = slot + 1 + count
                 stepsLeft -= 8
                 try prepareStack(top + 64)
-                switch try native(function, Call(first: slot + 1, count: count, then: then)) {
+                switch try boundedNative(function, Call(first: slot + 1, count: count, then: then))
+                {
                 case .results(let results):
                     return try deliver(from: top - results, count: results, then)
                 case .call(let newSlot, let newCount, let newThen):
@@ -121,6 +122,15 @@ extension LuaMachine {
             }
         }
         throw fault("C stack overflow")
+    }
+
+    /// Calls a native function. It cannot pause, so it gets only a part of a large step limit.
+    @inline(__always)
+    private mutating func boundedNative(_ function: Value, _ call: Call) throws(Fault) -> Outcome {
+        withheldSteps = max(0, stepsLeft - max(100_000_000, limits.steps / 4))
+        stepsLeft -= withheldSteps
+        defer { stepsLeft += withheldSteps }
+        return try native(function, call)
     }
 
     /// Calls a function in the place of the one that runs.
@@ -150,7 +160,7 @@ extension LuaMachine {
         // `redis.call` can be a metamethod, too, but who needs it?
         if try call(at: slot, count: third == nil ? 2 : 3, then) != nil {
             request = nil
-            throw fault("attempt to yield across metamethod/C-call boundary")
+            throw limitFault("attempt to yield across metamethod/C-call boundary")
         }
     }
 
@@ -205,8 +215,10 @@ extension LuaMachine {
         let error: Value
         switch fault {
         case .error(let value): error = value
-        case .outOfMemory: error = world.outOfMemory
-        case .outOfSteps: return .event(.finished(.error(heap.budget.revision.stepLimitError)))
+        case .outOfMemory:
+            error = world.outOfMemory
+            noteLimit(Array("not enough memory".utf8))
+        case .outOfSteps: return .event(.finished(limitReply(heap.budget.revision.stepLimitError)))
         }
         discardOutput()
         try surcharge(framesAboveScript)
@@ -231,7 +243,10 @@ extension LuaMachine {
             stack[frame.slot + 1] = frame.kind == .resume ? error : message(of: error)
             return try deliver(from: frame.slot, count: 2, frame.then)
         }
-        let reply = finalMessage(error, at: place)
+        var reply = finalMessage(error, at: place)
+        if case .outOfMemory = fault, revision >= .largeScripts {
+            reply += " The limit is script-max-memory, \(limits.memory) bytes.".utf8
+        }
         try surcharge(reply.count / 4)
         return .event(.finished(.error(reply)))
     }

@@ -18,7 +18,7 @@
         do throws(SyntaxFault) {
             return try Program(source, in: .basic, meter: &meter)
         } catch {
-            guard revision == .boundedCompilation else { throw error }
+            guard revision >= .boundedCompilation else { throw error }
             return try Program(source, in: .extended, meter: &meter)
         }
     }

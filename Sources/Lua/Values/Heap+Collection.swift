@@ -43,7 +43,8 @@ extension Heap {
         cells.sweep { _ in freed += Self.cellBytes }
         release(freed)
         rebuildChains(chains.count)
-        threshold = min(max(2 * bytes, Self.firstThreshold), 2 * limit)
+        let garbage: Int = budget.revision >= .largeScripts ? limit / 4 : limit
+        threshold = min(max(2 * bytes, Self.firstThreshold), limit + garbage)
         if bytes > limit { throw .outOfMemory }
     }
 

@@ -86,8 +86,11 @@ struct Heap: ~Copyable {
         arena.pin()
         pinnedBytes = bytes
         takings = 0
-        self.limit = bytes + min(limit, 1 << 40)
+        allow(limit)
     }
+
+    /// Sets the bytes that a script may use besides the pinned ones.
+    mutating func allow(_ bytes: Int) { limit = pinnedBytes + min(bytes, 1 << 40) }
 
     /// Frees all that came after ``pin(limit:)``.
     mutating func reset() {
@@ -137,7 +140,7 @@ struct Heap: ~Copyable {
         do throws(Fault) {
             try charge(count)
         } catch {
-            if budget.revision == .boundedCompilation { bytes += count }
+            if budget.revision >= .boundedCompilation { bytes += count }
             throw error
         }
     }

@@ -12,7 +12,7 @@ extension RaftCore {
     private func isLeaderAlive(at now: MonotonicTime) -> Bool {
         if role == .leader || now < promisedUntil { return true }
         guard let contact = leaderContact else { return false }
-        return now - contact < options.electionTimeoutMinimum
+        return now - contact < options.electionTimeoutMinimum || now < busyUntil
     }
 
     /// Whether it may have to lead: also if it is to lose its vote by an entry that is not committed yet. Those who stay

@@ -51,7 +51,7 @@ extension RaftCore {
                     ?? .zero
         }
         // CheckQuorum: a leader that nobody hears must not go on believing in itself (§6.2).
-        if now - heard >= options.electionTimeoutMaximum {
+        if now - heard >= options.electionTimeoutMaximum, now >= busyUntil {
             becomeFollower(of: nil, at: now, into: &effects)
             return
         }

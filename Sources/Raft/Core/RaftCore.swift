@@ -38,6 +38,8 @@ package struct RaftCore: Sendable {
 
     var random: SplitMix64
     var electionDeadline: MonotonicTime
+    /// Until then, a connected member may be silent because it applies a ``LongEntry``. That only delays elections.
+    var busyUntil: MonotonicTime = .zero
     /// When the leader was last heard; nil if there is none or its connection broke.
     var leaderContact: MonotonicTime?
     /// Until when it votes for nobody else: some leader may count on that. Nothing ends it before, but that leader's word.
@@ -214,6 +216,7 @@ extension RaftCore {
         guard now >= deadline else { return }
         switch role {
         case .leader: leaderDeadlinePassed(at: now, into: &effects)
+        case .follower where now < busyUntil && leaderContact != nil: restartElectionTimer(now)
         case .follower, .preCandidate, .candidate: startPreVote(at: now, into: &effects)
         }
     }

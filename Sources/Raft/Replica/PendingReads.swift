@@ -146,6 +146,14 @@ struct PendingReads: Sendable {
         take { $0.accepted <= time }
     }
 
+    /// The same for those that a leader has confirmed.
+    mutating func take(confirmedAndAcceptedBefore time: MonotonicTime) -> [UInt64] {
+        take { round in
+            guard case .confirmed = round.state else { return false }
+            return round.accepted <= time
+        }
+    }
+
     /// Takes all reads.
     mutating func close() -> [UInt64] { take { _ in true } }
 
@@ -190,9 +198,12 @@ struct PendingReads: Sendable {
     }
 
     /// When a round has to ask again or is given up; nil if none waits.
-    func deadline(timeout: Interval, retry: Interval?) -> MonotonicTime? {
+    /// - Parameter extended: Until when reads wait beyond the timeout.
+    func deadline(timeout: Interval, retry: Interval?, extended: MonotonicTime = .zero)
+        -> MonotonicTime?
+    {
         guard let first = rounds.first else { return nil }
-        var deadline = first.accepted + timeout
+        var deadline = max(first.accepted + timeout, extended)
         if let earliest = deadlines.next { deadline = min(deadline, earliest) }
         guard let retry else { return deadline }
         for round in rounds.elements {

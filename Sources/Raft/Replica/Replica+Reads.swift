@@ -86,8 +86,12 @@ extension Replica {
     var readDeadline: MonotonicTime? {
         // Without a leader to ask there is no point in waking up for it.
         reads.deadline(
-            timeout: options.readTimeout, retry: core.leader == nil ? nil : readRetry)
+            timeout: options.readTimeout, retry: core.leader == nil ? nil : readRetry,
+            extended: readsWaitUntil)
     }
+
+    /// Reads wait for a ``LongEntry``, as writes do.
+    private var readsWaitUntil: MonotonicTime { core.leader == nil ? .zero : core.busyUntil }
 
     /// Whether a read waits for nothing but that its leader's clock is caught up with.
     package var hasReadsAwaitingTime: Bool { reads.awaitTime(appliedThrough: applyQueue.applied) }
@@ -105,7 +109,14 @@ extension Replica {
         for read in reads.takeOverdue(at: now.monotonic) {
             output.unreadable.append((read, .deadlineExceeded))
         }
-        for read in reads.take(acceptedBefore: now.monotonic.minus(options.readTimeout)) {
+        let isExtended: Bool = now.monotonic < readsWaitUntil
+        let cutoff: MonotonicTime = now.monotonic.minus(options.readTimeout * (isExtended ? 20 : 1))
+        if isApplying || applyQueue.holdsReads, !gating.isHalted, currentStall == nil {
+            for read in reads.take(confirmedAndAcceptedBefore: cutoff) {
+                output.unreadable.append((read, .overloaded))
+            }
+        }
+        for read in reads.take(acceptedBefore: cutoff) {
             output.unreadable.append((read, .unavailable))
         }
     }

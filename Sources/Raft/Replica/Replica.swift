@@ -32,6 +32,7 @@ package struct Replica: Sendable {
     var admissions: Admissions
     var announcer: CommitAnnouncer = CommitAnnouncer()
     var applyQueue: ApplyQueue
+    var longEntry: LongEntry = LongEntry()
     var reads: PendingReads
 
     // The group.

@@ -12,6 +12,8 @@ public struct ReplicaOptions: Sendable, Hashable {
     /// How long to wait for a command that may be in the log before reporting an unknown outcome.
     public var proposalTimeout: Interval = .milliseconds(2900)
     /// How long a read waits before it fails as unavailable.
+    ///
+    /// While a member that has a leader applies one long entry, a read waits up to 20 times as long.
     public var readTimeout: Interval = .milliseconds(2900)
     /// The maximum bytes of recent entries to keep in memory.
     public var windowBytes = 64 << 20

@@ -212,9 +212,11 @@ extension NodeLane where Machine: ~Copyable {
             time = SystemClock.monotonicNanoseconds()
         } while !applying.isEmpty && time < start + Self.applyingNanoseconds
             && applyingWaits(at: now) == nil && !waitsForValues
-        member.replica?.hasApplied(for: Interval(nanoseconds: time - start))
+        let isHalfway: Bool = applier.isHalfway
+        member.replica?.hasApplied(
+            for: Interval(nanoseconds: time - start), isHalfway: isHalfway, at: now)
         lifecycle.mayHaveDeferredFrees = true
-        if applier.isHalfway { member.replica?.holdReads() }
+        if isHalfway { member.replica?.holdReads() }
         return true
     }
 

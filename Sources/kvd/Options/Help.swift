@@ -175,6 +175,10 @@ enum Help {
           --latency-tracking-info-percentiles LIST
                                       For INFO latencystats (default: 50 99 99.9).
           --acllog-max-len N          Entries in ACL LOG (default: 128).
+          --script-max-steps N        Set the cluster's step limit for one script
+                                      (default: 2000000000).
+          --script-max-memory BYTES   Set the cluster's memory limit for one script
+                                      (default: 1gi, or less on small members).
 
         Other options:
           --scrub-interval DURATION   Verify and repair all files this often; off does

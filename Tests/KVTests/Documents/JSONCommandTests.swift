@@ -273,7 +273,8 @@ extension StoreBench {
         func steps(_ command: String, _ path: String) throws -> Int {
             _ = try kv.show(
                 "EVAL", "return redis.pcall(ARGV[1], 'none', ARGV[2])", "0", command, path)
-            return LuaLimits().steps - kv.store.scripting.preparedMachine().lua.stepsLeft
+            return kv.store.scripting.settings.stepLimit
+                - kv.store.scripting.preparedMachine().lua.stepsLeft
         }
         for command in ["JSON.TYPE", "JSON.DEL"] {
             for end in ["", "?"] {

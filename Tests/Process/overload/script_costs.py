@@ -3,7 +3,7 @@
 
 Each of the scripts goes on until it is ended; that has to come about as soon as for an empty loop, or nearly so. Then a
 client sends hundreds of them and goes away. What others write gets through within seconds, and so do members that are
-killed with all of this in their logs.
+killed with all of this in their logs. The step limit is set to 100 million; `long_scripts.py` uses the default.
 """
 
 # [test]
@@ -166,9 +166,12 @@ def body(options):
     with Cluster(1) as cluster:
         cluster.start()
         with wire.Wire(cluster.leader().client_port, timeout=60) as connection:
+            connection.call("CONFIG", "SET", "script-max-steps", 10**8, "script-max-memory", "64mb")
             measure(connection, cluster.leader().process.pid, options.rounds)
     with Cluster() as cluster:
         cluster.start()
+        with cluster.leader().connect() as connection:
+            connection.call("CONFIG", "SET", "script-max-steps", 10**8)
         flood(cluster, options.clients, each=10, longest=30)
         cluster.wait_equal()
 

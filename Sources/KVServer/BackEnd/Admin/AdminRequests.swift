@@ -7,6 +7,7 @@ internal import Raft
 /// Answers ``AdminRequest``s, and owns the `ACL LOG`.
 final class AdminRequests {
     let control: ClientControl
+    let scriptLimits: ScriptLimitSettings
 
     private let member: MemberState
     private let reads: ReadBatcher
@@ -21,8 +22,9 @@ final class AdminRequests {
     init(
         _ member: MemberState, _ clients: ClientTable, _ reads: ReadBatcher, _ dataLimit: DataLimit,
         _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport,
-        _ operations: OperatorRequests
+        _ operations: OperatorRequests, _ writes: WriteBatcher
     ) {
+        scriptLimits = ScriptLimitSettings(member, writes)
         self.member = member
         control = ClientControl(member, clients)
         self.reads = reads
@@ -79,15 +81,18 @@ final class AdminRequests {
                 guard let bytes else { return ticket.refuse(ErrorText.noSnapshot) }
                 ticket.answer(byteCount: bytes.count + 16) { $0.bulk(bytes, to: &$1) }
             }
-        case .getConfig(let patterns): showConfig(patterns, ticket)
+        case .getConfig(let patterns):
+            guard patterns.contains(where: { $0.starts(with: "script".utf8) }) else {
+                return showConfig(patterns, ticket)
+            }
+            scriptLimits.catchUp { [self] in showConfig(patterns, ticket) }
         case .setConfig(let changes):
             for case .keep(let parameter, let wanted) in changes
             where wanted != value(of: parameter) {
                 return ticket.refuse(
                     ErrorText.configFailed(parameter.rawValue, "can't set immutable config"))
             }
-            for change in changes { apply(change) }
-            ticket.send(.output(.ok))
+            scriptLimits.set(changes, ticket, others: apply)
         case .operations(let request): operations.start(request, ticket)
         case .channels(let topic, let pattern):
             ticket.answer(words: pubSub.subscribers[topic].names(matching: pattern))
@@ -158,6 +163,7 @@ final class AdminRequests {
             member.diagnostics.latency.thresholdMilliseconds = threshold
         case .tracksLatency(let isOn): member.diagnostics.statistics.tracksLatency = isOn
         case .percentiles(let numbers): member.diagnostics.statistics.percentiles = numbers
+        case .scriptLimits: scriptLimits.configure(change)
         case .keep: break
         case .resetStatistics:
             member.diagnostics.statistics.reset()
@@ -186,6 +192,8 @@ final class AdminRequests {
         case .databases: String(member.view.routing == nil ? KVStore.databaseCount : 1)
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.configured ?? 0)
+        case .scriptSteps: String(scriptLimits.current.steps)
+        case .scriptMemory: String(scriptLimits.current.memory)
         case .clientMemory: String(member.options.clientMemory)
         case .evictionPolicy: dataLimit.policy.rawValue
         case .residentMemory: String(member.options.process.residentMemory?.limit ?? 0)

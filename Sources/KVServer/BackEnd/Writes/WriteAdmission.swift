@@ -56,14 +56,16 @@ final class WriteAdmission {
         var header: CommandID?
         if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
             let step = checkDataLimits(
-                command, hasIdentity: details != nil, byteCount: bytes.count, ticket,
+                command, hasToken: details?.identity.retryIdentity.isToken == true,
+                byteCount: bytes.count, ticket,
                 header: &header)
         {
             return step
         }
         if command.makesDataGrow, header == nil, dataLimit.keys.effective != nil,
             let step = unsafe checkKeyLimit(
-                command, hasIdentity: details != nil, bytes, ticket, header: &header)
+                command, hasToken: details?.identity.retryIdentity.isToken == true, bytes, ticket,
+                header: &header)
         {
             return step
         }
@@ -162,7 +164,7 @@ final class WriteAdmission {
     /// - Returns: nil if the command may be proposed.
     @inline(never)
     private func checkDataLimits(
-        _ command: LogCommand, hasIdentity: Bool, byteCount: Int, _ ticket: Ticket,
+        _ command: LogCommand, hasToken: Bool, byteCount: Int, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
         var text = ErrorText.diskFull
@@ -180,14 +182,14 @@ final class WriteAdmission {
             }
             text = ErrorText.outOfMemory
         }
-        return refuseGrowth(text, command, hasIdentity: hasIdentity, ticket, header: &header)
+        return refuseGrowth(text, command, hasToken: hasToken, ticket, header: &header)
     }
 
     /// - Parameter header: Set if the command is proposed with another id.
     /// - Returns: nil if the command may be proposed.
     @inline(never)
     private func checkKeyLimit(
-        _ command: LogCommand, hasIdentity: Bool, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
+        _ command: LogCommand, hasToken: Bool, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
         let isEvicting: Bool = dataLimit.keys.evicts && evictor.makeRoomForKeys()
@@ -205,18 +207,18 @@ final class WriteAdmission {
         case .refuseGrowth: break
         }
         return refuseGrowth(
-            ErrorText.keysDoNotFit, command, hasIdentity: hasIdentity, ticket, header: &header)
+            ErrorText.keysDoNotFit, command, hasToken: hasToken, ticket, header: &header)
     }
 
     /// Refuses a command that makes the data grow.
     /// - Returns: nil for a script, which is proposed with `header` instead.
     private func refuseGrowth(
-        _ text: String, _ command: LogCommand, hasIdentity: Bool, _ ticket: Ticket,
+        _ text: String, _ command: LogCommand, hasToken: Bool, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
-        // A script may be about to free memory, and the store keeps it from adding any. With an identity it is refused all
+        // A script may be about to free memory, and the store keeps it from adding any. With a token it is refused all
         // the same, because its retry would be a different command.
-        if command.id.isWritingScript, !hasIdentity {
+        if command.id.isWritingScript, !hasToken {
             header = command.id
             header?.lacksRoom = true
             return nil

@@ -66,6 +66,15 @@ enum ConfigCommands {
                 throw InvalidValue(reason: "argument must be a memory value")
             }
             return .maximumMemory(bytes == 0 ? nil : bytes)
+        case .scriptSteps:
+            let steps: Int = text == "0" ? 0 : try integer(text, in: ScriptSettings.stepRange)
+            return .scriptLimits(steps: steps, memory: nil)
+        case .scriptMemory:
+            guard let bytes = byteCount(text) else {
+                throw InvalidValue(reason: "argument must be a memory value")
+            }
+            if bytes != 0 { _ = try integer(String(bytes), in: ScriptSettings.memoryRange) }
+            return .scriptLimits(steps: nil, memory: bytes)
         case .evictionPolicy:
             guard let policy = EvictionPolicy(rawValue: text.lowercased()) else {
                 let names: String = EvictionPolicy.allCases.map(\.rawValue).joined(separator: ", ")
@@ -134,7 +143,7 @@ enum ConfigCommands {
         let digits = text.prefix { $0.isASCII && $0.isNumber }
         let units = [
             "": 1, "b": 1, "k": 1000, "kb": 1 << 10, "m": 1_000_000, "mb": 1 << 20,
-            "g": 1_000_000_000, "gb": 1 << 30,
+            "g": 1_000_000_000, "gb": 1 << 30, "ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30,
         ]
         guard let number = Int(digits), let unit = units[text.dropFirst(digits.count).lowercased()]
         else { return nil }

@@ -67,6 +67,12 @@ struct PoppedElements: LongWork {
 }
 
 extension Elements {
+    /// Whether a sorted set loses so many members, and keeps so few, that indexing the rest again is much less work.
+    func keepsFew(without places: Range<Int>, _ semantics: Semantics) -> Bool {
+        places.count >= 8192 && (1...1024).contains(count - places.count) && type.layout == .scores
+            && semantics.has(.scriptSettings) && byteCount - byteCount(of: places) <= 2 << 20
+    }
+
     /// The places of so many elements at an end, or of all if there are fewer.
     fileprivate func places(_ wanted: Int, at end: ListEnd) -> Range<Int> {
         let size = count
@@ -142,6 +148,11 @@ extension PoppedElements {
     ) -> Bool {
         let semantics = keyspace.semantics
         places = keyspace.changeAgain(key, type) { tree in
+            if tree.elements.keepsFew(without: places, semantics) {
+                tree.removeMostMembers(places)
+                steps -= 1 + tree.count + semantics.steps(forBytes: tree.byteCount)
+                return 0..<0
+            }
             // All of them at once is no work, nor is it where none has to be found by its name.
             let isQuick = places.count == tree.count || type.layout == .sequence
             let (part, byteSteps) =

@@ -16,7 +16,8 @@ struct EntryRoom {
         countsItems = semantics.has(.boundedWork)
         // A little is left for the keys of the streams.
         bytes = KVStore.maximumReplyBytes - (countsItems ? 1 << 20 : KVStore.maximumValueBytes)
-        itemBytes = call.turn > 0 ? 256 : call.isInTransaction ? KVReply.overhead : 0
+        let inScript: Int = semantics.has(.scriptSettings) ? KVReply.overhead : 256
+        itemBytes = call.turn > 0 ? inScript : call.isInTransaction ? KVReply.overhead : 0
     }
 
     /// Whether no further entry fits, however short.

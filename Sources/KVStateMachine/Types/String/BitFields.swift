@@ -83,7 +83,7 @@ extension CommandCall {
             }
             let (gets, sets) = (take("GET"), take("SET"))
             guard gets || sets || take("INCRBY") else { throw .syntax }
-            var field = try BitField(type: word(), offset: word(), overflow)
+            var field = try BitField(type: word(), offset: word(), overflow, semantics)
             if !gets {
                 guard let number = IntegerText.parse(try word()) else { throw .notAnInteger }
                 field.action = sets ? .set(number) : .add(number)
@@ -133,7 +133,9 @@ private struct BitField {
     private let overflow: Overflow
     var action = Action.get
 
-    init(type: ByteView, offset: ByteView, _ overflow: Overflow) throws(KVError) {
+    init(type: ByteView, offset: ByteView, _ overflow: Overflow, _ semantics: Semantics)
+        throws(KVError)
+    {
         isSigned = type.count > 0 && type[0] == UInt8(ascii: "i")
         guard type.count > 1, isSigned || type[0] == UInt8(ascii: "u"),
             let width = IntegerText.parse(type[1..<type.count]), width >= 1,
@@ -146,9 +148,13 @@ private struct BitField {
         self.width = Int(width)
         let isCounted = offset.count > 0 && offset[0] == UInt8(ascii: "#")
         let most = 8 * Int64(KVStore.maximumValueBytes)
-        guard let given = IntegerText.parse(offset[(isCounted ? 1 : 0)..<offset.count]),
+        let parsed: Int64? = IntegerText.parse(offset[(isCounted ? 1 : 0)..<offset.count])
+        guard let given = parsed,
             0..<most ~= given, given * (isCounted ? width : 1) <= most - width
-        else { throw KVError("ERR bit offset is not an integer or out of range") }
+        else {
+            let bits: Int64? = parsed.map { min(max($0, -1), 1 << 40) * (isCounted ? width : 1) }
+            throw .bitOffset(bits, semantics)
+        }
         self.offset = Int(given * (isCounted ? width : 1))
         self.overflow = overflow
     }

@@ -47,9 +47,10 @@ enum BitCommands: CommandFamily {
 
 extension CommandCall {
     fileprivate mutating func bitOffset() throws(KVError) -> Int {
-        guard let offset = IntegerText.parse(next()), offset >= 0,
+        let parsed: Int64? = IntegerText.parse(next())
+        guard let offset = parsed, offset >= 0,
             offset < 8 * Int64(KVStore.maximumValueBytes)
-        else { throw KVError("ERR bit offset is not an integer or out of range") }
+        else { throw .bitOffset(parsed, semantics) }
         return Int(offset)
     }
 

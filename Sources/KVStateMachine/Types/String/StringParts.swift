@@ -128,7 +128,7 @@ extension StringPartCommands {
         let length = position?.entry.valueLength ?? 0
         guard bytes.count > 0 else { return .integer(Int64(length)) }
         guard offset <= KVStore.maximumValueBytes - bytes.count else {
-            throw KVError("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+            throw .stringTooLong(Int64(offset) &+ Int64(bytes.count), keyspace.semantics)
         }
         keyspace.overwrite(key, from: offset, with: bytes)
         return .integer(Int64(max(length, offset + bytes.count)))

@@ -226,7 +226,7 @@ extension StringCommands {
         guard position?.entry.isString ?? true else { throw .wrongType }
         let length = (position?.entry.valueLength ?? 0) + bytes.count
         guard length <= KVStore.maximumValueBytes else {
-            throw KVError("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+            throw .stringTooLong(Int64(length), keyspace.semantics)
         }
         keyspace.lookups.pass(bytes: bytes.count)
         keyspace.continueValue(of: key, at: position, with: bytes)

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import SwiftRaftLua
+
+/// What scripts run on, one after the other; no part of the state.
+final class ScriptMachine {
+    /// What a client wants to be run.
+    enum Program {
+        case script(LuaScript)
+        case function(LuaLibrary.Function, of: LuaLibrary)
+
+        var flags: LuaScript.Flags? {
+            switch self {
+            case .script(let script): script.flags
+            case .function(let function, _): function.flags
+            }
+        }
+    }
+
+    var lua: LuaMachine
+    /// The limits of a test, which replace the settings.
+    private let fixedLimits: LuaLimits?
+    private let hashSeed: UInt64
+    /// The newest entry with a script, and how many others it has had before.
+    private var latest = (index: LogIndex.zero, place: UInt64(0))
+    /// Microseconds that the next one may take, going by the longest of late; as long as none was seen, by the limit.
+    private(set) var expectedTime = ScriptMachine.longestTime
+
+    /// As little is expected of none: the next may be another one, and a hundred under way are enough to be fast.
+    private static let shortestTime = 5000
+
+    /// The microseconds from which on scripts enter the log one at a time.
+    static var longestTime: Int { 500_000 }
+
+    /// - Parameter secret: Keys the hashes of Lua's strings and tables, so that a client cannot choose colliding keys.
+    init(_ limits: LuaLimits? = nil, secret: PlaceSecret = .none) {
+        fixedLimits = limits
+        var random = SplitMix64(seed: ~secret.rawValue)
+        hashSeed = random.next()
+        lua = LuaMachine(limits: limits ?? LuaLimits(), seed: hashSeed, hasRedis8Libraries: true)
+    }
+
+    /// Selects the rules and the libraries for the scripts that start from now on.
+    func use(_ revision: LuaRevision, hasRedis8Libraries: Bool, limits: LuaLimits = LuaLimits()) {
+        if lua.hasRedis8Libraries != hasRedis8Libraries {
+            lua = LuaMachine(limits: limits, seed: hashSeed, hasRedis8Libraries: hasRedis8Libraries)
+        }
+        lua.revision = revision
+        lua.limits = fixedLimits ?? limits
+    }
+
+    /// - Parameter spent: Steps that other scripts of its transaction have taken.
+    /// - Returns: The steps of starting that count against the transaction too.
+    func start(
+        _ program: Program, keys: [[UInt8]], arguments: [[UInt8]], at index: LogIndex, spent: Int
+    ) -> Int {
+        let random = seed(at: index)
+        switch program {
+        case .script(let script):
+            lua.start(script, keys: keys, arguments: arguments, random: random, spent: spent)
+        case .function(let function, let library):
+            lua.start(
+                function, of: library, keys: keys, arguments: arguments, random: random,
+                spent: spent)
+        }
+        return lua.revision == .original ? 0 : max(0, lua.limits.steps - spent) - lua.stepsLeft
+    }
+
+    /// Notes how many steps a script has taken.
+    func ended(after steps: Int) {
+        let time = min(steps / ScriptRun.stepsOfMicrosecond, Self.longestTime)
+        expectedTime = max(time, expectedTime - expectedTime / 128, Self.shortestTime)
+    }
+
+    /// What the next script's random numbers follow from: another one each time, and the same on all members.
+    private func seed(at index: LogIndex) -> UInt64 {
+        latest = (index, index == latest.index ? latest.place + 1 : 0)
+        return ValueDigest.folded(
+            index.rawValue ^ 0x9E37_79B9_7F4A_7C15, latest.place ^ 0xC2B2_AE3D_27D4_EB4F)
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftLua
+
+// Which errors undo a script or transaction is replicated behavior, and so are these texts.
+extension KVError {
+    /// Whether Redis would have run the command that got this error. The error of a new limit should begin with `TOOLARGE`.
+    var isOwnLimit: Bool {
+        text.starts(with: "TOOLARGE ".utf8) || Self.otherLimits.contains(self)
+            || text.starts(with: "ERR Bad data format: it has ".utf8)
+    }
+
+    private static let otherLimits: [KVError] = [
+        .patternTooLong, .tooManyMembers, .tooManyBits, .tooManyBitFields, .tooManyStreams,
+        .tooManyMessages, .outOfMemory, .transactionOutOfSteps(.largeScripts),
+        .stringTooLong(0, .current), .bitOffset(0, .current),
+    ]
+
+    /// The longest string of Redis.
+    private static var redisValueBytes: Int64 { 512 << 20 }
+
+    /// A string would get this length, which is more than it may have.
+    static func stringTooLong(_ length: Int64, _ semantics: Semantics) -> KVError {
+        beyondString(
+            "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
+            isOwn: (0...redisValueBytes).contains(length) && semantics.has(.scriptRollback))
+    }
+
+    /// A bit offset is no number, or lies outside the longest string.
+    static func bitOffset(_ offset: Int64?, _ semantics: Semantics) -> KVError {
+        beyondString(
+            "ERR bit offset is not an integer or out of range",
+            isOwn: (0..<8 * redisValueBytes).contains(offset ?? -1)
+                && semantics.has(.scriptRollback))
+    }
+
+    private static func beyondString(_ text: String, isOwn: Bool) -> KVError {
+        KVError(isOwn ? "\(text): a string has at most \(KVStore.maximumValueBytes) bytes" : text)
+    }
+
+    /// The reply after this error has undone a script. It must not end in "not executed", which lets clients retry.
+    var afterRollback: KVError {
+        let reason: ArraySlice<UInt8> = text.dropLast(text.last == UInt8(ascii: ".") ? 1 : 0)
+        return KVError(text: reason + Array("; all writes were undone and nothing changed".utf8))
+    }
+
+    /// The reply to `EXEC` after this error has undone the transaction.
+    var afterTransactionRollback: KVError {
+        KVError(
+            text: Array("EXECABORT Transaction discarded because of: ".utf8) + afterRollback.text)
+    }
+}

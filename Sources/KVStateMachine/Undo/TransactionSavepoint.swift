@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Undoes a transaction if one of its commands meets a limit of kvd.
+struct TransactionSavepoint {
+    private var keys: Savepoint
+    /// Kept only if the transaction has `SCRIPT` or `FUNCTION`, because a kept cache is copied by each use of a script.
+    private var definitions: (scripts: ScriptCache, libraries: FunctionLibraries, flushes: UInt64)?
+
+    /// By ``CommandID/place``, whether a write has passed all its limits once it is in the log. A transaction of only such
+    /// commands is never undone, and does not pay for a savepoint.
+    private static let isUnlimited: [Bool] = {
+        let names: [Substring] = """
+            set setex psetex setnx mset incr incrby decr decrby incrbyfloat del unlink expire pexpire expireat pexpireat \
+            persist hset hmset hsetnx hdel hincrby hincrbyfloat lpush rpush lrem ltrim sadd srem zadd zincrby zrem \
+            zremrangebyscore zremrangebyrank xack xdel
+            """.split(separator: " ")
+        return CommandID.all.map { names.contains($0.name[...]) }
+    }()
+
+    /// - Returns: nil if the transaction only reads, or cannot meet a limit.
+    init?(for transaction: CommandCall, in store: borrowing KVStore) {
+        var rest: CommandCall = transaction
+        var (writes, isLimited, defines): (Bool, Bool, Bool) = (false, false, false)
+        rest.position = 0
+        while !rest.isEmpty {
+            guard case .command(let call) = rest.item() else { continue }
+            if call.command.kind != .read { writes = true }
+            if Self.isUnlimited[Int(call.command.place)] { continue }
+            isLimited = true
+            if call.command.isScripting, !call.command.isScript { defines = true }
+        }
+        guard writes, isLimited else { return nil }
+        keys = Savepoint(in: store)
+        guard defines else { return }
+        definitions = (
+            store.scripting.scripts, store.scripting.libraries, store.sharding?.scriptFlushes ?? 0
+        )
+    }
+
+    /// See ``Savepoint/end(undoing:_:in:)``.
+    mutating func end(undoing isUndone: Bool, _ steps: inout Int, in store: inout KVStore) -> Bool {
+        if isUndone, let (scripts, libraries, flushes) = definitions.take() {
+            (store.scripting.scripts, store.scripting.libraries) = (scripts, libraries)
+            store.sharding?.scriptFlushes = flushes
+        }
+        return keys.end(undoing: isUndone, &steps, in: &store)
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Measures an entry that takes long to apply.
+///
+/// The other members apply the same entry at about the same time, and send nothing during a step that cannot pause. A new
+/// leader would be just as busy. So their silence is no reason for an election, and reads keep waiting.
+struct LongEntry: Sendable {
+    /// The time spent on the current entry.
+    private var nanoseconds: UInt64 = 0
+    /// The entry before it.
+    private var applied: LogIndex = .zero
+
+    /// The longest that another member is assumed to lag behind this one.
+    private static var maximumLag: Interval { .seconds(5) }
+
+    func isUnderWay(after applied: LogIndex) -> Bool { nanoseconds > 0 && applied == self.applied }
+
+    /// Adds a slice of applying that has ended now.
+    /// - Returns: Until when other members may be busy with the entry; nil if it is shorter than the threshold.
+    mutating func add(
+        _ slice: Interval, isHalfway: Bool, applied: LogIndex, threshold: Interval,
+        at now: MonotonicTime
+    ) -> MonotonicTime? {
+        let total: Interval = Interval(nanoseconds: nanoseconds + slice.nanoseconds)
+        nanoseconds = !isHalfway ? 0 : (applied == self.applied ? total : slice).nanoseconds
+        self.applied = applied
+        return total < threshold ? nil : now + min(total * 2, Self.maximumLag)
+    }
+}
+
+extension Replica {
+    /// Reports a slice of applying that began at `now`.
+    package mutating func hasApplied(
+        for slice: Interval, isHalfway: Bool, at now: Moment
+    ) {
+        hasApplied(for: slice)
+        // The followers have to begin the entry too, before this member reaches a step that cannot pause.
+        if isHalfway, !longEntry.isUnderWay(after: applyQueue.applied), slice >= .milliseconds(2) {
+            announceCommit(at: now)
+        }
+        guard
+            let until = longEntry.add(
+                slice, isHalfway: isHalfway, applied: applyQueue.applied,
+                threshold: options.core.heartbeatInterval, at: now.monotonic + slice)
+        else { return }
+        core.busyUntil = max(core.busyUntil, until)
+    }
+}
