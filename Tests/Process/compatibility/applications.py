@@ -50,7 +50,8 @@ def application_names(uses):
 
 
 def check_page():
-    sections = PAGE.read_text().split("## In a sharded cluster")
+    unsharded, sharded = PAGE.read_text().split("## In a sharded cluster")
+    sections = unsharded.partition("\n## ")[0], sharded
     for section, uses in zip(sections, (USES, NEED_CHANGE), strict=True):
         listed = set(re.findall(r"^\| (?!Application |-)(.+?) \|", section, re.MULTILINE))
         differing = listed ^ application_names(uses)

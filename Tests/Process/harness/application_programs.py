@@ -24,8 +24,11 @@ PACKAGES = {
     "ruby": "ruby ruby-sidekiq ruby-redis-rack",
     "php": """
         php-cli php-redis php-illuminate-cache php-illuminate-queue php-illuminate-redis php-symfony-lock
-        php-symfony-redis-messenger""",
+        php-symfony-redis-messenger php-symfony-cache php-predis""",
+    "node": "nodejs node-redis",
+    "debian-python": "python3-celery python3-django-redis python3-redis python3-rq",
 }
+DEBIAN_INTERPRETERS = {"ruby": "ruby", "php": "php", "node": "node", "debian-python": "/usr/bin/python3"}
 #: Each by name: the program in the folder, and its argument.
 USES = {name: command for name, *command in map(str.split, """
 aiocache             aiocache_basic.py
@@ -72,23 +75,28 @@ taskiq_stream        taskiq_basic.py stream
 def interpreter(name):
     """What runs a program, and has what that needs."""
     kind = Path(USES[name][0]).suffix if name in USES else ".py"
-    if kind == ".py":
-        return environment.python(PACKAGES[name if name in PACKAGES else "python"].split())
-    language = {".rb": "ruby", ".php": "php"}[kind]
-    environment.require_packages(PACKAGES[language].split())
-    return language
+    return install(name if name in PACKAGES else {".py": "python", ".rb": "ruby", ".php": "php"}[kind])
+
+
+def install(runtime):
+    """Installs an entry of PACKAGES, and returns its interpreter."""
+    if runtime not in DEBIAN_INTERPRETERS:
+        return environment.python(PACKAGES[runtime].split())
+    environment.require_packages(PACKAGES[runtime].split())
+    return DEBIAN_INTERPRETERS[runtime]
 
 
 class Program:
     """A program in a folder of its own; used in a `with` statement, at whose end it is over, and all that it has started."""
 
-    def __init__(self, name, folder, **variables):
-        program, *argument = USES[name] if name in USES else [f"{name}.py"]
+    def __init__(self, name, folder, command=None, **variables):
+        """`command` is an interpreter, a program and its arguments. By default, they follow from the name."""
+        executable, program, *argument = command or [interpreter(name), *USES.get(name, [f"{name}.py"])]
         self.output = folder / "output"
         folder.mkdir()
         with open(self.output, "wb") as output:
             self.process = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", interpreter(name), FLOWS / program, *argument],
+                ["setpriv", "--pdeathsig", "KILL", executable, FLOWS / program, *argument],
                 cwd=folder, start_new_session=True, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                 env=clean_environment(PYTHONPATH=str(FLOWS), PYTHONDONTWRITEBYTECODE="1", **variables))
 
