@@ -1,15 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts clusters from the stored data of earlier releases, and compares their keys."""
+"""Packs the stored data of earlier releases, starts clusters from it, and compares their keys."""
 
 import hashlib
+import json
 import subprocess
+import tarfile
 from pathlib import Path
 
 import stored_data_sets as sets
 from cluster import Cluster, expect, require_free, wait_until
+from script import say
+from sharded import TIMEOUT
 
 FIXTURES = Path(__file__).parents[1] / "operations/stored_data"
 FIRST_RELEASE = "79f2fa9"
+#: The fixtures of this release have a script that it stopped halfway, after their snapshots.
+WITH_STOPPED_SCRIPT = "0.3.0"
 #: Peer addresses are part of the stored data. These are below the range of `free_ports`.
 PEER_PORTS = (14701, 14702, 14703)
 TAGS = ("snapshotted", "logged")
@@ -38,6 +44,45 @@ def succeed(*command):
         list(map(str, command)), check=False, capture_output=True, text=True, timeout=60
     )
     expect(done.returncode == 0, f"{command} exits with {done.returncode}: {done.stderr}")
+
+
+def write_retries(connection):
+    """Commands with a session and with a token, and their replies."""
+    session = connection.call("KV.SESSION", "NEW", "TTL", 86_400)
+    commands = [
+        ["KV.ONCE", session, 1, "INCR", "session"],
+        ["KV.IDEM", "stored-token", "PX", 3_600_000, "INCR", "token"],
+    ]
+    return [[command, connection.call(*command)] for command in commands]
+
+
+def take_snapshots(cluster):
+    for member in cluster.members:
+        for group in (0, *(group.id for group in cluster.groups())):
+            with member.connect(TIMEOUT) as connection:
+                connection.call("KV.GROUP", "SELECT", group)
+                connection.call("KV.SNAPSHOT")
+
+
+def pack(name, folder, expected):
+    (folder / "expected.json").write_text(json.dumps(expected, indent=1, sort_keys=True))
+
+    def anonymous(entry):
+        entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
+        return entry
+
+    target = FIXTURES / f"{name}.tar.xz"
+    with tarfile.open(target, "w:xz") as archive:
+        for path in sorted(folder.iterdir()):
+            if not path.name.startswith("kvd-"):
+                archive.add(path, path.name, filter=anonymous)
+    say(f"wrote {target.name}: {len(expected['keys'])} keys, {target.stat().st_size:,} bytes")
+
+
+def unpack(fixture, folder):
+    """Returns what the release answered about the data."""
+    subprocess.run(["tar", "-xJf", fixture, "-C", folder], check=True)
+    return json.loads((folder / "expected.json").read_text())
 
 
 def start(cluster, members):

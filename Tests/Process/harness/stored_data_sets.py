@@ -157,6 +157,26 @@ def documents(tag):
     ]
 
 
+#: `loadstring` is charged for its whole text, but fails at the first byte. That uses most of the
+#: steps in little time. The length of the list then depends on what the release charges for a call.
+STOPPED_SCRIPT = """
+    redis.call('DEL', KEYS[1])
+    loadstring(string.rep(string.rep(')', 1000), 4800))
+    for n = 1, 20000 do redis.call('RPUSH', KEYS[2], n) end
+"""
+
+
+def write_stopped_script(connection):
+    """Runs a script into the step limit of release 0.3.0, which keeps the script's writes."""
+    deleted, pushed = "{stopped}:deleted", "{stopped}:pushed"
+    connection.call("SET", deleted, 1)
+    [reply] = pipeline(connection, [["EVAL", STOPPED_SCRIPT, 2, deleted, pushed]])
+    if not isinstance(reply, wire.ReplyError) or "step limit" not in str(reply):
+        raise AssertionError(f"the script has not reached the step limit: {reply}")
+    if connection.call("EXISTS", deleted) or not connection.call("LLEN", pushed):
+        raise AssertionError("the stopped script has left no writes")
+
+
 def search(connection, tags):
     """The result of one query on each index of `documents`."""
     names = [f"{tag}-{kind}" for tag in tags for kind in ("alias", "goods")]

@@ -2,7 +2,8 @@
 """Data directories and backups that earlier releases wrote open with all their data.
 
 The fixtures are in Tests/Process/operations/stored_data. Each holds the directories of three members and
-what the release itself answered about its data. To add those of a release:
+what the release itself answered about its data. Commit e80da516 wrote those of 0.3.0.
+To add those of a release:
 
     python3 Tests/Process/operations/stored_data.py --write RELEASE --binaries FOLDER
 """
@@ -15,10 +16,7 @@ what the release itself answered about its data. To add those of a release:
 # cores = 0.5
 # settings = ["io-threads"]
 
-import json
 import shutil
-import subprocess
-import tarfile
 import tempfile
 from functools import partial
 from pathlib import Path
@@ -32,15 +30,20 @@ from stored_clusters import (
     FIRST_RELEASE,
     FIXTURES,
     TAGS,
+    WITH_STOPPED_SCRIPT,
     compare,
     compare_through,
+    pack,
     start,
     start_upgraded,
     stored_cluster,
     succeed,
+    take_snapshots,
+    unpack,
     use_stored_addresses,
     wait_upgraded,
     with_settings,
+    write_retries,
 )
 
 #: These have only a plain fixture. Later releases also have a resident and a sharded one.
@@ -75,16 +78,6 @@ def tear_tail(member):
 
 def cold_bytes(member):
     return int(member.info("memory")["cold_value_bytes"])
-
-
-def write_retries(connection):
-    """Commands with a session and with a token, and their replies."""
-    session = connection.call("KV.SESSION", "NEW", "TTL", 86_400)
-    commands = [
-        ["KV.ONCE", session, 1, "INCR", "session"],
-        ["KV.IDEM", "stored-token", "PX", 3_600_000, "INCR", "token"],
-    ]
-    return [[command, connection.call(*command)] for command in commands]
 
 
 def save_backup(binaries, member, folder):
@@ -131,6 +124,8 @@ def write_fixture(release, binaries, folder, settings):
             if release not in WITHOUT_DOCUMENTS:
                 pipeline(connection, sets.documents(TAGS[1]))
                 expected["searches"] = sets.search(connection, TAGS)
+            if release == WITH_STOPPED_SCRIPT:
+                sets.write_stopped_script(connection)
             expected["keys"] = (sets.read_strings if is_first else sets.read_all)(connection)
             if not is_first:
                 expected["users"] = sets.text(connection.call("ACL", "LIST"))
@@ -170,6 +165,8 @@ def write_sharded_fixture(release, binaries, folder):
             )
             cluster.leader()
             pipeline(proxy, sets.CHANGES)
+            if release == WITH_STOPPED_SCRIPT:
+                sets.write_stopped_script(proxy)
             expected = {
                 "retries": write_retries(proxy),
                 "keys": sets.read_all(proxy, databases=1),
@@ -183,31 +180,8 @@ def write_sharded_fixture(release, binaries, folder):
     pack(f"{release}-sharded", folder, expected)
 
 
-def take_snapshots(cluster):
-    for member in cluster.members:
-        for group in (0, *(group.id for group in cluster.groups())):
-            with member.connect(TIMEOUT) as connection:
-                connection.call("KV.GROUP", "SELECT", group)
-                connection.call("KV.SNAPSHOT")
-
-
 def slots(cluster):
     return [[group.id, group.slots] for group in cluster.groups()]
-
-
-def pack(name, folder, expected):
-    (folder / "expected.json").write_text(json.dumps(expected, indent=1, sort_keys=True))
-
-    def anonymous(entry):
-        entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
-        return entry
-
-    target = FIXTURES / f"{name}.tar.xz"
-    with tarfile.open(target, "w:xz") as archive:
-        for path in sorted(folder.iterdir()):
-            if not path.name.startswith("kvd-"):
-                archive.add(path, path.name, filter=anonymous)
-    say(f"wrote {target.name}: {len(expected['keys'])} keys, {target.stat().st_size:,} bytes")
 
 
 # Opening one.
@@ -288,8 +262,7 @@ def check_unsharded(folder, expected, settings):
 
 
 def check_fixture(fixture, folder):
-    subprocess.run(["tar", "-xJf", fixture, "-C", folder], check=True)
-    expected = json.loads((folder / "expected.json").read_text())
+    expected = unpack(fixture, folder)
     if "-sharded" in fixture.name:
         checked = check_sharded(folder, expected)
     else:
