@@ -74,8 +74,8 @@ def complete(options: argparse.Namespace) -> None:
         options.upgrade_from = None
     elif options.upgrade_from:
         expect(shutil.which(options.upgrade_from), f"{options.upgrade_from} is not a program")
-    elif not options.cross_group:  # The last release has no transactions across groups.
-        options.upgrade_from = str(releases.older_program(releases.COMMITS[0]))
+    else:
+        options.upgrade_from = str(releases.older_program(releases.LAST_RELEASE))
     binary("kvcli")
 
 

@@ -12,12 +12,24 @@ import environment
 from cluster import expect
 from script import Skipped
 
-#: Releases 0.2.0 and 0.1.0, and the first commit with today's peer protocol and file formats, which has no hashes yet.
-COMMITS = ("762ec3ee", "ff76d86", "022ab0df3cff")
+#: The commit of release 0.3.0.
+LAST_RELEASE = "e80da516"
+#: Releases 0.3.0, 0.2.0 and 0.1.0, and the first commit with today's peer protocol and file formats, which has no hashes yet.
+COMMITS = (LAST_RELEASE, "762ec3ee", "ff76d86", "022ab0df3cff")
+
+
+def older_program(commit):
+    """kvd of a commit. A variable such as KVD_BIN_e80da516 names a folder that has it already."""
+    variable = f"KVD_BIN_{commit}"
+    if not os.environ.get(variable):
+        return _build(commit)
+    program = Path(os.environ[variable]).resolve() / "kvd"
+    expect(program.is_file(), f"{program} is missing: set {variable} to the folder with kvd")
+    return program
 
 
 @environment.locked("releases")
-def older_program(commit):
+def _build(commit):
     """kvd as it was at a commit, kept where the scripts' Python is."""
     program = environment.CACHE / f"kvd-{commit}"
     if program.exists():

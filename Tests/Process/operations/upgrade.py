@@ -10,16 +10,16 @@ has it, and then works by itself.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 10
+# seconds = 20
 # timeout = 3600
 # cores = 2
 # settings = ["io-threads"]
-# arguments.nightly = "--commit 762ec3ee"
-# arguments.release = "--commit 762ec3ee"
+# arguments.nightly = "--commit e80da516 --commit 762ec3ee"
+# arguments.release = "--commit e80da516 --commit 762ec3ee"
 #
 # [variant.cold]
-# arguments.nightly = "--commit 762ec3ee --cold"
-# arguments.release = "--commit 762ec3ee --cold"
+# arguments.nightly = "--commit e80da516 --commit 762ec3ee --cold"
+# arguments.release = "--commit e80da516 --commit 762ec3ee --cold"
 #
 # [variant.ff76d86]
 # tier = "release"

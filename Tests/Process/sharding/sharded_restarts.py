@@ -172,9 +172,10 @@ def upgrade() -> None:
             writer.expect_nothing_lost(cluster)
             for node in cluster.members:
                 expect_equal(contents(cluster, node), data, f"the keys through node {node.id}")
+        newest = cluster.leader().info()["raft_machine_versions"].split("-")[-1]
         wait_until(
             "the new version",
-            lambda: all(int(m.info()["raft_machine_version"]) >= 15 for m in cluster.members),
+            lambda: all(m.info()["raft_machine_version"] == newest for m in cluster.members),
             TIMEOUT,
         )
         expect(

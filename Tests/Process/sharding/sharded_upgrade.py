@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A sharded cluster of release 0.2.0 is upgraded node by node, and then grows under transactions."""
+"""A sharded cluster of an earlier release is upgraded node by node, and grows under transactions."""
 
 # [test]
 # topic = "sharding"
@@ -8,16 +8,22 @@
 # seconds = 60
 # timeout = 3600
 # cores = 2
+#
+# [variant.762ec3ee]
+# arguments.nightly = "--commit 762ec3ee"
+# arguments.release = "--commit 762ec3ee"
 
 import argparse
 
 import _harness  # noqa: F401
 from cluster import Cluster, binary, wait_until
 from regions import Region, Transfers, standby_of
-from releases import older_program
+from releases import LAST_RELEASE, older_program
 from script import run, say
 from sharded import TIMEOUT, expect_equal, pipeline
 
+#: The commit of release 0.2.0.
+WITHOUT_STANDBYS = "762ec3ee"
 KEYS = [f"key:{number}" for number in range(200)]
 
 
@@ -30,15 +36,18 @@ def count_round(cluster: Region, number: int) -> None:
         expect_equal(reply, number, key)
 
 
-def upgrade(**settings: object) -> None:
+def upgrade(commit: str, **settings: object) -> None:
     with Region(3, 3, **settings) as cluster:
         for member in cluster.members:
-            member.command = [str(older_program("762ec3ee"))]
+            member.command = [str(older_program(commit))]
         Cluster.start(cluster, TIMEOUT)
         with cluster.proxy() as proxy:
             pipeline(proxy, [["SET", f"long:{key}", key * 100] for key in KEYS])
         with standby_of(cluster.addresses, 1) as standby:
-            standby.start().wait_problem("0.3.0")
+            if commit == WITHOUT_STANDBYS:
+                standby.start().wait_problem("0.3.0")
+            else:
+                standby.start().expect_copy_of(cluster)
             for number, member in enumerate(cluster.members, start=1):
                 count_round(cluster, number)
                 cluster.admin("MOVE", 0, 4000, number % 3 + 1)
@@ -59,12 +68,16 @@ def upgrade(**settings: object) -> None:
         cluster.wait_replicas_equal()
 
 
-def body(_: argparse.Namespace) -> None:
-    upgrade()
+def body(options: argparse.Namespace) -> None:
+    upgrade(options.commit)
     say("upgraded in memory")
-    upgrade(resident_memory="128mi", value_cache=0)
+    upgrade(options.commit, resident_memory="128mi", value_cache=0)
     say("upgraded with cold values")
 
 
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--commit", default=LAST_RELEASE, help="the commit of the earlier release")
+
+
 if __name__ == "__main__":
-    run(__doc__, body, limit=3600)
+    run(__doc__, body, add_options, limit=3600)
