@@ -65,6 +65,16 @@ import Testing
         #expect(Set(try first.keys + pages(from: first.cursor).flatMap(\.keys)) == Set(keys))
     }
 
+    @Test func `is short on a member that has applied nothing since its snapshot`() throws {
+        let restored: StoreBench = try StoreBench(restoring: kv.captured)
+        let scan: KVCommand = try KVCommand("SCAN", "0", "COUNT", "100")
+        restored.store.report(activeVersion: previousVersion)
+        let during: Page = try page(restored.store.answer(scan))
+        restored.store.report(activeVersion: StoreFeature.shortCursors.version)
+        let after: Page = try page(restored.store.answer(scan))
+        #expect(during.cursor > 1 << 53 && after.cursor < 1 << 53)
+    }
+
     @Test(arguments: [0, 1, 9000, 16_383] as [UInt16], [CursorFormat.short, .wide])
     func `keeps its slot in a sharded cluster`(slot: UInt16, format: CursorFormat) {
         for position: UInt64 in [0, 1 << 63, .max] {

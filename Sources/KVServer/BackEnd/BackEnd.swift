@@ -227,6 +227,7 @@ package final class BackEnd {
         store.news.hasEventListeners = { [weak self] in
             self?.pubSub.wantsKeyEvents == true || self?.service?.relaysKeyEvents == true
         }
+        store.report(activeVersion: member.view.machineVersion)
         pubSub.publish([])
         watchers.restartHistory()
         blocked.checkAllKeys(of: store)

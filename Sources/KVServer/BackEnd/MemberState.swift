@@ -105,6 +105,7 @@ final class MemberState {
     func learn(_ status: NodeStatus) {
         self.status = status
         let version = max(status.machineVersion ?? .first, options.machineVersion)
+        node.withStore { $0.report(activeVersion: version) }
         let isLeader = status.role == .leader
         // Once the member serves, this no longer matters, and would change all the time.
         let hasReplayed =

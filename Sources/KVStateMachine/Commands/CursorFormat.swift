@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Raft
+
 /// How the cursor of `SCAN` encodes a 64-bit position in the order of the keys. The cursor 0 is the start and the end.
 ///
 /// A short cursor that is read as a wide one names an earlier position, so the scan repeats keys and skips none. A wide
@@ -34,9 +36,16 @@ struct CursorFormats {
 
     init(of cursor: UInt64, _ call: CommandCall, in keyspace: borrowing Keyspace) {
         request = keyspace.semantics(of: call).has(.shortCursors) ? CursorFormat(of: cursor) : .wide
-        let isActive: Bool = keyspace.semantics.has(.shortCursors)
+        let isActive: Bool =
+            keyspace.semantics.has(.shortCursors)
+            || !call.isLogged && Semantics(keyspace.clock.reportedVersion).has(.shortCursors)
         // A group can be upgraded before the nodes that route by its cursors. So those nodes choose the format.
         let isRouted: Bool = keyspace.sharding != nil && call.turn == 0
         reply = isActive && !isRouted ? .short : request
     }
+}
+
+extension KVStore {
+    /// Tells reads which machine version is active. The store itself learns that only from its next command.
+    package func report(activeVersion: MachineVersion) { clock.reportedVersion = activeVersion }
 }

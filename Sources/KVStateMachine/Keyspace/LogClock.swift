@@ -12,4 +12,6 @@ final class LogClock {
     @safe @exclusivity(unchecked) var index: LogIndex = .zero
     /// The machine version that was active at the newest entry with a command.
     @safe @exclusivity(unchecked) var version: MachineVersion = .first
+    /// The active machine version according to the member. It is not part of the state, so logged commands must not use it.
+    var reportedVersion: MachineVersion = .first
 }
