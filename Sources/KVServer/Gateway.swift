@@ -20,6 +20,7 @@ package import Raft
 package final class Gateway {
     package let backEnd: BackEnd
     package let frontEnds: [FrontEnd]
+    private let counter: ConnectionCounter
     private let queues: (any BatchQueues)?
     /// nil until ``allowSharding(_:_:)``.
     private var agent: NodeAgent?
@@ -46,6 +47,7 @@ package final class Gateway {
         }
         self.backEnd = backEnd
         self.queues = queues
+        self.counter = counter
         frontEnds = (0..<count).map {
             FrontEnd(number: $0, options, view: backEnd.view, counter: counter, now: now)
         }
@@ -58,6 +60,8 @@ package final class Gateway {
         let agent = NodeAgent(backEnd, services, options, frontEnds: frontEnds.count)
         for frontEnd in frontEnds { frontEnd.attach(to: agent.switchboard, seed: agent.nextSeed()) }
         self.agent = agent
+        // An id from another member's part of CLIENT LIST must not name a client of this one.
+        if backEnd.member.options.clientScope == .cluster { counter.useRange(of: options.node) }
     }
 
     /// Takes a packet from ``NodeServices/send(packet:to:)`` on another node. An iteration has to follow.

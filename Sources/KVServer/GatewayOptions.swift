@@ -54,6 +54,7 @@ package struct GatewayOptions: Sendable {
     /// its client has sent or received less than a 32nd of it.
     package var maximumIdleMilliseconds: UInt64 = 30_000
 
+    package var clientScope: ClientScope = .member
     package var dataset = DatasetOptions()
     package var region: RegionOptions = RegionOptions()
     package var moves = MoveLimits()

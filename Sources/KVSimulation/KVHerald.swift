@@ -11,6 +11,8 @@ final class KVHerald: SimulatedUser {
         case nothing, subscription, outcome
         /// What was written with a message.
         case trace
+        /// A `PING` after the outcome. The publisher's own message comes between the two replies.
+        case barrier
     }
 
     private static let channel = "news"
@@ -108,6 +110,8 @@ final class KVHerald: SimulatedUser {
                 missed = nil
                 return end(isAcknowledged: false, &turn)
             }
+            say([["PING"]], [.barrier], &turn)
+        case .barrier:
             if let missed, wasDeaf { front.blame(news: "silence", instead: missed) }
             wasDeaf = missed != nil
             end(isAcknowledged: true, &turn)

@@ -249,9 +249,11 @@ import KVStateMachine
     }
 
     /// Lets a command take effect that a client of another member has sent.
-    func commitElsewhere(_ line: String) throws {
+    func commitElsewhere(_ line: String) throws { commitElsewhere(try KVCommand(line.words)) }
+
+    func commitElsewhere(_ command: KVCommand) {
         var batch = ProposalBatch()
-        batch.append(try KVCommand(line.words))
+        batch.append(command)
         _ = apply(batch, from: StreamID(rawValue: 1 << 47))
     }
 

@@ -120,7 +120,7 @@ import Testing
         _ = listener.call("HELLO 3", "SUBSCRIBE a")
         #expect(
             listener.call("SET k 1", "PUBLISH a x", "GET k", "PING")
-                == ">3|$7|message|$1|a|$1|x|+OK|:1|$1|1|+PONG")
+                == "+OK|:1|$1|1|+PONG|>3|$7|message|$1|a|$1|x")
         // A reply that is still owed holds up no message.
         listener.ask("SET k 2")
         harness.turn()
@@ -129,6 +129,11 @@ import Testing
         #expect(listener.answer == ">3|$7|message|$1|a|$1|y")
         harness.writes.append(write)
         #expect(heard == "+OK")
+    }
+
+    @Test func `a client gets the reply to EXEC before the messages that it has published`() {
+        _ = listener.call("HELLO 3", "SUBSCRIBE a", "MULTI", "PUBLISH a x", "PUBLISH a y")
+        #expect(listener.call("EXEC") == "*2|:1|:1|>3|$7|message|$1|a|$1|x|>3|$7|message|$1|a|$1|y")
     }
 
     @Test func `PUBSUB tells who listens on this member`() {

@@ -55,7 +55,9 @@ struct LoggedCommand {
 
     private static func unwrap(_ command: KVCommand, depth: Int) -> [KVCommand] {
         let name: String = command.id.name
-        guard depth > 0, !["kv.order", "kv.directory", "kv.move", "kv.define"].contains(name) else {
+        guard depth > 0,
+            !["kv.order", "kv.directory", "kv.move", "kv.define", "kv.subscribers"].contains(name)
+        else {
             return []
         }
         switch TransactionStep(command) {

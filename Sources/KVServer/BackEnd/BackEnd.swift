@@ -17,6 +17,7 @@ package final class BackEnd {
     let dataLimit: DataLimit
     private let evictor: Evictor
     let pubSub: PubSub
+    let subscribers: SubscriberReporter
     let watchers: Watchers
     let blocked: BlockedClients
     let tracking: KeyTracking
@@ -52,9 +53,12 @@ package final class BackEnd {
         reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory))
         pubSub = PubSub(member, memory, reads)
         writes = WriteBatcher(member, memory, inFlight, pubSub)
+        subscribers = SubscriberReporter(member, writes)
+        pubSub.reporter = subscribers
         dataLimit = DataLimit(member, writes)
         evictor = Evictor(member, dataLimit, writes)
-        admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
+        admission = WriteAdmission(
+            member, memory, inFlight, dataLimit, evictor, writes, subscribers)
         watchers = Watchers(member, reads)
         exports = Exports(member, reads)
         locks = LockQueue(member)
@@ -175,6 +179,8 @@ package final class BackEnd {
         if member.isStandby != store.isStandby { changeRole() }
         member.learnUsers(of: store)
         dataLimit.learn(from: store)
+        subscribers.learn(from: store)
+        pubSub.releaseHeldMessages()
         if dataLimit.policy.usesRecency { store.recordReads(true) }
         for (user, refusal) in store.news.takeRefusals() { logScriptRefusal(refusal, of: user) }
         operations.applied(store.news.operations)
@@ -247,6 +253,7 @@ package final class BackEnd {
         operations.observe(status)
         dataLimit.reconcile(status)
         admin.scriptLimits.reconcile(status)
+        subscribers.observe(status)
         exports.observe(status)
         // This decides which members' limits count, so it precedes eviction.
         service?.observe(status)
@@ -255,22 +262,8 @@ package final class BackEnd {
 
     // MARK: Figures
 
-    package var statistics: GatewayStatistics { member.statistics }
-    package var trackingStatistics: TrackingStatistics { member.tracking }
-    package var isServing: Bool { member.view.isServing && !member.isHalted }
-    /// The number of connections of all front ends.
-    package var connectionCount: Int { member.connectionCount }
     /// The approximate memory that is held for clients.
     package var heldBytes: Int { memory.heldBytes }
-    /// The cluster's limit on data in bytes; nil if there is none.
-    package var datasetLimit: Int? { dataLimit.configured }
-    /// The cluster's limit on the memory of keys in bytes; nil if there is none.
-    package var keyLimit: Int? { dataLimit.keys.configured }
-    /// True if no request is waiting or in flight.
-    package var isIdle: Bool { clients.all.allSatisfy(\.isIdle) && blocked.count == 0 }
-    /// True from the arrival of a client's blocking command until its outcome.
-    package func isBlocked(clientID: UInt64) -> Bool { blocked.contains(clientID: clientID) }
-
     var inFlightBytes: Int { inFlight.bytes }
     var collectedBytes: Int { memory.collectedBytes }
     var view: MemberView { member.view }
@@ -343,6 +336,7 @@ package final class BackEnd {
             nextStatusAt = member.now + Self.statusMilliseconds
             refreshStatus()
         }
+        pubSub.releaseHeldMessages()
         tracking.resume()
         admin.control.endPauseIfDue()
         locks.resume()
@@ -359,10 +353,12 @@ package final class BackEnd {
             memory.grantWaiting()
         } while clients.hasScheduled || blocked.hasClientsToWake
         operations.waits.checkIfDue()
+        subscribers.resume()
         watchers.sendNewChanges()
     }
 
     func takeReplies(for frontEnd: Int) -> ReplyBatch? {
+        pubSub.releaseHeldMessages()
         let outbox = clients.outboxes[frontEnd]
         let load = MemberLoad(
             isOverDataLimit: dataLimit.isExceeded && !evictor.isEnabled,
@@ -377,12 +373,13 @@ package final class BackEnd {
     /// True if the next iteration must follow without sleeping.
     var hasWork: Bool {
         clients.hasWork || blocked.hasClientsToWake || operations.waits.nextCheck == 0
+            || pubSub.hasHeldMessages || subscribers.nextCheck == 0
     }
 
     var nextDeadline: MonotonicTime? {
         let next = min(
             memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
-            min(operations.waits.nextCheck, locks.nextCheck))
+            min(operations.waits.nextCheck, locks.nextCheck, subscribers.nextCheck))
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)

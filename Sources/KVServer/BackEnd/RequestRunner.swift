@@ -153,7 +153,7 @@ final class RequestRunner {
         case .subscribe(let topic, let names): pubSub.subscribe(to: topic, names, ticket)
         case .unsubscribe(let topic, let names):
             pubSub.remove(client, from: topic, names)
-            ticket.confirm()
+            pubSub.confirm(ticket)
         case .watchChanges(let request): watchers.begin(request, ticket)
         case .track(let settings): tracking.start(settings, ticket)
         case .users(let question):

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
 internal import Synchronization
 
 /// Counts and numbers the connections of all front ends. It is the only mutable state that they share.
@@ -16,6 +17,11 @@ final class ConnectionCounter: Sendable {
             return nil
         }
         return lastID.add(1, ordering: .relaxed).newValue
+    }
+
+    /// Makes the ids differ from those of all other members. They stay below 2^53. Call it before the first connection.
+    func useRange(of member: MemberID) {
+        lastID.store(UInt64(member.rawValue) * 100_000_000_000, ordering: .relaxed)
     }
 
     func remove() { open.subtract(1, ordering: .releasing) }

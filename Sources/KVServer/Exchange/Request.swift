@@ -184,6 +184,8 @@ enum AdminRequest {
     case refusals(count: Int)
     case resetRefusals
     case clients(ClientRequest)
+    /// `CLIENT LIST` for all members. The others parse its words again.
+    case clientsOfCluster(ClientSurvey, words: [[UInt8]])
     case unblock(clientID: UInt64, withError: Bool)
 
     /// The bytes of the arrays that a client can make long.
@@ -219,6 +221,7 @@ enum ConfigParameter: String, CaseIterable {
     case save, databases
     case maximumClients = "maxclients"
     case maximumMemory = "maxmemory"
+    case clientScope = "client-scope"
     case clientMemory = "maxmemory-clients"
     case evictionPolicy = "maxmemory-policy"
     case residentMemory = "resident-memory"

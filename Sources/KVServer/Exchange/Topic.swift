@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A kind of Pub/Sub subscription.
-enum Topic: CaseIterable {
-    case channel
-    /// All channels whose names match a glob pattern.
-    case pattern
-    /// A channel of `SPUBLISH`. Patterns do not match it, and it is separate from the ordinary channel of the same name.
-    case shardChannel
+internal import KVStateMachine
 
+extension Topic {
     /// The words that confirm a subscription and its end.
     var words: (begin: String, end: String) {
         switch self {

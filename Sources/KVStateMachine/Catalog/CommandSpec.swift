@@ -161,6 +161,7 @@ package struct CommandSpec: Sendable {
         (DataType.descriptors.map(\.commands) + [
             KeyCommands.all, CopyCommands.all, EncodingCommands.all, ExpiryCommands.all,
             DatabaseCommands.all, DumpCommands.all, SortCommands.all, MessageCommands.all,
+            SubscriberCommands.all,
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
             operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all,

@@ -114,7 +114,7 @@ extension CommandSpec {
         .reporting(flags: "pubsub noscript loading stale"),
         gateway(
             .pubsub, "pubsub", -2, [.pubsub, .loading, .stale], .pubsub, since: "2.8.0",
-            "Describe the subscriptions on this member",
+            "Describe the subscriptions on this member, or on all members",
             syntax: """
                 CHANNELS [pattern]
                 NUMSUB [channel ...]

@@ -31,7 +31,14 @@ enum MessageCommands: CommandFamily {
             else {
                 throw .tooManyMessages
             }
-            return .published(place)
+            // The gateway counts the receivers, unless the reply goes to a script or to another group.
+            guard store.semantics.has(.clusterWideClients),
+                call.turn > 0 || store.sharding?.workspace != nil
+            else { return .published(place) }
+            var work: Int = 0
+            let count: Int = store.subscribers.receivers(of: channel, isSharded: isSharded, &work)
+            store.lookups.pass(bytes: work)
+            return .integer(Int64(count))
         }
     }
 }

@@ -85,6 +85,7 @@ extension KVStore: StandbyStateMachine {
         revisionOffset = index.rawValue &- context.index.rawValue
         (limits.data, limits.members) = (0, MemberLimits())
         databases.first.sortLimit.update(from: limits.members)
+        subscribers = SubscriberTable()
         guard let directory = region.standby.take(), let sharding else { return }
         sharding.map = sharding.map.map {
             directory.promotedMap(from: $0, keeping: promotion?.groups)

@@ -219,6 +219,10 @@ struct ScriptRun: StoreWork {
         }
         store.news.operations.note(scriptCall: Array(words), in: database)
         switch command.spec.action {
+        case .gateway(.pubsub) where store.semantics.has(.clusterWideClients):
+            var work: Int = 0
+            defer { machine.lua.charge(work / 2) }
+            return try ScriptPubSub.answer(Array(words), from: store.subscribers, &work)
         case .gateway(let own): return try answer(own, Array(words), at: store.now)
         case .transaction: throw .notInScript
         case .read, .storeRead: store.news.noteScriptRead(command, Array(words))

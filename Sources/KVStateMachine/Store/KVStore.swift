@@ -38,6 +38,7 @@ public struct KVStore: StateMachine, ~Copyable {
     package internal(set) var users: UserTable = .empty
     var limits: DataLimits = DataLimits()
     var region: RegionState = RegionState()
+    package internal(set) var subscribers: SubscriberTable = SubscriberTable()
     let search: SearchIndexes = SearchIndexes()
 
     // The rest is not part of the state.

@@ -19,6 +19,7 @@ enum SnapshotCodec {
     /// The first byte has no flag left, so this one is added to the number of further databases.
     static var regionInDatabaseCount: UInt8 { 128 }
     static var scriptSettingsInDatabaseCount: UInt8 { 64 }
+    static var subscribersInDatabaseCount: UInt8 { 32 }
     static var databaseCountBits: UInt8 { 31 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
@@ -93,6 +94,7 @@ enum SnapshotCodec {
                 var count: UInt8 = UInt8(positions.count - 1)
                 if hasRegion { count |= regionInDatabaseCount }
                 if hasSettings { count |= scriptSettingsInDatabaseCount }
+                if !store.subscribers.isEmpty { count |= subscribersInDatabaseCount }
                 writer.write(count)
             }
         }
@@ -106,6 +108,7 @@ enum SnapshotCodec {
             sharding.write(to: &writer)
         }
         if !store.search.catalog.isEmpty { writer.write(raw: store.search.catalog.encoded) }
+        if !store.subscribers.isEmpty { store.subscribers.write(to: &writer) }
         if hasRegion {
             writer.write(store.revisionOffset)
             writer.write(store.region.stamp)
@@ -156,6 +159,9 @@ enum SnapshotCodec {
             let catalog: IndexCatalog = try IndexCatalog(
                 restoring: &reader, reusing: IndexCatalog())
             store.search.replaceCatalog(by: catalog, in: store.databases.first)
+        }
+        if others & subscribersInDatabaseCount != 0 {
+            store.subscribers = try SubscriberTable(restoring: &reader)
         }
         if others & regionInDatabaseCount != 0 {
             (store.revisionOffset, store.region.stamp) = (try reader.read(), try reader.read())
@@ -307,7 +313,7 @@ extension KVStore {
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
     /// | … | the keys of database 0 |
-    /// | 1 | how many others there are, 128 more if an order stamp follows below, and 64 more for the limits of scripts |
+    /// | 1 | how many others there are, 128 more if an order stamp follows below, 64 more for the limits of scripts, and 32 more for subscribers |
     /// | … | for each its number in 1 and its keys |
     /// | … | the scripts, if there are any (``ScriptCache/write(to:)``) |
     /// | … | the users, if there are any (``UserTable/write(to:)``) |
@@ -316,6 +322,7 @@ extension KVStore {
     /// | … | the members' limits, if there are any (``MemberLimits/write(to:)``) |
     /// | … | in a sharded store, the revision offset in 8 and the rest (``ShardState/write(to:)``) |
     /// | … | the definitions and aliases of the indexes, if there are any |
+    /// | … | the subscriber counts, if there are any (``SubscriberTable/write(to:)``) |
     /// | 16 | the revision offset and the order stamp, if there is a stamp, or an offset in an unsharded store |
     /// | 24 | the limits of scripts, unless they are those of a new store |
     /// | 8 | the state's hash |

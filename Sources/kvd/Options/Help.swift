@@ -124,6 +124,9 @@ enum Help {
                                       --max-memory-policy when they take half of it,
                                       instead of refusing new keys.
           --max-clients N             Maximum number of clients (default: 10000).
+          --client-scope SCOPE        Whose clients CLIENT LIST and PUBSUB describe:
+                                      member or cluster. Use cluster behind a load
+                                      balancer (default: member).
           --io-threads N|auto         Threads for client connections, 0 to 64; 0 serves
                                       them on the thread that applies the log. auto is
                                       the usable cores minus 2, at most 6 (default).

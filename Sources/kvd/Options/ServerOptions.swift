@@ -38,6 +38,7 @@ struct ServerOptions: Equatable {
     /// As whom the member says that when it joins.
     var joinUser: String
     var maximumClients: Int
+    var clientScope: ClientScope
     /// The number of I/O threads; nil for `auto`.
     var ioThreads: Int?
     /// Bytes of memory for what is held for clients.
@@ -73,7 +74,7 @@ struct ServerOptions: Equatable {
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
             "cluster-secret-file", "other-cluster-secret-file", "password-file", "join-user",
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
-            "io-threads", "log-level", "max-memory-policy", "evict-at-key-limit",
+            "io-threads", "log-level", "max-memory-policy", "evict-at-key-limit", "client-scope",
             "log-format",
         ] + TLSSettings.names + ConfiguredParameters.names
 
@@ -158,6 +159,7 @@ struct ServerOptions: Equatable {
         }
         ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
         maximumClients = try settings["max-clients"]?.integer(in: 1...1_000_000) ?? 10_000
+        clientScope = try settings["client-scope"]?.choice(ClientScope.self) ?? .member
         // As in Redis, 0 means no limit.
         maximumMemory = try settings["max-memory"]?.bytes(in: 0...(1 << 50))
         if maximumMemory == 0 { maximumMemory = nil }

@@ -49,6 +49,7 @@ struct SettingsChange {
         wait("resident-memory", \.residentMemory?.limit)
         wait("value-cache", \.residentMemory?.cacheBytes)
         wait("client-memory", \.clientMemory)
+        wait("client-scope", \.clientScope)
         wait("io-threads", \.ioThreads)
         wait("snapshot-log", \.snapshotLogBytes)
         wait("standby-of", \.standby)

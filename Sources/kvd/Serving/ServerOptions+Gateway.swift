@@ -26,6 +26,7 @@ extension ServerOptions {
         }
         gateway.clientMemory = clientMemory
         gateway.parameters = parameters
+        gateway.clientScope = clientScope
         gateway.dataset.maximumBytes = maximumMemory
         gateway.dataset.evictionPolicy = evictionPolicy
         residentMemory?.fit(&gateway)

@@ -145,16 +145,6 @@ def with_markers(cases):
             yield template, MARKER
 
 
-def with_consumers(cases):
-    """Creates the consumer before a blocking XREADGROUP. kvd may not, if the command times out."""
-    for template, command in cases:
-        if command[0] == "XREADGROUP" and "BLOCK" in command:
-            streams = command[command.index("STREAMS") + 1 :]
-            for key in streams[: len(streams) // 2]:
-                yield template, ["XGROUP", "CREATECONSUMER", key, *command[2:4]]
-        yield template, command
-
-
 def with_batches(cases, draw):
     """Puts about half of the commands into MULTI blocks and scripts."""
     while cases:
@@ -196,7 +186,6 @@ def run_round(comparison, seed, count, has_batches=False):
         drawn = generator.random.choices(templates, k=generator.random.randrange(1, 60))
         cases = [(it, generator.command(it)) for it in drawn if it not in comparison.differing]
         count -= len(drawn)
-        cases = list(with_consumers(cases))
         if has_batches:
             cases = list(with_batches(cases, generator.random))
         if comparison.first_difference(cases, uses_valkey):

@@ -8,6 +8,7 @@ internal import Raft
 final class AdminRequests {
     let control: ClientControl
     let scriptLimits: ScriptLimitSettings
+    let survey: ClusterSurvey
 
     private let member: MemberState
     private let reads: ReadBatcher
@@ -27,6 +28,7 @@ final class AdminRequests {
         scriptLimits = ScriptLimitSettings(member, writes)
         self.member = member
         control = ClientControl(member, clients)
+        survey = ClusterSurvey(member, pubSub, control)
         self.reads = reads
         self.dataLimit = dataLimit
         self.pubSub = pubSub
@@ -95,13 +97,11 @@ final class AdminRequests {
             scriptLimits.set(changes, ticket, others: apply)
         case .operations(let request): operations.start(request, ticket)
         case .channels(let topic, let pattern):
-            ticket.answer(words: pubSub.subscribers[topic].names(matching: pattern))
+            survey.names(of: topic, matching: pattern, ticket) { ticket.answer(words: $0) }
         case .subscriberCounts(let topic, let names):
-            let pairs = names.flatMap { name -> [KVReply] in
-                [.bytes(name), .integer(Int64(pubSub.subscribers[topic][name].count))]
-            }
-            ticket.answer { $0.append(.array(pairs), to: &$1) }
-        case .patternCount: ticket.send(.output(.integer(Int64(pubSub.subscribers.patterns.count))))
+            survey.countSubscribers(of: names, topic, ticket)
+        case .patternCount: survey.countPatterns(ticket)
+        case .clientsOfCluster(let own, let words): survey.list(own, words: words, ticket)
         case .refusals(let count):
             ticket.answer { refusals.append(latest: count, at: member.now, with: $0, to: &$1) }
         case .resetRefusals:
@@ -194,6 +194,7 @@ final class AdminRequests {
         case .maximumMemory: String(dataLimit.configured ?? 0)
         case .scriptSteps: String(scriptLimits.current.steps)
         case .scriptMemory: String(scriptLimits.current.memory)
+        case .clientScope: member.options.clientScope.rawValue
         case .clientMemory: String(member.options.clientMemory)
         case .evictionPolicy: dataLimit.policy.rawValue
         case .residentMemory: String(member.options.process.residentMemory?.limit ?? 0)

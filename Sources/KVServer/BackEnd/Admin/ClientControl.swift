@@ -14,8 +14,7 @@ final class ClientControl {
 
     /// A survey with the results that have arrived.
     private struct PendingSurvey {
-        let action: ClientSurvey.Action
-        let ticket: Ticket
+        let completion: ([SurveyedClient]) -> Void
         var missingFrontEnds: Int
         var matches: [SurveyedClient] = []
     }
@@ -28,11 +27,7 @@ final class ClientControl {
     func start(_ request: ClientRequest, _ ticket: Ticket) {
         switch request {
         case .survey(let survey):
-            clients.broadcast(.survey(number: surveys.nextNumber, survey))
-            surveys.append(
-                PendingSurvey(
-                    action: survey.action, ticket: ticket, missingFrontEnds: clients.frontEndCount)
-            )
+            run(survey) { Self.answer(survey.action, with: $0, ticket) }
         case .pause(let pause, let milliseconds):
             // A second pause can only lengthen the first, or suspend more commands.
             pauseEnd = max(member.view.pause == nil ? 0 : pauseEnd, member.now + milliseconds)
@@ -44,6 +39,17 @@ final class ClientControl {
         }
     }
 
+    /// Finds the lines of `CLIENT LIST` for this member.
+    func list(_ survey: ClientSurvey, completion: @escaping (String) -> Void) {
+        run(survey) { completion(Self.lines(of: $0)) }
+    }
+
+    private func run(_ survey: ClientSurvey, completion: @escaping ([SurveyedClient]) -> Void) {
+        clients.broadcast(.survey(number: surveys.nextNumber, survey))
+        surveys.append(
+            PendingSurvey(completion: completion, missingFrontEnds: clients.frontEndCount))
+    }
+
     /// Takes one front end's result of a survey, and replies once it has all results.
     func add(_ matches: [SurveyedClient], toSurvey number: UInt64) {
         surveys[number]?.matches += matches
@@ -51,14 +57,23 @@ final class ClientControl {
         guard surveys[number]?.missingFrontEnds == 0, let survey = surveys.take(number) else {
             return
         }
-        let ticket = survey.ticket
-        switch survey.action {
+        survey.completion(survey.matches)
+    }
+
+    private static func lines(of matches: [SurveyedClient]) -> String {
+        matches.sorted { $0.id < $1.id }.map(\.line).joined()
+    }
+
+    private static func answer(
+        _ action: ClientSurvey.Action, with matches: [SurveyedClient], _ ticket: Ticket
+    ) {
+        switch action {
         case .list:
-            let text = survey.matches.sorted { $0.id < $1.id }.map(\.line).joined()
+            let text: String = lines(of: matches)
             ticket.answer(byteCount: text.utf8.count) { $0.verbatim(text, to: &$1) }
-        case .kill: ticket.answer { $0.integer(Int64(survey.matches.count), to: &$1) }
+        case .kill: ticket.answer { $0.integer(Int64(matches.count), to: &$1) }
         case .killAddress:
-            guard !survey.matches.isEmpty else { return ticket.refuse("ERR No such client") }
+            guard !matches.isEmpty else { return ticket.refuse("ERR No such client") }
             ticket.answer { $0.ok(to: &$1) }
         }
     }

@@ -13,6 +13,7 @@ final class BlockedClients {
     private let reads: ReadBatcher
     private let admission: WriteAdmission
     private let locks: LockQueue
+    private let heartbeats: ConsumerHeartbeats
     /// The commands that another group counts as blocked, because it has their first key.
     private var uncounted: Int = 0
     /// By client id.
@@ -34,6 +35,7 @@ final class BlockedClients {
         self.member = member
         self.reads = reads
         self.admission = admission
+        heartbeats = ConsumerHeartbeats(member: member, writes: writes)
         writes.popOutcome = { [weak self] in self?.keepsWaiting($0, after: $1) ?? false }
     }
 
@@ -262,7 +264,7 @@ final class BlockedClients {
             guard isLoaded(blocked, in: store) else { return blocked.pendingCheck = consistency }
             if blocked.isRead, blocked.stage == .checking { resolveLastIDs(of: blocked, in: store) }
             for key in blocked.keys { queues.check(key, in: store) }
-            guard queues.hasSomething(for: blocked) else { return wait(blocked) }
+            guard queues.hasSomething(for: blocked) else { return beginWaiting(blocked, in: store) }
             if blocked.isRead { return answer(blocked, from: store) }
             blocked.stage = .woken
             client.schedule()
@@ -271,6 +273,19 @@ final class BlockedClients {
             end(blocked)
             blocked.ticket.refuse(error.replyText)
         }
+    }
+
+    /// Lets a command wait, after its consumer's heartbeat. So the heartbeat cannot undo the client's next command.
+    private func beginWaiting(_ blocked: BlockedCommand, in store: borrowing KVStore) {
+        guard blocked.consumer != nil else { return wait(blocked) }
+        let isProposed: Bool = heartbeats.propose(for: blocked, in: store) { [weak self] in
+            guard let self, commands[blocked.ticket.client.id] === blocked else { return }
+            wait(blocked)
+            // Both changes reach only the commands that are already waiting.
+            if blocked.ticket.route.isRouted { haveSlotsChanged = true }
+            if member.isStandby { refuseWaiting() }
+        }
+        if !isProposed { wait(blocked) }
     }
 
     /// Whether the command's keys can be looked at without the disk. If not, its client is resumed when they can.
@@ -282,6 +297,7 @@ final class BlockedClients {
                 _ = awaited.subject.find(under: key, in: database, of: store)
                 _ = awaited.subject.claimableEntries(under: key, in: database, of: store)
             }
+            _ = heartbeats.due(for: blocked, in: store)
             guard blocked.isRead, blocked.stage == .checking else { return }
             _ = BlockingRequest.resolveLastIDs(
                 of: blocked.command.id, Array(blocked.bytes[LogCommand.headerBytes...]), in: store)

@@ -53,6 +53,8 @@ final class BlockedCommand {
     var endsWithError = false
     /// Set if the command has keys in other groups too, and only queues here.
     var turn: TurnRequest?
+    /// The consumer of an `XREADGROUP`, until ``ConsumerHeartbeats`` has recorded it.
+    var consumer: [UInt8]?
 
     init(
         _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,
@@ -67,6 +69,7 @@ final class BlockedCommand {
         keys = request.awaitedKeys(in: command.id.database)
         type = request.type
         share = request.share
+        consumer = request.consumer
         deadline = request.timeout == 0 ? .max : now + UInt64(request.timeout)
     }
 

@@ -12,6 +12,7 @@ final class PubSub {
     var keyEvents: KeyEvents?
     /// The ids of the subscribers that have sent ``Notice/forwards``. Only looked up.
     var forwardingClients: Set<UInt64> = []
+    weak var reporter: SubscriberReporter?
     private(set) var subscribers = Topics(
         channels: SubscriberIndex(of: .channel), patterns: SubscriberIndex(of: .pattern),
         shardChannels: SubscriberIndex(of: .shardChannel))
@@ -19,8 +20,9 @@ final class PubSub {
     private let member: MemberState
     private let memory: ClientMemory
     private let reads: ReadBatcher
-    /// The number of receivers of each message of the last applied entry.
-    private var receivers: [Int64] = []
+    /// The channel of each message of the last applied entry, and the number of its receivers on this member.
+    private var receivers: [(channel: [UInt8], isSharded: Bool, count: Int64)] = []
+    private var held: HeldMessages = HeldMessages()
     /// The shard channels of the clients of links, by client id.
     private var linkedNames: [UInt64: Set<[UInt8]>] = [:]
 
@@ -34,12 +36,11 @@ final class PubSub {
     func subscribe(to topic: Topic, _ names: [[UInt8]], _ ticket: Ticket) {
         let begin = { [self] in
             if ticket.client.wantsEvents {
-                for name in names { subscribers[topic].add(ticket.client, to: name) }
+                list(ticket.client, in: topic, names)
                 if ticket.client.outbox.isLink {
                     linkedNames[ticket.client.id, default: []].formUnion(names)
                 }
             }
-            ticket.confirm()
         }
         // Without a leader nothing is published, so a client that subscribes then misses nothing.
         reads.add(for: ticket, .linearizable) { store in
@@ -47,15 +48,33 @@ final class PubSub {
                 ticket.redirect()
             } else {
                 begin()
+                self.confirm(ticket)
             }
         } fail: { _ in
             begin()
+            ticket.confirm()
         }
     }
+
+    /// Confirms a change of subscriptions; see ``SubscriberReporter``.
+    func confirm(_ ticket: Ticket) {
+        if let reporter { reporter.confirm(ticket) } else { ticket.confirm() }
+    }
+
+    private func report(_ names: [[UInt8]], _ topic: Topic) {
+        for name in names { reporter?.set(subscribers[topic][name].count, of: name, topic) }
+    }
+
+    var hasHeldMessages: Bool { !held.isEmpty }
+
+    /// Call this once the outcomes of the last applied entry have been reported.
+    @inline(__always)
+    func releaseHeldMessages() { if !held.isEmpty { held.release() } }
 
     /// See ``Notice/subscribed(_:_:)``.
     func list(_ client: Client, in topic: Topic, _ names: [[UInt8]]) {
         for name in names { subscribers[topic].add(client, to: name) }
+        report(names, topic)
     }
 
     /// True if a client may get keyspace events.
@@ -71,12 +90,14 @@ final class PubSub {
             names = names.filter { linkedNames[client.id]?.remove($0) != nil }
         }
         for name in names { subscribers[topic].remove(client, from: name) }
+        report(names, topic)
     }
 
     func removeFromShardChannels(_ client: Client) {
         // unordered: all are removed
         for name in linkedNames.removeValue(forKey: client.id) ?? [] {
             subscribers.shardChannels.remove(client, from: name)
+            report([name], .shardChannel)
         }
     }
 
@@ -84,10 +105,12 @@ final class PubSub {
     @inline(__always)
     func publish(_ messages: [News.Message]) {
         if !receivers.isEmpty { receivers.removeAll(keepingCapacity: true) }
-        for message in messages { receivers.append(send(message)) }
+        for message in messages {
+            receivers.append((message.channel, message.isSharded, send(message)))
+        }
     }
 
-    /// The output of a log command, in which each `PUBLISH` has the number of its receivers on this member.
+    /// The output of a log command, in which each `PUBLISH` has the number of its receivers on all members.
     @inline(__always)
     func countingReceivers(in applied: Applied<KVReply>) -> KVReply {
         guard !receivers.isEmpty, applied.index == member.appliedIndex else {
@@ -134,7 +157,9 @@ final class PubSub {
 
     private func countingReceivers(in reply: KVReply) -> KVReply {
         if case .published(let index) = reply, index < receivers.count {
-            return .integer(receivers[Int(index)])
+            let (channel, isSharded, local): ([UInt8], Bool, Int64) = receivers[Int(index)]
+            return .integer(
+                reporter?.receivers(of: channel, isSharded: isSharded, local: local) ?? local)
         }
         if case .array(let replies) = reply {
             return .array(replies.map { countingReceivers(in: $0) })
@@ -184,8 +209,9 @@ final class PubSub {
         var room =
             text.count > member.options.assuredBytes ? memory.limit - memory.unreadBytes : .max
         var count: Int64 = 0
+        let reporter: SubscriberReporter? = reporter
         for client in clients where client.wantsEvents {
-            let waiting = client.outputBytes
+            let waiting = client.outputBytes + held.byteCount(of: client)
             let fits =
                 waiting == 0
                 ? text.count <= room
@@ -196,7 +222,8 @@ final class PubSub {
                 continue
             }
             room -= text.count
-            client.send(event, byteCount: text.count)
+            reporter?.confirmEarly(client)
+            held.send(event, byteCount: text.count, to: client)
             count += 1
         }
         return count

@@ -16,6 +16,7 @@ final class WriteAdmission {
     private let dataLimit: DataLimit
     private let evictor: Evictor
     private let writes: WriteBatcher
+    private let subscribers: SubscriberReporter
 
     /// How many writes of a connection may be in flight that reply with a string of unknown length.
     private static var unmeasuredReplies: Int { 4 }
@@ -24,7 +25,8 @@ final class WriteAdmission {
 
     init(
         _ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit,
-        _ dataLimit: DataLimit, _ evictor: Evictor, _ writes: WriteBatcher
+        _ dataLimit: DataLimit, _ evictor: Evictor, _ writes: WriteBatcher,
+        _ subscribers: SubscriberReporter
     ) {
         self.member = member
         self.memory = memory
@@ -32,6 +34,7 @@ final class WriteAdmission {
         self.dataLimit = dataLimit
         self.evictor = evictor
         self.writes = writes
+        self.subscribers = subscribers
     }
 
     /// Proposes or refuses a command. If it has to wait, its client is scheduled when it is worth trying again.
@@ -115,6 +118,9 @@ final class WriteAdmission {
             }
             reservation.scriptTime = member.node.inspect { $0.expectedScriptTime }
             guard writes.scripts.admits(reservation.scriptTime, of: client) else { return .wait }
+        }
+        if command.hasScripts || command.id.spec.number == TransactionStep.number {
+            subscribers.prepareForScript()
         }
         let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
         var estimate = ReplyEstimate(minimumValueBytes: client.writes.longest)

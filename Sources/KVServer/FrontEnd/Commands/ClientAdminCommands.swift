@@ -62,8 +62,14 @@ enum ClientAdminCommands {
                 ? ClientFilter(address: arguments.string(at: 2))
                 : try ClientFilter(
                     arguments, forKill: action == .kill, users: connection.context.view.users)
-            let request = ClientRequest.survey(
-                ClientSurvey(action: action, filter: filter, caller: connection.info.id))
+            let survey: ClientSurvey = ClientSurvey(
+                action: action, filter: filter, caller: connection.info.id)
+            // The HTTP API and the dashboard show each member's clients separately.
+            let isHTTP: Bool = connection.login.endsWithPassword
+            if action == .list, connection.context.options.clientScope == .cluster, !isHTTP {
+                return connection.ask(.clientsOfCluster(survey, words: arguments.all(from: 0)))
+            }
+            let request: ClientRequest = .survey(survey)
             guard action != .list else { return connection.ask(.clients(request)) }
             return change(request, arguments, on: connection)
         } catch {

@@ -105,7 +105,7 @@ enum ConfigCommands {
         case .appendOnly, .appendSync, .save, .databases, .maximumClients, .clientMemory, .port,
             .maximumValue, .clusterEnabled, .ioThreads, .replicaReadOnly, .slaveReadOnly,
             .largeRequestBytes, .largeReplyBytes, .hashEntries, .hashValueBytes, .sortedSetEntries,
-            .sortedSetValueBytes, .integerSetEntries, .residentMemory, .valueCache:
+            .sortedSetValueBytes, .integerSetEntries, .residentMemory, .valueCache, .clientScope:
             return .keep(parameter, value: text.lowercased())
         }
     }

@@ -96,7 +96,7 @@ enum PubSubCommands {
     private static let help = [
         "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
         "CHANNELS [<pattern>]",
-        "    Return the channels that clients of this member have subscribed to.",
+        "    Return the channels that clients have subscribed to (see --client-scope).",
         "NUMPAT", "    Return how many patterns they have subscribed to.",
         "NUMSUB [<channel> ...]",
         "    Return how many of them have subscribed to each channel.",

@@ -34,6 +34,8 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     indirect case standby(StandbyOrder)
     /// For the directory's leader. Without a change, the answer is a ``RegionStatus``.
     indirect case region(RegionChange?)
+    /// For the directory.
+    indirect case clients(ClientQuestion)
 }
 
 /// What a replica knows about itself, also without a majority. The names are part of node protocol 2.

@@ -49,6 +49,8 @@ final class Switchboard: Sendable {
     /// The directory's log index up to which ``definitions`` are current.
     let directoryIndex: Atomic<UInt64> = Atomic(0)
     let definitions: Mutex<Definitions?> = Mutex(nil)
+    /// The directory's subscriber counts.
+    let subscribers: Mutex<SubscriberTable> = Mutex(SubscriberTable())
     private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> =
         Mutex([:])
     /// What the replicas that have stopped had counted. It is locked after ``groups``.

@@ -54,6 +54,12 @@ final class GroupResponder {
             answer(.bytes(.encoding(service.resolver.statistics)))
         case .ship(let read):
             if backEnd.hasCaughtUp { shipments.answer(read, answer) } else { answer(nil) }
+        case .clients(let question):
+            if group == .directory {
+                backEnd.admin.survey.answer(question, answer)
+            } else {
+                answer(nil)
+            }
         case .region(let change): member.regions?.lead(change, answer)
         case .standby(let order):
             guard backEnd.hasCaughtUp, member.view.isLeader,

@@ -46,6 +46,7 @@ package final class GroupServer {
             launch.options, node: node, frontEnds: 0, counter: ConnectionCounter(), now: now)
         backEnd.admission.definitions = DefinitionSync(
             backEnd.member, backEnd.writes, launch.switchboard)
+        backEnd.subscribers.mirror = SubscriberMirror(backEnd.subscribers.log, launch.switchboard)
         service = GroupService(
             launch.name.group, backEnd, launch.switchboard, seed: launch.seed, wake: wake)
         launch.switchboard.agent.add(.replicaChanged)

@@ -66,6 +66,7 @@ final class NodeAgent {
         backEnd.member.regions = regions
         backEnd.member.groups = admin
         backEnd.agent = self
+        backEnd.admin.survey.calls = service.calls
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
     }
 
@@ -134,6 +135,8 @@ final class NodeAgent {
             if definitions.version != backEnd.view.definitions?.version { isOutdated = true }
             backEnd.member.changeView { $0.definitions = definitions }
         }
+        let subscribers: SubscriberTable = store.subscribers
+        switchboard.subscribers.withLock { $0 = subscribers }
         switchboard.directoryIndex.store(index.rawValue, ordering: .releasing)
         guard !isNext || store.shardChanges.map != mapChanges else { return }
         if map == nil {

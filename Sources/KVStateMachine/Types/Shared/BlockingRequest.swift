@@ -22,6 +22,8 @@ package struct BlockingRequest {
     package var timeout: Int64
     /// How much of what there is the client may take from others.
     package let share: Int
+    /// The consumer of an `XREADGROUP`.
+    package var consumer: [UInt8]?
 }
 
 extension BlockingRequest {

@@ -23,7 +23,8 @@ extension BlockingRequest {
         }
         self.init(
             keys: keys, type: .stream, timeout: timeout,
-            share: request.hasGroup ? request.count ?? StreamRequest.usualCount : 0)
+            share: request.hasGroup ? request.count ?? StreamRequest.usualCount : 0,
+            consumer: request.hasGroup ? request.consumer.bytes : nil)
     }
 
     /// The arguments of `XREAD`, with the ids that `$` stands for now.
@@ -82,6 +83,25 @@ extension BlockingRequest.Subject {
         }
         guard let (elements, group) = Self.group(name, in: entry) else { return (0, nil) }
         return elements.claimableEntries(of: group.number, idleFor: minimumIdle, at: store.now)
+    }
+
+    /// A command that creates a waiting consumer or resets its idle time, and delivers nothing.
+    /// - Returns: nil if the group has seen the consumer after `time`, or does not exist.
+    package func heartbeat(
+        of consumer: [UInt8], unlessSeenAfter time: Int64, under key: [UInt8], in database: UInt8,
+        of store: borrowing KVStore
+    ) -> KVCommand? {
+        guard case .delivery(let name, _) = self else { return nil }
+        let entry: Entry? = key.withView { key in
+            store.databases.read(database) { $0.peek(Key(key)) }
+        }
+        guard let (elements, group) = Self.group(name, in: entry),
+            consumer.withView({ elements.consumer($0, of: group.number) })?.seen ?? .min <= time
+        else { return nil }
+        // No entry can have the id 0-0.
+        let options: [[UInt8]] = ["0", "0-0", "JUSTID"].map { Array($0.utf8) }
+        return try? KVCommand(
+            [Array("XCLAIM".utf8), key, name, consumer] + options, database: database)
     }
 
     private static func group(_ name: [UInt8], in entry: Entry?) -> (Elements, StreamGroup)? {
