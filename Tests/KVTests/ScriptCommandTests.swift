@@ -67,7 +67,7 @@ extension StoreBench {
         ("redis.call('GET')", "ERR Wrong number of args calling Redis command from script"),
         ("redis.call('MULTI')", "ERR This Redis command is not allowed from script"),
         ("redis.call('EVAL', '', 0)", "ERR This Redis command is not allowed from script"),
-        ("redis.call('INFO')", "ERR This Redis command is not allowed from script"),
+        ("redis.call('LASTSAVE')", "ERR This Redis command is not allowed from script"),
         ("redis.call('INCR', 't')", "ERR value is not an integer or out of range script: "),
         ("redis.call('LPUSH', 't', 1)", "WRONGTYPE Operation against a key holding the wrong"),
         ("x =", "ERR Error compiling script (new function): user_script:1: "),

@@ -96,6 +96,16 @@ struct ScriptEngine {
                 || command.version(ofWords: wordCount) < StoreFeature.redis8Commands.version)
     }
 
+    /// Whether a script may call a command in the active machine version. A blocking pop then runs without waiting.
+    @inline(__always)
+    func allows(_ command: CommandID) -> Bool {
+        let flags: CommandFlags = command.spec.flags
+        guard flags.contains(.blocking), semantics.lacks(.release4Replies) else {
+            return !flags.contains(.noscript)
+        }
+        return !flags.contains(.noscript) && ![.list, .sortedSet].contains(command.spec.group)
+    }
+
     /// Whether all members know a command that a script calls.
     func knows(_ command: CommandID) -> Bool {
         // Clients can use these commands under any version, but older members' scripts do not know them.

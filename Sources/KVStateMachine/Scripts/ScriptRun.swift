@@ -206,7 +206,7 @@ struct ScriptRun: StoreWork {
         guard store.scripting.accepts(command, wordCount: words.count) else {
             throw KVError("ERR Wrong number of args calling Redis command from script")
         }
-        guard !command.spec.flags.contains(.noscript) else { throw .notInScript }
+        guard store.scripting.allows(command) else { throw .notInScript }
         if let caller, let refusal = caller.refusal(of: command, Array(words), store.semantics) {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
@@ -223,6 +223,11 @@ struct ScriptRun: StoreWork {
             var work: Int = 0
             defer { machine.lua.charge(work / 2) }
             return try ScriptPubSub.answer(Array(words), from: store.subscribers, &work)
+        case .gateway(.info) where store.semantics.has(.release4Replies):
+            return MemberCalls.info(Array(words), isSharded: store.isSharded)
+        case .gateway(.operations(.wait)) where store.semantics.has(.release4Replies),
+            .gateway(.operations(.waitForDisks)) where store.semantics.has(.release4Replies):
+            return try MemberCalls.wait(Array(words))
         case .gateway(let own): return try answer(own, Array(words), at: store.now)
         case .transaction: throw .notInScript
         case .read, .storeRead: store.news.noteScriptRead(command, Array(words))

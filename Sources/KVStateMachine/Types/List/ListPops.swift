@@ -20,7 +20,7 @@ enum ListPopCommands: CommandFamily {
         .loading(.listEnd(.last))
         .reporting(flags: "write blocking"),
         .write(
-            192, "blmove", 6, [.denyoom, .noscript, .blocking], .list, since: "6.2.0",
+            192, "blmove", 6, [.denyoom, .blocking], .list, since: "6.2.0",
             "Pop an element from one list and push it to another, or block",
             syntax: "source destination LEFT|RIGHT LEFT|RIGHT timeout",
             keys: .two, complexity: "O(1)", from: .collections,
@@ -41,7 +41,7 @@ enum ListPopCommands: CommandFamily {
         .loading(.listEnd(nil))
         .reporting(flags: "write denyoom blocking"),
         .write(
-            193, "brpoplpush", 4, [.denyoom, .noscript, .blocking], .list, since: "2.2.0",
+            193, "brpoplpush", 4, [.denyoom, .blocking], .list, since: "2.2.0",
             "Pop the last element of one list and prepend it to another, or block",
             syntax: "source destination timeout",
             keys: .two, complexity: "O(1)", from: .collections,

@@ -12,7 +12,7 @@ enum BlockingPop {
         _ take: @escaping @Sendable (PackedTree) -> [KVReply]
     ) -> CommandSpec {
         .write(
-            number, name, -3, flags.union([.noscript, .blocking]), group, since: since, summary,
+            number, name, -3, flags.union([.blocking]), group, since: since, summary,
             syntax: "key [key ...] timeout",
             keys: .allButLast, complexity: "O(N) where N is the number of keys.",
             from: .collections,

@@ -10,7 +10,7 @@ enum MultiplePop {
         _ summary: StaticString, syntax: StaticString
     ) -> CommandSpec {
         .write(
-            number, name, waits ? -5 : -4, waits ? [.noscript, .blocking] : [],
+            number, name, waits ? -5 : -4, waits ? [.blocking] : [],
             group, since: "7.0.0", summary, syntax: syntax,
             keys: .counted(from: waits ? 3 : 2),
             complexity:
