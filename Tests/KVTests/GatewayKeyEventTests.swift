@@ -75,16 +75,12 @@ import Testing
     func
         `equal writes in one entry have an event each, and do not shift the revisions of watchers`()
     {
-        func watched(on harness: GatewayHarness) -> String {
-            let watcher = harness.connect()
-            _ = watcher.call("KV.WATCH k")
-            _ = harness.connect().call("SET k 1", "SET k 1", "SET k2 1")
-            return watcher.answer
-        }
-        _ = listener.call("PSUBSCRIBE __keyevent@0__:*")
-        let changes: String = watched(on: harness)
+        let watcher = harness.connect()
+        _ = (watcher.call("KV.WATCH PREFIX k"), listener.call("PSUBSCRIBE __keyevent@0__:*"))
+        _ = client.call("SET k 1", "SET k 1", "SET k2 1")
         #expect(heard() == ["set k", "set k", "set k2"])
-        #expect(changes.contains("k2") && changes == watched(on: GatewayHarness()))
+        let changes: String = watcher.answer
+        #expect(changes.contains("k2") && changes.contains(".2") && !changes.contains(".3"))
     }
 
     @Test func `TTLs of hash fields have the events of Redis`() throws {
