@@ -87,8 +87,7 @@ final class SearchIndexes: WriteObserver {
     func endSavepoint(undoing isUndone: Bool, in keyspace: borrowing Keyspace) {
         guard let old = saved.take(), isUndone else { return }
         replaceIndexes(by: old.indexes)
-        let kept: Set<ObjectIdentifier> = Set(old.indexes.map { ObjectIdentifier($0.contents) })
-        discarded.removeAll { kept.contains(ObjectIdentifier($0)) }
+        discarded.removeAll { contents in old.indexes.contains { $0.contents === contents } }
         replaceCatalog(by: old.catalog, in: keyspace)
         hiddenUntil = -1
     }

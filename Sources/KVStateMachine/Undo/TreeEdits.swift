@@ -19,7 +19,7 @@ final class TreeEdits {
     /// The size of the trees whose roots are kept.
     private var keptBytes: Int = 0
     /// The collection that is being changed.
-    private var primary: ObjectIdentifier?
+    private var primary: PackedTree?
     private var hasKeptRoot: Bool = false
     private var hasKeptSecondary: Bool = false
 
@@ -32,7 +32,7 @@ final class TreeEdits {
     }
 
     func begin(_ tree: PackedTree) {
-        (primary, hasKeptRoot, hasKeptSecondary) = (ObjectIdentifier(tree), false, false)
+        (primary, hasKeptRoot, hasKeptSecondary) = (tree, false, false)
         tree.isRecorded = true
         tree.secondary?.isRecorded = true
     }
@@ -40,6 +40,7 @@ final class TreeEdits {
     func end(_ tree: PackedTree) {
         // A sorted set that has become small is about to lose its index.
         if tree.isSmall { keepSecondary(of: tree) }
+        primary = nil
         tree.isRecorded = false
         tree.secondary?.isRecorded = false
     }
@@ -86,7 +87,7 @@ final class TreeEdits {
         guard needsEdits(tree) else { return }
         add(.root(tree.root), of: tree)
         keptBytes += tree.byteCount
-        if ObjectIdentifier(tree) == primary { hasKeptRoot = true } else { tree.isRecorded = false }
+        if tree === primary { hasKeptRoot = true } else { tree.isRecorded = false }
     }
 
     /// The same for the secondary tree, which may then also be added or removed.
@@ -130,11 +131,11 @@ final class TreeEdits {
     }
 
     private func needsEdits(_ tree: PackedTree) -> Bool {
-        ObjectIdentifier(tree) == primary ? !hasKeptRoot : tree.isRecorded
+        tree === primary ? !hasKeptRoot : tree.isRecorded
     }
 
     private func add(_ edit: Edit, of tree: PackedTree) {
-        edits.append((edit, ObjectIdentifier(tree) != primary))
+        edits.append((edit, tree !== primary))
     }
 
     private func keep(_ element: ByteView) -> Range<Int> {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-struct LongEntryTests {
+struct BusyMemberTests {
     /// Spends time on one step of an entry, and hears nothing meanwhile.
     private func stall(_ member: inout HearingReplica, for time: Interval, isHalfway: Bool = true) {
         member.replica.hasApplied(for: time, isHalfway: isHalfway, at: member.now)
