@@ -15,6 +15,7 @@ struct ScriptEngine {
     var transactionSteps: Int?
     /// Set by a script that a limit has stopped, until its transaction takes it.
     var limitError: KVError?
+    var growthBan: GrowthBan?
     var growth: ScriptGrowth = ScriptGrowth()
     var settings: ScriptSettings = ScriptSettings()
     private var secret: PlaceSecret = .none

@@ -98,6 +98,8 @@ enum ScriptCommands: CommandFamily {
                 return .values
             }
         ) { store, call throws(KVError) in
+            let isBanned: Bool =
+                store.scripting.growthBan.take()?.applies(to: call, at: store.index) ?? false
             let text = call.next()
             let keyCount = try call.keyCount()
             var words: [[UInt8]] = []
@@ -107,7 +109,7 @@ enum ScriptCommands: CommandFamily {
             guard keyCount <= words.count else { throw .syntax }
             let script = try find(&store, text)
             let rights = try ScriptRights(
-                script.flags, mayWrite: mayWrite, lacksRoom: call.command.lacksRoom)
+                script.flags, mayWrite: mayWrite, lacksRoom: call.command.lacksRoom || isBanned)
             let machine = store.scripting.preparedMachine(
                 store.scripting.settings.limits(at: store.now, within: store.limits))
             let startupSteps = machine.start(

@@ -109,10 +109,14 @@ def memory_limit(cluster):
     ask(member, "SET", "big", "x" * 2_000_000)
     ask(member, "CONFIG", "SET", "maxmemory", "1mb")
     wait_until("writes are refused", lambda: "OOM" in str(ask(member, "SET", "{big}", 1)), TIMEOUT)
+    adding = "KV.IDEM", "token", "EVAL", "return redis.call('SET', KEYS[1], 1)", 1, "{big}"
+    refusal = str(ask(member, *adding))
+    expect(refusal.startswith("OOM"), f"a script with a token added data: {refusal}")
     endpoint = f"127.0.0.1:{member.client_port}"
     words = ["eval", "return redis.call('DEL', KEYS[1])", "1", "big"]
     subprocess.run([binary("kvcli"), "--endpoints", endpoint, *words], check=True, timeout=TIMEOUT)
     expect(ask(member, "EXISTS", "big") == 0, "kvcli's script did not run at the memory limit")
+    expect(str(ask(member, *adding)) == refusal, "a retry below the limit is another command")
 
 
 def body(_):

@@ -59,7 +59,7 @@ final class WriteAdmission {
         var header: CommandID?
         if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
             let step = checkDataLimits(
-                command, hasToken: details?.identity.retryIdentity.isToken == true,
+                command, mayRestrict: mayRestrict(details, byteCount: bytes.count),
                 byteCount: bytes.count, ticket,
                 header: &header)
         {
@@ -67,15 +67,26 @@ final class WriteAdmission {
         }
         if command.makesDataGrow, header == nil, dataLimit.keys.effective != nil,
             let step = unsafe checkKeyLimit(
-                command, hasToken: details?.identity.retryIdentity.isToken == true, bytes, ticket,
+                command, mayRestrict: mayRestrict(details, byteCount: bytes.count), bytes, ticket,
                 header: &header)
         {
             return step
+        }
+        let needsBan: Bool = header != nil && details?.identity.retryIdentity.isToken == true
+        if needsBan, !writes.fitsOneEntry(bytes.count, afterBatch: true) {
+            inFlight.awaitRelease(client)
+            return .wait
         }
         if reservation.answerBytes > 0, !memory.reserve(reservation.answerBytes, for: client) {
             return .wait
         }
         if command.expands { dataLimit.proposeOwnLimit() }
+        if needsBan {
+            header = nil
+            unsafe writes.append(
+                own: GrowthBan.command(
+                    for: UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])))
+        }
         unsafe writes.append(command, details, bytes, header: header, reservation, ticket)
         return .done
     }
@@ -170,7 +181,7 @@ final class WriteAdmission {
     /// - Returns: nil if the command may be proposed.
     @inline(never)
     private func checkDataLimits(
-        _ command: LogCommand, hasToken: Bool, byteCount: Int, _ ticket: Ticket,
+        _ command: LogCommand, mayRestrict: Bool, byteCount: Int, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
         var text = ErrorText.diskFull
@@ -188,14 +199,14 @@ final class WriteAdmission {
             }
             text = ErrorText.outOfMemory
         }
-        return refuseGrowth(text, command, hasToken: hasToken, ticket, header: &header)
+        return refuseGrowth(text, command, mayRestrict: mayRestrict, ticket, header: &header)
     }
 
     /// - Parameter header: Set if the command is proposed with another id.
     /// - Returns: nil if the command may be proposed.
     @inline(never)
     private func checkKeyLimit(
-        _ command: LogCommand, hasToken: Bool, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
+        _ command: LogCommand, mayRestrict: Bool, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
         let isEvicting: Bool = dataLimit.keys.evicts && evictor.makeRoomForKeys()
@@ -213,18 +224,24 @@ final class WriteAdmission {
         case .refuseGrowth: break
         }
         return refuseGrowth(
-            ErrorText.keysDoNotFit, command, hasToken: hasToken, ticket, header: &header)
+            ErrorText.keysDoNotFit, command, mayRestrict: mayRestrict, ticket, header: &header)
+    }
+
+    /// Whether the store can be told that a script must not add data. One with a token needs a ``GrowthBan`` in its entry.
+    private func mayRestrict(_ details: LogDetails?, byteCount: Int) -> Bool {
+        guard details?.identity.retryIdentity.isToken == true else { return true }
+        return member.view.supports(StoreFeature.scriptSettings.version)
+            && writes.fitsOneEntry(byteCount, afterBatch: false)
     }
 
     /// Refuses a command that makes the data grow.
     /// - Returns: nil for a script, which is proposed with `header` instead.
     private func refuseGrowth(
-        _ text: String, _ command: LogCommand, hasToken: Bool, _ ticket: Ticket,
+        _ text: String, _ command: LogCommand, mayRestrict: Bool, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
-        // A script may be about to free memory, and the store keeps it from adding any. With a token it is refused all
-        // the same, because its retry would be a different command.
-        if command.id.isWritingScript, !hasToken {
+        // A script may be about to free memory, and the store keeps it from adding any.
+        if command.id.isWritingScript, mayRestrict {
             header = command.id
             header?.lacksRoom = true
             return nil

@@ -89,6 +89,11 @@ final class WriteBatcher {
     /// True if copying the gathered commands has taken a noticeable time.
     var hasLongBatch: Bool { round.byteCount > 1 << 20 }
 
+    /// Whether a command would be in one entry with those before it. Half of a chunk is left for the member's own commands.
+    func fitsOneEntry(_ byteCount: Int, afterBatch: Bool) -> Bool {
+        byteCount + (afterBatch ? round.byteCount : 0) <= batch.chunkBytes / 2
+    }
+
     /// When the batch is due, if it waits for more commands.
     var deadline: MonotonicTime? { groupCommit.deadline }
 

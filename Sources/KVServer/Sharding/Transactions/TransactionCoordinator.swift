@@ -123,7 +123,7 @@ final class TransactionCoordinator {
                 return refuse(text)
             }
             // As in ``WriteAdmission``: a script may be about to free memory.
-            guard !identity.isToken, let script = command.withoutRoom else {
+            guard let script = command.withoutRoom else {
                 return refuse(
                     command.id.kind == .transaction
                         ? ErrorText.transactionDiscarded(because: text) : text)
