@@ -118,12 +118,11 @@ struct ScriptRun: StoreWork {
             store.scripting.settings.noteReply(reply, afterSteps: taken, at: store.now)
             return outcome = (reply, false)
         }
-        if machine.lua.remainingSteps() <= 0,
-            let busy = store.scripting.settings.noteOverrun(
-                of: machine.lua.limits.steps, at: store.now)
-        {
-            error = busy
-        }
+        let (total, allowed): (Int, Int) = (
+            store.scripting.transactionSteps ?? taken, machine.lua.limits.steps
+        )
+        error =
+            store.scripting.settings.noteOverrun(after: total, of: allowed, at: store.now) ?? error
         if store.scripting.transactionSteps != nil { store.scripting.limitError = error }
         outcome = (.error(error.afterRollback), true)
     }

@@ -39,14 +39,16 @@ package struct ScriptSettings: Equatable, Sendable {
             memory: memoryLimit(within: limits))
     }
 
-    /// Notes that a script has used up its steps.
+    /// Notes that a limit has ended a script.
     ///
     /// A hundred more endless scripts may already be in the log, and each would block the cluster for seconds. So the scripts
     /// that were logged with this one are stopped early.
     /// - Returns: The error for a script that was stopped early.
-    mutating func noteOverrun(of allowed: Int, at now: Int64) -> KVError? {
-        if now < reducedUntil, allowed < stepLimit { return .scriptDisplaced }
-        if allowed >= Self.defaultSteps / 2 { reducedUntil = now &+ Self.reducedMilliseconds }
+    mutating func noteOverrun(after taken: Int, of allowed: Int, at now: Int64) -> KVError? {
+        if now < reducedUntil, allowed < stepLimit, taken >= allowed { return .scriptDisplaced }
+        guard taken >= 10 * Self.reducedSteps else { return nil }
+        // This is less than the script has taken, so its client's next script is not affected.
+        reducedUntil = now &+ min(Self.reducedMilliseconds, Int64(taken / 1_000_000))
         return nil
     }
 

@@ -5,10 +5,16 @@ internal import SwiftRaftLua
 // Which errors undo a script or transaction is replicated behavior, and so are these texts.
 extension KVError {
     /// Whether Redis would have run the command that got this error. The error of a new limit should begin with `TOOLARGE`.
-    var isOwnLimit: Bool {
-        text.starts(with: "TOOLARGE ".utf8) || Self.otherLimits.contains(self)
-            || text.starts(with: "ERR Bad data format: it has ".utf8)
+    package var isOwnLimit: Bool {
+        Self.limitPrefixes.contains { text.starts(with: $0) } || Self.otherLimits.contains(self)
+            || text.reversed().starts(with: "the number is too long".utf8.reversed())
     }
+
+    private static let limitPrefixes: [[UInt8]] = [
+        "TOOLARGE ", "OOM the index ", "ERR Bad data format: it has ", "ERR FUNCTION LOAD timeout",
+        "ERR the regular expression exceeds ", "ERR PREFIX needs an integer",
+        "ERR DIM needs an integer",
+    ].map { Array($0.utf8) }
 
     private static let otherLimits: [KVError] = [
         .patternTooLong, .tooManyMembers, .tooManyBits, .tooManyBitFields, .tooManyStreams,

@@ -60,8 +60,7 @@ final class TreeEdits {
 
     @inline(never)
     func willRemove(_ places: Range<Int>, from tree: PackedTree) {
-        // Reading the elements must not load them from disk.
-        guard !tree.allocator.isTiered, places.count <= Self.maximumEdits / 4,
+        guard places.count <= Self.maximumEdits / 4,
             tree.elements.byteCount(of: places) <= Self.maximumBytes
         else { return keepRoot(of: tree) }
         guard admit(tree) else { return }

@@ -65,7 +65,10 @@ final class UndoLog {
     @inline(never)
     func willEdit(_ tree: PackedTree, of key: Key, _ old: Entry, in keyspace: borrowing Keyspace) {
         guard let database = unsavedDatabase(of: key, in: keyspace) else { return }
-        guard saved.isEmpty else { return saveValue(of: key, old, in: database, keyspace.secret) }
+        // Reversing an edit would have to load its run again.
+        guard saved.isEmpty, !allocator.isTiered else {
+            return saveValue(of: key, old, in: database, keyspace.secret)
+        }
         add(UndoRecord(.edits(from: edits.count), key, old, in: database, allocator))
         edits.begin(tree)
     }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
-
 /// What one write has replaced. It owns its entry.
 struct UndoRecord {
     enum Kind {
@@ -77,8 +75,6 @@ struct UndoRecord {
             let tree: PackedTree =
                 position?.entry.openCollection(type, in: shard.epoch, shard.allocator)
                 ?? PackedTree(type, in: shard.allocator)
-            // After a failed load the collection may be a placeholder, and the member discards the state.
-            guard shard.allocator.cache?.files.hasFailed != true else { return }
             shard.allocator.treeEdits.undo(from: start, in: tree)
             shard.store(tree, key, at: position, revision: revision)
         case .bytes(let offset):

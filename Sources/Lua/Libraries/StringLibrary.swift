@@ -90,12 +90,12 @@ extension LuaMachine {
     // MARK: Patterns
 
     /// What one call may take to find its pattern, again and again if it replaces: nobody else does anything meanwhile, so it
-    /// must not take as long as an election would.
+    /// must not take as long as an election would. Later revisions have one limit for all native functions instead.
     private static var mostPatternSteps: Int { 8_000_000 }
 
     private mutating func pattern(_ text: ByteView, _ pattern: ByteView) -> Pattern {
         stepsLeft -= 30
-        let limit: Int = Self.mostPatternSteps + (revision >= .largeScripts ? 32 * text.count : 0)
+        let limit: Int = revision >= .largeScripts ? .max : Self.mostPatternSteps
         return Pattern(pattern, in: text, steps: min(max(stepsLeft, 0), limit))
     }
 

@@ -36,6 +36,8 @@ struct RollbackTests {
         "redis.call('SETRANGE', 's', 40e6, 'x')", "redis.call('SETBIT', 's', 2^31, 1)",
         "redis.call('BITFIELD', 's', 'SET', 'u8', '#40000000', 1)",
         "redis.call('SET', ('k'):rep(70000), 1)", "redis.call('SRANDMEMBER', 's', -2e6)",
+        "redis.call('JSON.SET', 'j', '$', ('1'):rep(1100))",
+        "redis.call('JSON.SET', 'j', '$', '[]') redis.call('JSON.GET', 'j', '$[?(@=~\"a{2000}\")]')",
         "local s = ('x'):rep(40000) return {s, s, s, s, s}", "local t = {} t[1] = t return t",
     ])
     func `a script that a limit of kvd ends is undone`(ending: String) throws {

@@ -88,6 +88,10 @@ def settings(cluster):
         connection.send("EXEC")
         reply = connection.receive()
         expect(is_undone(reply) and str(reply).startswith("EXECABORT"), f"EXEC got {reply!r}")
+        for words in ("MULTI",), ("RPUSH", READY, "early"), ("SETBIT", NOTIFY, 2**31, 1), ("EXEC",):
+            connection.send(*words)
+            reply = connection.receive()
+        expect(str(reply).startswith("EXECABORT"), f"after a refused command, EXEC got {reply!r}")
         connection.call("RPUSH", READY, "real")
         expect(worker.receive()[1] == b"real", "a blocked client got an undone element")
     for member in cluster.members:

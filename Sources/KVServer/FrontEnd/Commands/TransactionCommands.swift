@@ -181,8 +181,8 @@ enum TransactionCommands {
                 .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)
             }
-        } else {
-            queueForStore(id, arguments, on: connection)
+        } else if let limit = queueForStore(id, arguments, on: connection) {
+            return reject(id, limit.text, on: connection)
         }
         connection.transaction.charge(byteCount)
         connection.updateUsage()
@@ -191,9 +191,10 @@ enum TransactionCommands {
         return connection.answer { $0.simpleString("QUEUED", to: &$1) }
     }
 
+    /// - Returns: The error of a limit that Redis does not have. The other commands must not run without this one.
     private static func queueForStore(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection
-    ) {
+    ) -> KVError? {
         var encoded = ByteWriter()
         do throws(KVError) {
             let command = try DataCommands.encode(
@@ -201,9 +202,11 @@ enum TransactionCommands {
             connection.transaction.append(
                 command.id, encoded.bytes, answerElements: command.answerElements)
         } catch {
+            if error.isOwnLimit { return error }
             // As in Redis, where a command checks its arguments only when it runs.
             _ = capture(on: connection) { connection.refuse(error) }
         }
+        return nil
     }
 
     /// `SELECT` applies to the following commands of the transaction, and to the connection if the transaction runs.
