@@ -43,6 +43,8 @@ public struct LuaMachine: ~Copyable {
     /// Whether the last script has ended with an error that Redis would not have raised.
     package private(set) var endedAtLimit: Bool = false
     var metLimits: LimitRecord = LimitRecord()
+    /// The tables around the part of the result that is being converted.
+    var replyPath: [Int] = []
     var listAnswer: ListAnswer = ListAnswer()
     /// The steps that the running native function must not use.
     var withheldSteps: Int = 0

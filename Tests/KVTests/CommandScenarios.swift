@@ -110,7 +110,7 @@ enum CommandScenarios {
     private static let others = """
         PUBLISH channel {last}|EVAL {script} 0 SADD new x|EVALSHA {sha} 0 ZUNIONSTORE new 1 zset|EVAL_RO {script} 0 SINTERCARD 1 set
         EVALSHA_RO {sha} 0 LPOS list none|FCALL call 0 SORT list ALPHA STORE new|FCALL_RO read 0 GET str|SCRIPT EXISTS {sha}
-        FUNCTION LIST|KV.DATALIMIT 0|KV.KEYLIMIT 5 1|KV.DURABLE 1 5|KV.EVICT ANY 0 zset 1|KV.SETUSER app on|KV.DELUSER app
+        FUNCTION LIST|KV.SCRIPTLIMITS 0 -1|KV.NOGROWTH 1|KV.DATALIMIT 0|KV.KEYLIMIT 5 1|KV.DURABLE 1 5|KV.EVICT ANY 0 zset 1|KV.SETUSER app on|KV.DELUSER app
         KV.SUBSCRIBERS 2
         """
 }

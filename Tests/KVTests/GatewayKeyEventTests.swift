@@ -64,6 +64,7 @@ import Testing
         ("XREADGROUP GROUP g c STREAMS s >", "xgroup-createconsumer s"),
     ])
     func `events depend on what a command has done`(command: String, events: String) {
+        harness.node.applier.versions.machine = harness.machineVersion
         _ = client.call(
             "CONFIG SET notify-keyspace-events EAnoc", "SET k 1 EX 99", "RPUSH l a", "ZADD z 1 a",
             "XADD s 1 a b", "XGROUP CREATE s g 0")
@@ -94,7 +95,7 @@ import Testing
             }
             return names
         }
-        #expect(try events("HSETEX h EX 99 FIELDS 2 a 1 b 2") == ["hset", "hexpire"])
+        #expect(try events("HSETEX h EX 99 FIELDS 2 a 1 b 2") == ["new", "hset", "hexpire"])
         #expect(try events("HSETEX h KEEPTTL FIELDS 1 a 2") == ["hset"])
         #expect(try events("HGETEX h PERSIST FIELDS 1 a") == ["hpersist"])
         #expect(try events("HPERSIST h FIELDS 1 a").isEmpty)

@@ -90,8 +90,11 @@ import Testing
         #expect(client.call(eval("return redis.call('SET', 'b', 1)")).hasPrefix(refusal))
         #expect(client.call(eval("return redis.call('GET', 'k')")) == "$1|1")
         let removal = eval("return redis.call('DEL', 'k')")
-        // It could not be recognised when there is room again.
-        #expect(client.call("KV.IDEM t \(removal)") == refusal + "; not executed")
-        #expect(client.call(removal, "EXISTS k") == ":1|:0")
+        let addition = eval("return redis.call('SET', 'b', 1)")
+        #expect(client.call("KV.IDEM s \(addition)").hasPrefix(refusal))
+        #expect(client.call("MULTI", addition, "EXEC").contains("|*1|" + refusal))
+        #expect(client.call("MULTI", removal, "SET b 1", "EXEC").contains("-EXECABORT"))
+        #expect(client.call("KV.IDEM t \(removal)") == ":1")
+        #expect(client.call(removal, "EXISTS k") == ":0|:0")
     }
 }

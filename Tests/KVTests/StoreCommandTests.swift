@@ -126,7 +126,8 @@ import Testing
         try kv.run("SET k", [UInt8](repeating: 1, count: KVStore.maximumValueBytes - 2))
         #expect(
             try kv.run("APPEND k 678").text
-                == "ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+                == "ERR string exceeds maximum allowed size (proto-max-bulk-len): a string has at most 33554432 bytes"
+        )
         #expect(try kv.ask("STRLEN k") == .integer(most - 2))
         #expect(try kv.run("APPEND k 67") == .integer(most))
     }

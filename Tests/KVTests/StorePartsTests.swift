@@ -200,11 +200,8 @@ extension StoreBench {
         try bench.run("SADD s", [])
         let make = `Transactions as commands of the store`.transaction(_:_:)
         let lines = ["SET x 1"] + Array(repeating: "SRANDMEMBER s -1048576", count: 4)
-        guard case .array(let replies) = bench.apply(try make([], lines)) else {
-            Issue.record("no answer to a transaction")
-            return
-        }
-        #expect(replies[3...].allSatisfy { $0.text?.hasPrefix("TOOLARGE") == true })
+        let error = bench.apply(try make([], lines)).text
+        #expect(error?.hasPrefix("EXECABORT Transaction discarded because of: TOOLARGE") == true)
     }
 
     @Test func `everything is removed at once, and freed bit by bit`() throws {

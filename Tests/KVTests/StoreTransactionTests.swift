@@ -82,7 +82,8 @@ import Testing
         #expect(kv.apply(try Self.transaction(watching: [("old", old)], "GET old")) == .unmet)
     }
 
-    @Test func `what it reads may be as long as an answer, the rest is refused and nothing undone`()
+    @Test
+    func `a read beyond the reply limit is refused, and from version 16 on undoes the writes`()
         throws
     {
         let kv = StoreBench()
@@ -91,6 +92,9 @@ import Testing
         let command = try Self.transaction("GET k", "INCR n", "GET k", "GET k", "INCR n")
         let refusal = KVReply.error(
             KVError("TOOLARGE reply exceeds the limit of 67108864 bytes; request fewer elements"))
+        let isUndone = kv.apply(command).isRollback
+        #expect(isUndone)
+        kv.version = MachineVersion(15)
         // Nobody wants to read it if they differ.
         let isRight =
             kv.apply(command)
@@ -108,6 +112,9 @@ import Testing
         try kv.run("SADD s", value)
         try kv.run("HSET h f", value)
         try kv.run("RPUSH l", value)
+        let isUndone = kv.apply(try Self.transaction("SET n 1", line, line, line)).isRollback
+        #expect(isUndone)
+        kv.version = MachineVersion(15)
         for command in [
             try Self.transaction(line, line, line),
             try Self.transaction("SET n 1", line, line, line),

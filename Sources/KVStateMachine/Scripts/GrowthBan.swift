@@ -23,13 +23,33 @@ package struct GrowthBan: CommandFamily {
         }.ofMembers
     ]
 
-    /// The command to log directly before a script with these arguments.
-    package static func command(for arguments: UnsafeRawBufferPointer) -> KVCommand {
-        let digest: Int64 = Int64(bitPattern: unsafe ValueDigest(ByteView(arguments)).rawValue)
-        return KVCommand(own: "kv.nogrowth", Array(String(digest).utf8))
+    /// Whether a command is a script that may write, or a transaction of only that.
+    package static func covers(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool {
+        CommandCall(command, unsafe ByteView(arguments), now: 0).onlyScript != nil
+    }
+
+    /// The command to log directly before such a command.
+    package static func command(for command: CommandID, _ arguments: UnsafeRawBufferPointer)
+        -> KVCommand
+    {
+        let call: CommandCall = CommandCall(command, unsafe ByteView(arguments), now: 0)
+        let digest: UInt64 = ValueDigest((call.onlyScript ?? call).arguments).rawValue
+        return KVCommand(own: "kv.nogrowth", Array(String(Int64(bitPattern: digest)).utf8))
     }
 
     func applies(to call: CommandCall, at index: LogIndex) -> Bool {
         index == self.index && ValueDigest(call.arguments).rawValue == script
+    }
+}
+
+extension CommandCall {
+    /// The script that is all of this command, if it may write. `KVClient` sends each script as a transaction of its own.
+    var onlyScript: CommandCall? {
+        if command.isWritingScript { return self }
+        var rest: CommandCall = self
+        guard command.kind == .transaction, !rest.isEmpty, case .command(let first) = rest.item(),
+            rest.isEmpty, first.command.isWritingScript
+        else { return nil }
+        return first
     }
 }

@@ -149,6 +149,8 @@ struct TransactionProgress {
     private var work: (any StoreWork)?
     /// True for one group's part of a transaction across groups, which cannot be undone by itself.
     private let isPart: Bool
+    /// True once a write has got `REPLYGONE`, which says that the transaction has run and only replies are missing.
+    private var hasDroppedReply: Bool = false
     private var hasBegun: Bool = false
     private var savepoint: TransactionSavepoint?
     /// Set when the commands have ended. An error undoes them.
@@ -186,6 +188,7 @@ struct TransactionProgress {
     private func limitError(of command: CommandID, in store: inout KVStore) -> KVError? {
         if let error = store.scripting.limitError.take() { return error }
         guard case .error(let error) = replies.last else { return nil }
+        if hasDroppedReply, command.kind == .read { return nil }
         // A script can return any text. Only the refusal to compile it comes without ``ScriptEngine/limitError``.
         let isLimit: Bool =
             command.isScript ? error == .transactionOutOfSteps(.largeScripts) : error.isOwnLimit
@@ -270,6 +273,7 @@ struct TransactionProgress {
         guard readBytes > KVStore.maximumReplyBytes, command.kind == .read || bytes > 0 else {
             return replies.append(command.isScripting ? reply : semantics.worded(reply))
         }
+        if command.kind != .read { hasDroppedReply = true }
         // What was read may be refused: it has changed nothing.
         replies.append(
             semantics.worded(.error(command.kind == .read ? .replyTooLarge : .replyGone)))

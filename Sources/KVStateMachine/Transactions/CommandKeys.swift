@@ -109,10 +109,17 @@ extension KVCommand {
     package var id: CommandID { withCall(at: 0) { $0.command } }
 
     /// The same script, which must not add data; nil for any other command. See ``CommandID/lacksRoom``.
-    package var withoutRoom: KVCommand? {
-        var id: CommandID = id
-        guard id.isWritingScript, !exchange(&id.lacksRoom, with: true) else { return nil }
-        return KVCommand(id, checked: arguments)
+    package var withoutRoom: KVCommand? { settingLacksRoom(true) }
+
+    /// - Returns: nil unless that changes a script, or a transaction of one script.
+    func settingLacksRoom(_ lacksRoom: Bool) -> KVCommand? {
+        guard let script = withCall(at: 0, { $0.onlyScript.map { KVCommand($0) } }) else {
+            return nil
+        }
+        var id: CommandID = script.id
+        guard exchange(&id.lacksRoom, with: lacksRoom) != lacksRoom else { return nil }
+        let changed: KVCommand = KVCommand(id, checked: script.arguments)
+        return isTransaction ? KVCommand(atomically: [changed]) : changed
     }
 
     /// The command as it stands in the log.

@@ -126,9 +126,7 @@ package struct TransactionPlan {
     private func digest(for identity: RetryIdentity) -> UInt64 {
         guard identity.isToken else { return 0 }
         // A retry is the same command whether or not memory is full.
-        var id: CommandID = command.id
-        guard exchange(&id.lacksRoom, with: false) else { return command.digest }
-        return KVCommand(id, checked: command.arguments).digest
+        return (command.settingLacksRoom(false) ?? command).digest
     }
 
     private var isSingleCommand: Bool { !hasScripts && !command.isTransaction }

@@ -7,13 +7,17 @@ extension KVError {
     /// Whether Redis would have run the command that got this error. The error of a new limit should begin with `TOOLARGE`.
     package var isOwnLimit: Bool {
         Self.limitPrefixes.contains { text.starts(with: $0) } || Self.otherLimits.contains(self)
-            || text.reversed().starts(with: "the number is too long".utf8.reversed())
+            || Self.limitSuffixes.contains { text.suffix($0.count).elementsEqual($0) }
     }
 
     private static let limitPrefixes: [[UInt8]] = [
         "TOOLARGE ", "OOM the index ", "ERR Bad data format: it has ", "ERR FUNCTION LOAD timeout",
-        "ERR the regular expression exceeds ", "ERR PREFIX needs an integer",
+        "ERR PREFIX needs an integer",
         "ERR DIM needs an integer",
+    ].map { Array($0.utf8) }
+
+    private static let limitSuffixes: [[UInt8]] = [
+        "the number is too long", "characters, with its repetitions written out",
     ].map { Array($0.utf8) }
 
     private static let otherLimits: [KVError] = [

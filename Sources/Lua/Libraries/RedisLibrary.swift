@@ -198,7 +198,10 @@ extension LuaMachine {
         } catch {
             if case .outOfSteps = error { return limitReply(heap.budget.revision.stepLimitError) }
             let message = room < 0 ? "reply of script is too large" : "reached lua stack limit"
-            return limitReply(Array("ERR \(message)".utf8))
+            let text: [UInt8] = Array("ERR \(message)".utf8)
+            // Redis allows more levels, but it too fails for a table that contains itself.
+            let isCyclic: Bool = room >= 0 && Set(replyPath).count < replyPath.count
+            return isCyclic ? .error(text) : limitReply(text)
         }
     }
 
@@ -220,6 +223,8 @@ extension LuaMachine {
         case .nil, .null, .closure, .native, .coroutine, .cell: return .null
         case .table: break
         }
+        replyPath.removeLast(replyPath.count - depth)
+        replyPath.append(value.index)
         if heap.tables[value.index].isList { return try list(value, depth: depth, &room) }
         func field(_ name: String) throws(Fault) -> Value {
             try surcharge(8)

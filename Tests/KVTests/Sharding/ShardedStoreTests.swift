@@ -126,14 +126,16 @@ import Testing
 
     @Test func `use only the slot of their declared keys`() throws {
         #expect(try call("INCR {a}2") == .integer(1))
-        #expect(try call("INCR b") == .error(.foreignKeyInScript))
-        #expect(try call("GET {a}2", keys: "0") == .error(.foreignKeyInScript))
-        #expect(try call("DBSIZE", keys: "0") == .error(.foreignKeyInScript))
-        #expect(try call("MGET {a}2 b") == .error(.crossSlot))
-        #expect(try call("MOVE {a}2 1") == .error(.onlyDatabase0))
-        #expect(try call("FLUSHALL") == .error(.flushInScript))
+        #expect(try call("INCR b") == .error(.foreignKeyInScript.afterRollback))
+        #expect(try call("GET {a}2", keys: "0") == .error(.foreignKeyInScript.afterRollback))
+        #expect(try call("DBSIZE", keys: "0") == .error(.foreignKeyInScript.afterRollback))
+        #expect(try call("MGET {a}2 b") == .error(.crossSlot.afterRollback))
+        #expect(try call("MOVE {a}2 1") == .error(.onlyDatabase0.afterRollback))
+        #expect(try call("FLUSHALL") == .error(.flushInScript.afterRollback))
         let select: String = "redis.call('SELECT', 1) return redis.pcall('SET', KEYS[1], 1)"
-        #expect(try group.run("EVAL", select.bytes, "1".bytes, "a".bytes) == .error(.onlyDatabase0))
+        #expect(
+            try group.run("EVAL", select.bytes, "1".bytes, "a".bytes)
+                == .error(.onlyDatabase0.afterRollback))
         #expect(group.contents().count == 1 && group.stagedCount == 0)
     }
 

@@ -113,6 +113,8 @@ import Testing
         #expect(
             try bench.run(.script(script, keys: "a b")).text?.contains(
                 "outside the slots of its declared keys") == true)
+        #expect(try bench.run(.line("EXISTS a {a}x b {b}x c")) == .integer(0))
+        try bench.run(.script(script.replacing("redis.call", with: "redis.pcall"), keys: "a b"))
         #expect(
             try bench.run(.line("MGET a {a}x b {b}x c"))
                 == .array(Array(repeating: .text("1"), count: 4) + [.null]))

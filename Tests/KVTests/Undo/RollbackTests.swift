@@ -38,7 +38,8 @@ struct RollbackTests {
         "redis.call('SET', ('k'):rep(70000), 1)", "redis.call('SRANDMEMBER', 's', -2e6)",
         "redis.call('JSON.SET', 'j', '$', ('1'):rep(1100))",
         "redis.call('JSON.SET', 'j', '$', '[]') redis.call('JSON.GET', 'j', '$[?(@=~\"a{2000}\")]')",
-        "local s = ('x'):rep(40000) return {s, s, s, s, s}", "local t = {} t[1] = t return t",
+        "local s = ('x'):rep(40000) return {s, s, s, s, s}",
+        "local t = {} for i = 1, 200 do t = {t} end return t",
     ])
     func `a script that a limit of kvd ends is undone`(ending: String) throws {
         let reply = try kv.script("redis.call('SET', 'k', 1) " + ending)
@@ -48,7 +49,8 @@ struct RollbackTests {
 
     @Test(arguments: [
         "error('mine')", "redis.call('LPUSH', 'k', 1)", "return redis.error_reply('TOOLARGE mine')",
-        "error('not enough memory')", "redis.call('SETRANGE', 's', 2^29, 'x')",
+        "error('not enough memory')", "local t = {} t[1] = t return t",
+        "redis.call('SETRANGE', 's', 2^29, 'x')",
         "redis.call('SETBIT', 's', 2^32, 1)", "redis.call('SETBIT', 's', -1, 1)",
         "assert(not pcall(string.rep, 'x', 1e6))",
         "assert(redis.pcall('GET', 'long').err) error('mine')",

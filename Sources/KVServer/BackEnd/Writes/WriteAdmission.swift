@@ -58,8 +58,8 @@ final class WriteAdmission {
         if member.hasLostValues, unsafe refusesForLostValue(command, bytes, ticket) { return .done }
         var header: CommandID?
         if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
-            let step = checkDataLimits(
-                command, mayRestrict: mayRestrict(details, byteCount: bytes.count),
+            let step = unsafe checkDataLimits(
+                command, mayRestrict: mayRestrict(command, details, bytes),
                 byteCount: bytes.count, ticket,
                 header: &header)
         {
@@ -67,12 +67,12 @@ final class WriteAdmission {
         }
         if command.makesDataGrow, header == nil, dataLimit.keys.effective != nil,
             let step = unsafe checkKeyLimit(
-                command, mayRestrict: mayRestrict(details, byteCount: bytes.count), bytes, ticket,
+                command, mayRestrict: mayRestrict(command, details, bytes), bytes, ticket,
                 header: &header)
         {
             return step
         }
-        let needsBan: Bool = header != nil && details?.identity.retryIdentity.isToken == true
+        let needsBan: Bool = header != nil && Self.needsBan(command, details)
         if needsBan, !writes.fitsOneEntry(bytes.count, afterBatch: true) {
             inFlight.awaitRelease(client)
             return .wait
@@ -85,7 +85,8 @@ final class WriteAdmission {
             header = nil
             unsafe writes.append(
                 own: GrowthBan.command(
-                    for: UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])))
+                    for: command.id,
+                    UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])))
         }
         unsafe writes.append(command, details, bytes, header: header, reservation, ticket)
         return .done
@@ -227,11 +228,22 @@ final class WriteAdmission {
             ErrorText.keysDoNotFit, command, mayRestrict: mayRestrict, ticket, header: &header)
     }
 
-    /// Whether the store can be told that a script must not add data. One with a token needs a ``GrowthBan`` in its entry.
-    private func mayRestrict(_ details: LogDetails?, byteCount: Int) -> Bool {
-        guard details?.identity.retryIdentity.isToken == true else { return true }
-        return member.view.supports(StoreFeature.scriptSettings.version)
-            && writes.fitsOneEntry(byteCount, afterBatch: false)
+    /// Whether the command is a script, and the store can be told that it must not add data.
+    private func mayRestrict(
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: UnsafeRawBufferPointer
+    ) -> Bool {
+        guard command.hasScripts else { return false }
+        guard Self.needsBan(command, details) else { return command.id.isWritingScript }
+        guard member.view.supports(StoreFeature.scriptSettings.version),
+            writes.fitsOneEntry(bytes.count, afterBatch: false)
+        else { return false }
+        return unsafe GrowthBan.covers(
+            command.id, UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...]))
+    }
+
+    /// True if the command's header cannot say so, and a ``GrowthBan`` has to precede it in its entry.
+    private static func needsBan(_ command: LogCommand, _ details: LogDetails?) -> Bool {
+        command.id.kind == .transaction || details?.identity.retryIdentity.isToken == true
     }
 
     /// Refuses a command that makes the data grow.
@@ -241,7 +253,7 @@ final class WriteAdmission {
         header: inout CommandID?
     ) -> Step? {
         // A script may be about to free memory, and the store keeps it from adding any.
-        if command.id.isWritingScript, mayRestrict {
+        if mayRestrict {
             header = command.id
             header?.lacksRoom = true
             return nil
