@@ -82,6 +82,8 @@ def settings(cluster):
         expect(ask(first, "CONFIG", "SET", limits[0], value) != "OK", f"{value} was accepted")
     with second.connect(TIMEOUT) as connection, third.connect(TIMEOUT) as worker:
         due_jobs.schedule(connection, 2000, 20)
+        for words in ("MULTI",), ("CONFIG", "SET", limits[0], 0), ("DISCARD",):
+            connection.call(*words)
         worker.send("BLPOP", READY, 0)
         for words in ("MULTI",), ("RPUSH", READY, "early"), due_jobs.MOVE:
             connection.call(*words)

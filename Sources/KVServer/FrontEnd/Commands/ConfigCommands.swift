@@ -43,6 +43,10 @@ enum ConfigCommands {
             guard let parameter = ConfigParameter(rawValue: name) else {
                 return connection.refuse(ErrorText.unknownParameter(arguments, index))
             }
+            // `CONFIG` runs when it is queued, so `DISCARD` could not take a replicated change back.
+            if connection.transaction.isQueuing, [.scriptSteps, .scriptMemory].contains(parameter) {
+                return connection.refuse(ErrorText.notInTransaction)
+            }
             do throws(InvalidValue) {
                 if seen.contains(parameter) { throw InvalidValue(reason: "duplicate parameter") }
                 guard unsafe arguments[index + 1].count <= 1024 else {

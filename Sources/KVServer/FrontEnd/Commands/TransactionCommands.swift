@@ -139,7 +139,10 @@ enum TransactionCommands {
             if connection.transaction.bytesInFlight > 0 { return .wait }
             return reject(id, ErrorText.tooMuchCollected, on: connection)
         }
-        if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit {
+        // A script that stays alone in its transaction may be about to free memory, so `EXEC` decides.
+        if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit,
+            !id.isScript || connection.transaction.commands.count > 0
+        {
             return reject(id, ErrorText.outOfMemory, on: connection)
         }
         if ContainerCommands.handles(id, arguments) {
