@@ -119,22 +119,17 @@ extension PackedTree {
     @inline(__always)
     func overwrite(_ element: ByteView, at place: Int) {
         var copied = 0
-        let isNoted: Bool = isRecorded && allocator.treeEdits.admit(self)
-        changeRoot { root in
-            Self.overwrite(element, at: place, in: root, &copied) { old in
-                if isNoted { root.allocator.treeEdits.noteOverwritten(old, at: place, in: self) }
-            }
-        }
+        if isRecorded { allocator.treeEdits.willOverwrite(at: place, in: self) }
+        changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
         finishChange(copied)
     }
 
     private static func overwrite(
-        _ element: ByteView, at place: Int, in node: TreeNode, _ copied: inout Int,
-        _ look: (ByteView) -> Void
+        _ element: ByteView, at place: Int, in node: TreeNode, _ copied: inout Int
     ) {
-        if node.isPage { return node.overwrite(element, at: place, look) }
+        if node.isPage { return node.overwrite(element, at: place) }
         let (index, start, _) = node.branch(holding: place)
-        node.change(index, &copied) { overwrite(element, at: place - start, in: $0, &$1, look) }
+        node.change(index, &copied) { overwrite(element, at: place - start, in: $0, &$1) }
         node.sumUp()
     }
 
@@ -148,14 +143,8 @@ extension PackedTree {
             return removeAll()
         }
         var copied = 0
-        let isNoted: Bool = isRecorded && allocator.treeEdits.admit(self)
-        _ = changeRoot { root in
-            guard isNoted else { return remove(at: place, from: root, &copied, look) }
-            return remove(at: place, from: root, &copied) { old in
-                root.allocator.treeEdits.noteRemoved(old.bytes, at: place, from: self)
-                look(old)
-            }
-        }
+        if isRecorded { allocator.treeEdits.willRemove(at: place, from: self) }
+        _ = changeRoot { remove(at: place, from: $0, &copied, look) }
         finishChange(copied)
     }
 

@@ -283,12 +283,10 @@ extension TreeNode {
     func fit() { buffer.fit(in: allocator) }
 
     /// Gives the element at a place other bytes, as many; not in a list.
-    /// - Parameter look: Sees the old bytes.
-    func overwrite(_ element: ByteView, at place: Int, _ look: (ByteView) -> Void) {
+    func overwrite(_ element: ByteView, at place: Int) {
         let offset = offset(ofElement: place)
         let old = offset..<page.endOfElement(at: offset, type)
         precondition(old.count == element.count, "\(element.count) bytes for \(old.count)")
-        look(page[old])
         let rest = extent.removing(Extent(page[old], type), at: place)
         splice(old, element)
         extent = rest?.adding(Extent(element, type), at: place) ?? Extent(page: page, type)

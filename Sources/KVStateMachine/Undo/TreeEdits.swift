@@ -47,8 +47,7 @@ final class TreeEdits {
 
     /// Call it before a tree changes.
     /// - Returns: Whether the change has to be noted. Otherwise the old root is kept.
-    @inline(never)
-    func admit(_ tree: PackedTree) -> Bool {
+    private func admit(_ tree: PackedTree) -> Bool {
         if isFull { keepRoot(of: tree) }
         return needsEdits(tree)
     }
@@ -65,18 +64,21 @@ final class TreeEdits {
         else { return keepRoot(of: tree) }
         guard admit(tree) else { return }
         tree.elements.visit(places) { element in
-            noteRemoved(element.bytes, at: places.lowerBound, from: tree)
+            add(.removed(keep(element.bytes), at: places.lowerBound), of: tree)
             return true
         }
     }
 
     @inline(never)
-    func noteRemoved(_ element: ByteView, at place: Int, from tree: PackedTree) {
-        add(.removed(keep(element), at: place), of: tree)
+    func willRemove(at place: Int, from tree: PackedTree) {
+        guard admit(tree) else { return }
+        add(.removed(keep(tree.elements.element(at: place).bytes), at: place), of: tree)
     }
 
     @inline(never)
-    func noteOverwritten(_ element: ByteView, at place: Int, in tree: PackedTree) {
+    func willOverwrite(at place: Int, in tree: PackedTree) {
+        guard admit(tree) else { return }
+        let element: ByteView = tree.elements.element(at: place).bytes
         add(.overwritten(keep(element), at: place), of: tree)
     }
 
