@@ -29,8 +29,8 @@ struct ScriptCosts {
     /// `Benchmarks/script_speed.py` compares these with the time that the commands take.
     static var measured: ScriptCosts {
         ScriptCosts(
-            call: 100, argumentBlock: 1, writeShare: 15, longRead: 10, longWrite: 100, element: 8,
-            item: 20, replyBytesPerStep: 32, maximumItems: .max)
+            call: 100, argumentBlock: 1, writeShare: 15, longRead: 10, longWrite: 160, element: 8,
+            item: 40, replyBytesPerStep: 32, maximumItems: .max)
     }
 
     func write(_ command: CommandID) -> Int { command.spec.group.writeSteps * writeShare / 100 }
