@@ -2,6 +2,11 @@
 
 /// Answers a script's calls of commands that otherwise depend on the member. All members must give the same reply.
 enum MemberCalls {
+    /// True for the commands that only kvd refuses in a script, because their replies differ between members.
+    static func isAllowedByRedis(_ command: CommandID) -> Bool {
+        ["lastsave", "slowlog", "commandlog"].contains(command.name)
+    }
+
     /// `INFO [section …]`, with only the fields that identify the kind of server.
     static func info(_ words: [[UInt8]], isSharded: Bool) -> KVReply {
         func wants(_ section: StaticString) -> Bool {

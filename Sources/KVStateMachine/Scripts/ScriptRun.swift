@@ -205,7 +205,9 @@ struct ScriptRun: StoreWork {
         guard store.scripting.accepts(command, wordCount: words.count) else {
             throw KVError("ERR Wrong number of args calling Redis command from script")
         }
-        guard store.scripting.allows(command) else { throw .notInScript }
+        guard store.scripting.allows(command) else {
+            throw MemberCalls.isAllowedByRedis(command) ? own(.notInScript) : .notInScript
+        }
         if let caller, let refusal = caller.refusal(of: command, Array(words), store.semantics) {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
@@ -221,7 +223,8 @@ struct ScriptRun: StoreWork {
         case .gateway(.pubsub) where store.semantics.has(.clusterWideClients):
             var work: Int = 0
             defer { machine.lua.charge(work / 2) }
-            return try ScriptPubSub.answer(Array(words), from: store.subscribers, &work)
+            return try ScriptPubSub.answer(
+                Array(words), from: store.subscribers, store.semantics, &work)
         case .gateway(.info) where store.semantics.has(.release4Replies):
             return MemberCalls.info(Array(words), isSharded: store.isSharded)
         case .gateway(.operations(.wait)) where store.semantics.has(.release4Replies),

@@ -139,6 +139,14 @@ extension CommandCall {
 
 /// How far a transaction has come.
 struct TransactionProgress {
+    enum Scope {
+        case whole
+        /// One group's part of a transaction across groups, which cannot be undone by itself.
+        case part
+        /// A part that is always undone: see ``TrialRun``.
+        case trial
+    }
+
     /// Where in the arguments the next item begins.
     private var position = 0
     private var replies: [KVReply] = []
@@ -147,8 +155,7 @@ struct TransactionProgress {
     /// How far the command there has come, if it is a long one.
     private var keys: KeysProgress?
     private var work: (any StoreWork)?
-    /// True for one group's part of a transaction across groups, which cannot be undone by itself.
-    private let isPart: Bool
+    private let scope: Scope
     /// True once a write has got `REPLYGONE`, which says that the transaction has run and only replies are missing.
     private var hasDroppedReply: Bool = false
     private var hasBegun: Bool = false
@@ -156,7 +163,7 @@ struct TransactionProgress {
     /// Set when the commands have ended. An error undoes them.
     private var outcome: KVReply?
 
-    init(isPart: Bool = false) { self.isPart = isPart }
+    init(_ scope: Scope = .whole) { self.scope = scope }
 
     /// As outside a transaction: so many bytes may be dozens of short elements.
     private static let argumentBytesPerStep = 128
@@ -169,7 +176,7 @@ struct TransactionProgress {
     ) -> KVReply? {
         if !exchange(&hasBegun, with: true) {
             (store.scripting.transactionSteps, store.scripting.growth) = (0, ScriptGrowth())
-            if !isPart, store.semantics.has(.scriptRollback) {
+            if scope != .part, store.semantics.has(.scriptRollback) {
                 savepoint = TransactionSavepoint(for: call, in: store)
             }
         } else if position == 0, store.semantics.lacks(.scriptRollback) {
@@ -177,7 +184,7 @@ struct TransactionProgress {
         }
         guard let reply = outcome ?? executeItems(of: call, steps, on: &store) else { return nil }
         store.scripting.transactionSteps = nil
-        let isUndone: Bool = if case .error = reply { true } else { false }
+        let isUndone: Bool = if case .error = reply { true } else { scope == .trial }
         var left: Int = max(1, steps)
         if savepoint?.end(undoing: isUndone, &left, in: &store) ?? true { return reply }
         outcome = reply
@@ -236,7 +243,8 @@ struct TransactionProgress {
                     let error = limitError(of: its.command, in: &store)
                 {
                     workspace?.fail(with: error.afterRollback)
-                    return .error(error.afterTransactionRollback)
+                    return .error(
+                        scope == .trial ? error.afterRollback : error.afterTransactionRollback)
                 }
             }
             position = call.position

@@ -5,7 +5,9 @@ enum ScriptPubSub {
     /// - Parameters:
     ///   - words: The command, with its name.
     ///   - work: Counts the compared bytes, for which the script is charged.
-    static func answer(_ words: [[UInt8]], from table: SubscriberTable, _ work: inout Int)
+    static func answer(
+        _ words: [[UInt8]], from table: SubscriberTable, _ semantics: Semantics, _ work: inout Int
+    )
         throws(KVError) -> KVReply
     {
         let word: String = String(
@@ -24,7 +26,9 @@ enum ScriptPubSub {
             return .integer(Int64(table.names(of: .pattern, &work).count))
         case "channels" where arguments.count <= 1, "shardchannels" where arguments.count <= 1:
             var names: [[UInt8]] = table.names(of: topic, &work)
-            if let pattern = arguments.first { names = try filter(names, by: pattern, &work) }
+            if let pattern = arguments.first {
+                names = try filter(names, by: pattern, semantics, &work)
+            }
             return .array(names.map { .bytes($0) })
         case "numpat", "channels", "shardchannels":
             throw KVError("ERR Wrong number of args calling Redis command from script")
@@ -32,12 +36,14 @@ enum ScriptPubSub {
         }
     }
 
-    private static func filter(_ names: [[UInt8]], by pattern: [UInt8], _ work: inout Int)
+    private static func filter(
+        _ names: [[UInt8]], by pattern: [UInt8], _ semantics: Semantics, _ work: inout Int
+    )
         throws(KVError) -> [[UInt8]]
     {
         var compared: Int = 0
         let found: [[UInt8]] = pattern.withView { bytes in
-            let glob: GlobPattern = GlobPattern(bytes).charged(by: .current)
+            let glob: GlobPattern = GlobPattern(bytes).charged(by: semantics)
             return names.filter { name in name.withView { glob.matches($0, &compared) } }
         }
         work += compared

@@ -8,7 +8,7 @@ struct CommitWork: StoreWork {
     private let lock: TransactionLock
     private let table: TransactionTable
     private var results: ArraySlice<KeyResult>
-    private var progress: TransactionProgress = TransactionProgress(isPart: true)
+    private var progress: TransactionProgress = TransactionProgress(.part)
     private var hasReplayed: Bool = false
 
     /// The longest reply that a resolver's `commit` keeps for a coordinator that is only slow.
@@ -29,7 +29,7 @@ struct CommitWork: StoreWork {
         }
         if !hasReplayed {
             guard run(step.replays, at: step.time, steps, on: &store) != nil else { return nil }
-            (hasReplayed, progress) = (true, TransactionProgress(isPart: true))
+            (hasReplayed, progress) = (true, TransactionProgress(.part))
         }
         guard let reply = run(lock.part.commands, at: lock.time, steps, on: &store) else {
             return nil

@@ -13,7 +13,7 @@ struct DecisionWork: StoreWork {
     private let messageCount: Int
     private var commits: [TransactionStep.Commit]
     private var imports: ArraySlice<(participant: Int, image: KeyImage)>
-    private var progress: TransactionProgress = TransactionProgress(isPart: true)
+    private var progress: TransactionProgress = TransactionProgress(.part)
     private var reply: KVReply?
     private var releasedCount: Int = 0
 

@@ -13,10 +13,10 @@ struct StepApplier {
     func apply(_ step: TransactionStep, to store: inout KVStore) -> any StoreWork {
         table.record(store.index.rawValue)
         switch step {
-        case .prepare(let step): return FinishedWork(reply: prepare(step, in: store))
+        case .prepare(let step): return start(step, in: store)
         case .decide(let step):
             if let reply = refusal(of: step, in: &store) { return FinishedWork(reply: reply) }
-            return DecisionWork(step, state, in: &store)
+            return start(step, in: &store)
         case .commit(let step):
             guard state.slots.serves(step.slot) else { return FinishedWork(reply: .redirect) }
             guard let lock = unlock(for: step, in: &store)
@@ -33,6 +33,34 @@ struct StepApplier {
             finish(id, replies, in: &store)
             return FinishedWork(reply: .ok)
         }
+    }
+
+    private func start(_ step: TransactionStep.Prepare, in store: borrowing KVStore)
+        -> any StoreWork
+    {
+        let wasLocked: Bool = table.locks[step.id] != nil
+        let prepared: any StoreWork = FinishedWork(reply: prepare(step, in: store))
+        guard !wasLocked, table.locks[step.id] != nil else { return prepared }
+        let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
+            guard let limit else { return prepared }
+            table.unlock(step.id, in: &store.databases.first)
+            return FinishedWork(reply: StepOutcome.ended(.error(limit)).reply)
+        }
+        return trial ?? prepared
+    }
+
+    private func start(_ step: TransactionStep.Decide, in store: inout KVStore) -> any StoreWork {
+        let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
+            guard let limit else { return DecisionWork(step, state, in: &store) }
+            return FinishedWork(reply: StepOutcome.ended(.error(limit)).reply)
+        }
+        // Scripts and shipped values run in a workspace, which can be discarded.
+        if let trial, step.participants.allSatisfy(\.images.isEmpty),
+            !CommandKeys(of: step.part.commands).hasScripts
+        {
+            return trial
+        }
+        return DecisionWork(step, state, in: &store)
     }
 
     /// Unlocks the keys of a `commit` that crashes members, so that the home does not send it forever.

@@ -17,6 +17,15 @@ struct TransactionSavepoint {
         return CommandID.all.map { names.contains($0.name[...]) }
     }()
 
+    static func hasLimitedWrite(_ transaction: CommandCall) -> Bool {
+        var rest: CommandCall = transaction
+        while !rest.isEmpty {
+            guard case .command(let call) = rest.item() else { continue }
+            if call.command.kind != .read, !isUnlimited[Int(call.command.place)] { return true }
+        }
+        return false
+    }
+
     /// - Returns: nil if the transaction only reads, or cannot meet a limit.
     init?(for transaction: CommandCall, in store: borrowing KVStore) {
         var rest: CommandCall = transaction

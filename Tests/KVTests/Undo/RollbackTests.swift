@@ -39,7 +39,7 @@ struct RollbackTests {
         "redis.call('JSON.SET', 'j', '$', ('1'):rep(1100))",
         "redis.call('JSON.SET', 'j', '$', '[]') redis.call('JSON.GET', 'j', '$[?(@=~\"a{2000}\")]')",
         "local s = ('x'):rep(40000) return {s, s, s, s, s}",
-        "local t = {} for i = 1, 200 do t = {t} end return t",
+        "redis.call('LASTSAVE')", "local t = {} for i = 1, 200 do t = {t} end return t",
     ])
     func `a script that a limit of kvd ends is undone`(ending: String) throws {
         let reply = try kv.script("redis.call('SET', 'k', 1) " + ending)
@@ -148,6 +148,19 @@ struct RollbackTests {
         let command = try KVCommand(["EVAL".bytes, text.bytes] + keys.words)
         #expect(try (keys == "1 a" ? cluster["a"].run(command) : cluster.run(command)).isRollback)
         #expect(try cluster.one("GET a") == .null && cluster.one("GET b") == .null)
+        #expect(!cluster.hasOpenTransactions)
+        cluster.check()
+    }
+
+    @Test(arguments: ["a", "b", "c"], [false, true])
+    func `a limit in any group undoes a transaction across groups`(key: String, isCold: Bool) throws
+    {
+        let cluster = try TransactionBench(isCold: isCold)
+        try cluster.run(.multi("APPEND a 1", "APPEND b 1", "APPEND c 1"))
+        let reply = try cluster.run(
+            .multi("APPEND a 2", "APPEND b 2", "APPEND c 2", "SETRANGE \(key) 40000000 x"))
+        #expect(reply.isRollback, "\(reply)")
+        for key in ["a", "b", "c"] { #expect(try cluster.one("GET \(key)") == .bytes("1".bytes)) }
         #expect(!cluster.hasOpenTransactions)
         cluster.check()
     }

@@ -95,7 +95,10 @@ enum ListCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let (key, start, stop) = (call.key(), try call.integer(), try call.integer())
             keyspace.news.hint.isUnconditional = true
+            let touches: Bool = keyspace.semantics.has(.release4Replies)
             return try keyspace.change(key, .list) { tree throws(KVError) in
+                // As in Redis, `WATCH` notices the command even if it removes nothing.
+                if touches, !tree.isEmpty { tree.isChanged = true }
                 let kept = tree.elements.places(from: start, through: stop)
                 tree.remove(kept.upperBound..<tree.count)
                 tree.remove(0..<kept.lowerBound)

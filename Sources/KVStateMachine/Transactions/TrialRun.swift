@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+
+/// Runs one group's part of a transaction and undoes it, to find out before the decision whether it meets a limit of kvd.
+///
+/// The real run has the same keys and the same time, so it meets no limit that the trial has not met.
+struct TrialRun: StoreWork {
+    /// Continues the step, given the error of the limit that was met.
+    typealias Continuation = (KVError?, inout KVStore) -> any StoreWork
+
+    private let commands: KVCommand
+    private let continuation: Continuation
+    private var progress: TransactionProgress = TransactionProgress(.trial)
+    private var rest: (any StoreWork)?
+
+    /// - Returns: nil if no write among the commands can meet a limit.
+    init?(of commands: KVCommand, _ semantics: Semantics, then continuation: @escaping Continuation)
+    {
+        guard semantics.has(.scriptRollback),
+            commands.withCall(at: 0, { TransactionSavepoint.hasLimitedWrite($0) })
+        else { return nil }
+        (self.commands, self.continuation) = (commands, continuation)
+    }
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        if rest == nil {
+            let slice: Int = max(1, steps)
+            let reply: KVReply? = commands.withCall(at: store.now) {
+                progress.executePart(of: $0, slice, on: &store)
+            }
+            guard let reply else { return nil }
+            let limit: KVError? = if case .error(let error) = reply { error } else { nil }
+            rest = continuation(limit, &store)
+        }
+        return rest?.proceed(&steps, on: &store)
+    }
+}
