@@ -99,7 +99,33 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from cluster time"
-          description: Keys may expire early or late. Synchronize the machine's clock with NTP.
+          description: Keys may expire early or late. Synchronize the machine's clock with NTP. If the clocks are right, run kvcli clock correct.
+      - alert: KvdMemberIsDegraded
+        expr: raft_degraded == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is degraded: {{ $labels.cause }}"
+          description: The member is much slower than the others and does not lead. Check its network (MTU, bandwidth) or its disk.
+      - alert: KvdLinkIsMissing
+        expr: max by (job, sender, receiver) (raft_missing_link_info) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages from member {{ $labels.sender }} do not reach member {{ $labels.receiver }}"
+          description: The cluster may not survive the loss of another member. Check DNS, firewalls and routes before you restart one.
+      - alert: KvdLostCommittedEntries
+        expr: raft_committed_entries_lost == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The leader is missing entries that {{ $labels.instance }} has committed"
+          description: Another member has probably started from an old copy. To keep this member's data, stop all members and run kvd recover on it.
+      - alert: KvdHasSecondCluster
+        expr: raft_foreign_cluster_calling == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A member of another cluster calls {{ $labels.instance }}"
+          description: Two clusters may be serving the same clients. Stop the newer one, and have its members join the older one with empty directories.
       - alert: KvdIsNearlyFull
         expr: kv_dataset_bytes > 0.9 * (kv_dataset_limit_bytes > 0) unless increase(kv_evicted_keys_total[1h]) > 0 or kv_resident_key_bytes > 0.9 * (kv_resident_key_limit_bytes > 0)
         for: 5m

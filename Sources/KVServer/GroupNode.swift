@@ -10,6 +10,9 @@ package import Raft
 package protocol GroupNode: AnyObject {
     var clusterTime: ClusterTime { get }
     var refusesGrowth: Bool { get }
+    var logSpace: LogSpace { get }
+    /// This machine's wall clock in milliseconds, or the largest number if it is unknown.
+    var wallTime: Int64 { get }
     /// The latencies of the clients' writes and reads. They are empty unless the node measures them.
     var writeTimes: DurationHistogram { get }
     var readTimes: DurationHistogram { get }
@@ -35,6 +38,12 @@ package protocol GroupNode: AnyObject {
     func takeSnapshot()
 
     func scrub()
+
+    func correctClock()
+
+    func stopCorrectingClock()
+
+    func setClockLead(milliseconds: Int64)
     var standby: StandbyState { get }
     func submit(_ step: StandbyStep, after stepCount: UInt64)
     func ship(
@@ -69,6 +78,18 @@ package struct NodeRead {
 extension GroupNode {
     package var writeTimes: DurationHistogram { DurationHistogram() }
     package var readTimes: DurationHistogram { DurationHistogram() }
+
+    // A node without a real disk and clock.
+
+    package var logSpace: LogSpace { .sufficient }
+
+    package var wallTime: Int64 { .max }
+
+    package func correctClock() {}
+
+    package func stopCorrectingClock() {}
+
+    package func setClockLead(milliseconds: Int64) {}
 
     // A node without log shipping.
     package var standby: StandbyState { StandbyState() }

@@ -28,6 +28,14 @@ extension Arguments {
             try takeOwn(0, SkipCommand.options, SkipCommand.usage, from: &rest) {
                 .skip(SkipCommand(isConfirmed: $1["--yes"] != nil))
             }
+        case "clock":
+            try takeOwn(1, ClockCommand.options, ClockCommand.usage, from: &rest) {
+                (words, values) throws(Complaint) in
+                guard let command = ClockCommand(words[0], values) else {
+                    throw Self.usage(ClockCommand.usage)
+                }
+                return .clock(command)
+            }
         case "region" where !isAtPrompt:
             try takeOwn(1, RegionCommand.options, RegionCommand.usage, from: &rest) {
                 (words, values) throws(Complaint) in .region(try RegionCommand(words[0], values))

@@ -31,6 +31,7 @@ struct Arguments: Equatable {
         case moveLeader(String?)
         case member(MemberCommand)
         case skip(SkipCommand)
+        case clock(ClockCommand)
         case region(RegionCommand)
         case group(GroupCommand)
         case watch(WatchCommand)
@@ -51,7 +52,7 @@ struct Arguments: Equatable {
                 .checkHistory, .archive:
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
-                .watch, .skip, .region,
+                .watch, .skip, .clock, .region,
                 .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .checkDisk,
                 .bundle:
                 true

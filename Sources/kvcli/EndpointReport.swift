@@ -23,8 +23,11 @@ struct EndpointReport {
     /// Whether it answers, knows a leader, and is not halted.
     var isHealthy: Bool {
         answersPing && leader != nil && !isLoading && startingGroupCount == 0
-            && HaltedReplica.all(in: self).isEmpty
+            && HaltedReplica.all(in: self).isEmpty && reportedProblem == nil
     }
+
+    /// What the member itself finds wrong, such as a missing link.
+    private var reportedProblem: String? { raft["raft_problem"].flatMap { $0.isEmpty ? nil : $0 } }
 
     /// The replicas of data groups that have yet to catch up after the node's start.
     private var startingGroupCount: Int64 { number("raft_groups_starting") ?? 0 }
@@ -54,6 +57,8 @@ struct EndpointReport {
                 text = "not a kvd member: INFO has no raft section"
             } else if let halt = HaltedReplica.all(in: self).first {
                 text = "halted before \(halt.subject)"
+            } else if let reportedProblem {
+                text = reportedProblem
             } else if leader == nil {
                 text = "no leader"
             } else if isLoading {

@@ -18,6 +18,8 @@ enum Help {
         ("member demote ID", "Make a voter a learner."),
         ("member move ID HOST:PORT", "Change a member's peer address."),
         ("move-leader [ID]", "Transfer leadership to another member."),
+        ("clock status", "Compare cluster time with the wall clocks."),
+        ("clock correct [--yes]", "Move cluster time forward to the wall clocks."),
         ("skip-command [--yes]", "Skip a logged command that keeps crashing the members."),
         ("group list", "List the groups with their slots and nodes."),
         ("group status", "Show nodes, the plan and open transactions."),

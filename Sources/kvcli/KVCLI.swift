@@ -87,6 +87,8 @@ import SwiftRaftPlatform
         case .snapshot(let command): return try await run(command, arguments)
         case .member(let command): return try await Runner(arguments, .none).run(command)
         case .group(let command): return try await GroupRunner(arguments).run(command)
+        case .clock(let command):
+            return try await command.run(try await Runner(arguments, .none).everybody(), arguments)
         case .skip(let command): return try await command.run(arguments)
         case .region(let command): return try await command.run(arguments)
         case .moveLeader(let successor):

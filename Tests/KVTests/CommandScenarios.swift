@@ -112,5 +112,6 @@ enum CommandScenarios {
         EVALSHA_RO {sha} 0 LPOS list none|FCALL call 0 SORT list ALPHA STORE new|FCALL_RO read 0 GET str|SCRIPT EXISTS {sha}
         FUNCTION LIST|KV.SCRIPTLIMITS 0 -1|KV.NOGROWTH 1|KV.DATALIMIT 0|KV.KEYLIMIT 5 1|KV.DURABLE 1 5|KV.EVICT ANY 0 zset 1|KV.SETUSER app on|KV.DELUSER app
         KV.SUBSCRIBERS 2
+        KV.CLOCKLEAD 0
         """
 }

@@ -56,7 +56,8 @@ struct LoggedCommand {
     private static func unwrap(_ command: KVCommand, depth: Int) -> [KVCommand] {
         let name: String = command.id.name
         guard depth > 0,
-            !["kv.order", "kv.directory", "kv.move", "kv.define", "kv.subscribers"].contains(name)
+            !["kv.order", "kv.directory", "kv.move", "kv.define", "kv.subscribers", "kv.clocklead"]
+                .contains(name)
         else {
             return []
         }

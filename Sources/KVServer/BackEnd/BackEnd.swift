@@ -121,6 +121,9 @@ package final class BackEnd {
     /// Gets the node's status. Call it when the leader, the membership or the machine version changes.
     package func refreshStatus() { member.node.status { [self] in observe($0) } }
 
+    /// A status waits for the entry that is being applied, which can take long on a degraded member.
+    package func learn(_ health: GroupHealth) { member.learn(health) }
+
     /// Takes over the settings that can change while the member runs.
     package func change(from old: GatewayOptions, to new: GatewayOptions) {
         // A limit from CONFIG SET stays unless the setting has changed.
@@ -180,6 +183,7 @@ package final class BackEnd {
         member.learnUsers(of: store)
         dataLimit.learn(from: store)
         subscribers.learn(from: store)
+        admin.clock.learn(from: store)
         pubSub.releaseHeldMessages()
         if dataLimit.policy.usesRecency { store.recordReads(true) }
         for (user, refusal) in store.news.takeRefusals() { logScriptRefusal(refusal, of: user) }
@@ -253,6 +257,7 @@ package final class BackEnd {
         operations.observe(status)
         dataLimit.reconcile(status)
         admin.scriptLimits.reconcile(status)
+        admin.clock.reconcile(status)
         subscribers.observe(status)
         exports.observe(status)
         // This decides which members' limits count, so it precedes eviction.
@@ -280,7 +285,7 @@ package final class BackEnd {
     func receive(_ batch: RequestBatch) {
         clients.receive(headerOf: batch)
         member.statistics.add(frontEnd: batch.statistics)
-        member.diagnostics.add(batch.commands, at: member.clusterTime)
+        member.diagnostics.add(batch.commands, at: member.clientTime)
         let frontEnd = batch.frontEnd
         unsafe batch.payload.bytes.withUnsafeBytes { payload in
             var next = 0

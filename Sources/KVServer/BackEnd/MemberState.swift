@@ -30,6 +30,12 @@ final class MemberState {
     private(set) var clusterTime: Int64 = 0
     /// True while the disks have no free space for more data.
     private(set) var refusesGrowth = false
+    /// This machine's wall clock at the start of the iteration, in milliseconds.
+    private(set) var wallTime: Int64 = .max
+    /// True if a majority says that this machine's wall clock is wrong.
+    var isWallClockOutvoted: Bool = false
+    /// True while ``WriteRestrictions`` apply.
+    private(set) var restrictsWrites: Bool = false
     /// Whether this is the only member, and has a value that is damaged for good.
     private(set) var hasLostValues: Bool = false
     /// Milliseconds on the monotonic clock.
@@ -59,12 +65,29 @@ final class MemberState {
 
     var isHalted: Bool { view.haltError != nil }
 
+    var isDegraded: Bool {
+        status?.health.degradedMembers.contains { $0.member == status?.member } ?? false
+    }
+
     var connectionCount: Int { counter.count }
+
+    /// The time that clients see, in milliseconds.
+    var clientTime: Int64 { clusterTime &- clockLead }
+
+    /// A standby's store has the lead of its source, which does not apply to the standby's own log.
+    var clockLead: Int64 { view.clockLead != 0 && isStandby ? 0 : view.clockLead }
+
+    var isWallClockBehind: Bool { wallTime < clientTime &- ClientClock.tolerance }
+
+    /// True if ``clientTime`` may be ahead of the real time.
+    var doubtsTime: Bool { isWallClockBehind && !isWallClockOutvoted }
 
     func beginIteration(now: MonotonicTime) {
         time = now
         clusterTime = node.clusterTime.milliseconds
         refusesGrowth = node.refusesGrowth
+        wallTime = node.wallTime
+        restrictsWrites = refusesGrowth || doubtsTime
         if options.process.residentMemory != nil {
             hasLostValues = node.inspect { $0.hasLostValues }
         }
@@ -101,6 +124,8 @@ final class MemberState {
     func replaceUsers(_ users: UserTable, version: UInt64) {
         changeView { ($0.users, $0.usersVersion) = (users, version) }
     }
+
+    func learn(_ health: GroupHealth) { status?.health = health }
 
     func learn(_ status: NodeStatus) {
         self.status = status

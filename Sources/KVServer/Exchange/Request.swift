@@ -173,6 +173,7 @@ enum AdminRequest {
     case skipCommand(CommandPosition)
     case takeSnapshot
     case startScrub, scrubStatus
+    case clockStatus, correctClock
     indirect case region(RegionRequest)
     case readSnapshot(LogIndex, offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])

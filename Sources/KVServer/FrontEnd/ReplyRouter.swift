@@ -194,7 +194,9 @@ struct ReplyRouter {
             }
         case .change(let change):
             guard connection.subscriptions.receivesChanges else { return }
-            connection.replies.push { writer.append(change, to: &$0) }
+            connection.replies.push {
+                writer.append(change, clockLead: context.view.clockLead, to: &$0)
+            }
         case .tracking(let event): connection.receive(event)
         case .raw(let bytes): connection.replies.push { $0 += bytes }
         case .pause(let isPaused): connection.input.isPaused = isPaused
@@ -248,7 +250,7 @@ struct ReplyRouter {
 
 extension ReplyWriter {
     /// Appends an event of `KV.WATCH`: its name, the revision, the key, the value and the expiry time.
-    func append(_ event: ChangeEvent, to out: inout [UInt8]) {
+    func append(_ event: ChangeEvent, clockLead: Int64 = 0, to out: inout [UInt8]) {
         beginPush(6, to: &out)
         bulk("change", to: &out)
         bulk(event.name.description, to: &out)
@@ -257,7 +259,7 @@ extension ReplyWriter {
             if let bytes { bulk(bytes, to: &out) } else { null(to: &out) }
         }
         if let deadline = event.change?.deadline {
-            integer(deadline, to: &out)
+            integer(deadline &- clockLead, to: &out)
         } else {
             null(to: &out)
         }

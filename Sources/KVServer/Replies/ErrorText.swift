@@ -164,6 +164,7 @@ enum ErrorText {
         "KV.SESSION": "NEW, KEEPALIVE, CLOSE",
         "KV.SNAPSHOT": "READ",
         "KV.SCRUB": "STATUS",
+        "KV.CLOCK": "STATUS and CORRECT",
         "SENTINEL": "MASTERS, MASTER, GET-MASTER-ADDR-BY-NAME, REPLICAS, SLAVES, SENTINELS, MYID",
     ]
 

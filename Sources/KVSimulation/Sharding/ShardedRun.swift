@@ -92,6 +92,8 @@ package final class ShardedRun {
                 FullDiskDrill(cluster: cluster).run()
             } else if profile.has(.selfHealing) {
                 DeadNodeDrill(cluster: cluster).run(killing: [random.one(of: cluster.nodeIDs)])
+            } else if !isCalm {
+                cluster.directory.runHostDrills()
             }
         }
         return result

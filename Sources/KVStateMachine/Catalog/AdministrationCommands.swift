@@ -74,6 +74,10 @@ extension CommandSpec {
             "Start to verify and repair this member's files, or show the results",
             syntax: "[STATUS]"),
         gateway(
+            .clock, "kv.clock", 2, [.noscript, .admin], .server, since: "1.0.0",
+            "Compare cluster time with the wall clocks, or move it forward to them",
+            syntax: "STATUS|CORRECT"),
+        gateway(
             .region, "kv.region", -2, [.noscript, .admin], .server, since: "1.0.0",
             "Show or change whether the cluster is a primary or a standby",
             syntax: """

@@ -165,7 +165,7 @@ package struct CommandSpec: Sendable {
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
             operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all,
-            ScriptSettingCommands.all, GrowthBan.all, SearchCommands.all,
+            ScriptSettingCommands.all, ClockLead.all, GrowthBan.all, SearchCommands.all,
             CrossGroupCommands.all,
         ]).flatMap(\.self)
 }

@@ -11,7 +11,8 @@ package enum GatewayCommand: Equatable, Sendable {
     // The connection.
     case ping, echo, hello, auth, client, select, readonly, readwrite, reset, quit
     // The member.
-    case command, config, info, time, hash, age, snapshot, scrub, moveLeader, member, region, ship
+    case command, config, info, time, hash, age, snapshot, scrub, clock, moveLeader, member, region,
+        ship
     case operations(OperatorCommand)
     /// The groups and slots of a sharded cluster.
     case group, forward

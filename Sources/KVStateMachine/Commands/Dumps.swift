@@ -12,7 +12,8 @@ enum DumpCommands: CommandFamily {
             check: answersValues
         ) { keyspace, call throws(KVError) in
             guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
-            let payload: PayloadEncoder = try PayloadEncoder(entry, at: call.now)
+            let payload: PayloadEncoder = try PayloadEncoder(
+                entry, at: call.now, lead: keyspace.clock.lead)
             return .inParts(in: keyspace) { _, steps in
                 payload.proceed(&steps).map(KVAnswer.reply)
             } isReady: {
@@ -40,7 +41,7 @@ enum DumpCommands: CommandFamily {
             guard options.replaces || keyspace.find(key) == nil else {
                 throw KVError("BUSYKEY Target key name already exists.")
             }
-            var deadline: Int64? = try options.deadline(of: ttl, at: keyspace.now)
+            var deadline: Int64? = try options.deadline(of: ttl, at: keyspace.now, lead: call.lead)
             // Elsewhere the largest number means "no TTL", so SET would not remove this one.
             if deadline == .max, call.semantics.has(.boundaryFixes) { deadline = .max - 1 }
             return try RestoreWork(
@@ -78,11 +79,11 @@ private struct RestoreOptions {
     }
 
     /// The key's expiry time; nil for a TTL of 0.
-    func deadline(of ttl: ByteView, at now: Int64) throws(KVError) -> Int64? {
+    func deadline(of ttl: ByteView, at now: Int64, lead: Int64) throws(KVError) -> Int64? {
         guard let milliseconds = IntegerText.parse(ttl) else { throw .notAnInteger }
         guard milliseconds >= 0 else { throw KVError("ERR Invalid TTL value, must be >= 0") }
         guard milliseconds > 0 else { return nil }
-        return isAbsolute ? milliseconds : now + min(milliseconds, .max - now)
+        return isAbsolute ? milliseconds.adding(lead: lead) : now + min(milliseconds, .max - now)
     }
 }
 

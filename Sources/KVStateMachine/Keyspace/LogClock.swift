@@ -6,6 +6,8 @@ internal import Raft
 final class LogClock {
     /// The time of the newest entry.
     @safe @exclusivity(unchecked) var time: ClusterTime = .zero
+    /// See ``ClockLead``.
+    @safe @exclusivity(unchecked) var lead: Int64 = 0
     /// The newest entry with a command, plus one for each later entry that has purged fields.
     ///
     /// It includes ``KVStore/revisionOffset``.

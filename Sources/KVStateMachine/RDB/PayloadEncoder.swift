@@ -12,8 +12,9 @@ final class PayloadEncoder {
     /// nil once the value is in `output`.
     private var collection: (encoder: any CollectionEncoder, elements: Elements)?
 
-    init(_ entry: Entry, at now: Int64) throws(KVError) {
+    init(_ entry: Entry, at now: Int64, lead: Int64 = 0) throws(KVError) {
         contentBytes = entry.contentBytes
+        output.timeOffset = lead
         guard !entry.isString else {
             output.beginValue(.string, of: nil)
             output.write(string: entry.value)

@@ -88,6 +88,11 @@ final class RestoreWork: LongWork {
             for descriptor in DataType.descriptors where restorer == nil {
                 restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
             }
+            var element: RDBElement = element
+            if case .field(let name, let value, let expiry?) = element {
+                element = .field(
+                    name, value: value, expiry: expiry.adding(lead: keyspace.clock.lead))
+            }
             try restorer?.add(element, at: keyspace.now)
         }
     }

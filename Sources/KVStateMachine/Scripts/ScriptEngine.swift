@@ -114,6 +114,7 @@ struct ScriptEngine {
         case .gateway(.operations), .gateway(.replconf), .gateway(.sync), .gateway(.psync):
             semantics.has(.redis8Commands)
         case .gateway(.group), .gateway(.forward): semantics.has(.sharding)
+        case .gateway(.clock): semantics.has(.release4Commands)
         case .gateway(.scrub): semantics.has(.selfHealing)
         case .gateway(.region), .gateway(.ship): semantics.has(.regions)
         case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite,

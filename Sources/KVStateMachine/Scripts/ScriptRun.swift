@@ -230,7 +230,8 @@ struct ScriptRun: StoreWork {
         case .gateway(.operations(.wait)) where store.semantics.has(.release4Replies),
             .gateway(.operations(.waitForDisks)) where store.semantics.has(.release4Replies):
             return try MemberCalls.wait(Array(words))
-        case .gateway(let own): return try answer(own, Array(words), at: store.now)
+        case .gateway(let own):
+            return try answer(own, Array(words), at: store.now - store.clockLead)
         case .transaction: throw .notInScript
         case .read, .storeRead: store.news.noteScriptRead(command, Array(words))
         case .write, .longWrite, .storeWrite, .longStoreWrite:
@@ -332,7 +333,8 @@ struct ScriptRun: StoreWork {
             .replconf, .sync, .psync,
             .auth,
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
-            .snapshot, .scrub, .region, .ship, .moveLeader, .member, .acl, .subscribe, .unsubscribe,
+            .snapshot, .scrub, .clock, .region, .ship, .moveLeader, .member, .acl, .subscribe,
+            .unsubscribe,
             .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
             .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group, .forward:

@@ -122,6 +122,7 @@ extension KVStore {
         _ call: inout CommandCall, isInTransaction: Bool = false, steps: Int = .max
     ) -> KVReply {
         call.follow(version)
+        call.lead = clock.lead
         if limits.data > 0, limits.refuses(call, in: databases) { return .error(.outOfMemory) }
         do throws(KVError) {
             switch call.command.spec.action {

@@ -79,7 +79,8 @@ enum SnapshotCodec {
         var outline: [[UInt8]] = []
         var writer: ByteWriter = ByteWriter()
         writer.write(sections.filter(\.isPresent).reduce(format) { $0 &+ $1.flag })
-        writer.write(store.now)
+        writer.write(store.clockLead == 0 ? store.now : ~store.now)
+        if store.clockLead != 0 { writer.write(store.clockLead) }
         writer.write(store.index.rawValue)
         if secret != .none { writer.write(secret.rawValue) }
         for position in positions {
@@ -183,13 +184,26 @@ enum SnapshotCodec {
     private static func restoreHeader(of store: inout KVStore, from reader: inout ByteReader)
         throws(DecodingFailure) -> UInt8
     {
-        let (start, parts): (Int, UInt8) = (reader.position, try reader.read() &- format)
-        let time: Int64 = try reader.read()
-        guard time >= 0 else { throw DecodingFailure("a cluster time, not \(time)", at: start + 1) }
+        let parts: UInt8 = try reader.read() &- format
+        let (time, lead): (Int64, Int64) = try readClock(from: &reader)
+        store.clock.lead = lead
         store.clock.time = ClusterTime(milliseconds: time)
         store.clock.index = LogIndex(try reader.read())
         if parts & secretInFormat != 0 { store.replaceSecret(by: PlaceSecret(try reader.read())) }
         return parts
+    }
+
+    /// Reads the time in 8 bytes. If its bits are inverted, the ``ClockLead`` follows in 8 more.
+    static func readClock(from reader: inout ByteReader) throws(DecodingFailure) -> (
+        time: Int64, lead: Int64
+    ) {
+        let (start, time): (Int, Int64) = (reader.position, try reader.read())
+        guard time < 0 else { return (time, 0) }
+        let lead: Int64 = try reader.read()
+        guard lead > 0, lead <= ~time else {
+            throw DecodingFailure("a cluster time, not \(time)", at: start)
+        }
+        return (~time, lead)
     }
 
     private static func restoreKeys(

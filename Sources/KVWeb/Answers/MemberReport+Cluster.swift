@@ -25,7 +25,7 @@ extension MemberReport {
             ("diskSilentMs", .integer(diskStallNanoseconds / 1_000_000)),
             ("diskBytes", .integer(disk?.capacity)),
             ("diskFreeBytes", .integer(disk?.freeBytes)),
-            ("clockAlarm", .string(status.clockAlarm?.name)),
+            ("clockAlarm", .string(health.clockAlarm?.name)),
             ("startedAt", .integer(process.startedAt)),
             ("keys", .integer(store.keys)),
             ("db0Keys", .integer(databases.first { $0.database == 0 }?.keys ?? 0)),

@@ -73,7 +73,8 @@ extension MemberReport {
             disk?.freeBytes ?? 0)
         out.add(
             "raft_clock_alarm", "1 if this member has a clock alarm, else 0.",
-            status.clockAlarm != nil)
+            health.clockAlarm != nil)
+        HealthMetrics(health: health).write(to: &out)
         out.add(
             .gauge, "raft_halted_replicas", "Replicas on this member that are halted.", halts.count)
         out.add(

@@ -73,7 +73,11 @@ package struct MemberReport: Sendable {
     package init(status: NodeStatus) { self.status = status }
 
     /// Whether it knows who leads, its disk answers, and none of its replicas is halted.
-    var isHealthy: Bool { status.leader != nil && !isDiskSilent && halts.isEmpty }
+    var isHealthy: Bool {
+        status.leader != nil && !isDiskSilent && halts.isEmpty && health.problem == nil
+    }
+
+    var health: HealthSummary { HealthSummary(status, sharding?.replicas.map(\.report) ?? []) }
 
     var halts: [GroupHalt] { GroupHalt.all(status, sharding?.replicas.map(\.report) ?? []) }
 

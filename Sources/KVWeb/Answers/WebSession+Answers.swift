@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVServer
 internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP
@@ -54,6 +55,7 @@ extension WebSession {
             checks.append(
                 ("groups", groups.isEmpty, "replicas are catching up, in groups \(groups)"))
         }
+        if let problem = report.health.unreadiness { checks.append(("progress", false, problem)) }
         let failed = checks.filter { !$0.1 }
         var text = failed.isEmpty ? "ok\n" : failed.map { "not ready: \($0.2)\n" }.joined()
         if verbose {

@@ -88,6 +88,8 @@ static inline int clinux_pidfd_open(pid_t pid) {
 }
 
 // prctl is variadic, which Swift does not import.
+static inline int clinux_disable_huge_pages(void) { return prctl(PR_SET_THP_DISABLE, 1ul, 0ul, 0ul, 0ul); }
+
 static inline int clinux_set_parent_death_signal(int signal) {
     return prctl(PR_SET_PDEATHSIG, (unsigned long)signal, 0ul, 0ul, 0ul);
 }

@@ -25,6 +25,9 @@ public enum ProcessMemory {
         _ = mallopt(M_TRIM_THRESHOLD, 64 << 20)
     }
 
+    /// Turns transparent huge pages off for the process. With them, one used byte can keep 2 MiB resident.
+    package static func disableHugePages() { _ = clinux_disable_huge_pages() }
+
     /// Bounds the free memory that ``giveBack()`` cannot reach, which is at the end of each thread's arena.
     ///
     /// Call it before there are threads, and after ``giveBackLargePieces()``.

@@ -27,6 +27,8 @@ package enum Event: Sendable {
     case evicted(through: LogIndex)
     /// Hand leadership over to a member, or to whoever can take it soonest.
     case transferLeadership(to: MemberID?)
+    /// Stop leading, so that the others elect a leader.
+    case resign
     /// Tell a follower of the commit index now.
     case announceCommit(to: MemberID)
     /// A new connection to a member was made; what was sent before may be lost.

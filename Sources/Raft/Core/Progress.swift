@@ -69,6 +69,9 @@ package struct Progress: Sendable {
         lastContact = now
     }
 
+    /// The last entry that is known to have arrived, on disk or not.
+    var received: LogIndex { max(match, lastReceived ?? .zero) }
+
     /// How many append messages are on their way.
     package var inflightCount: Int { inflight.count }
 

@@ -33,6 +33,7 @@ extension RaftCore {
         restartElectionTimer(now)
         leader = nil
         leaderContact = nil
+        if yields, yieldCount < 4 { return yieldCount += 1 }
         // It asks all whom it knows, whoever has a vote, and without one itself: if it is no member any more, it is told
         // so, and perhaps by nobody but those who were learners when it left.
         let request = PreVoteRequest(prospectiveTerm: term.next, logEnd: logEnd)

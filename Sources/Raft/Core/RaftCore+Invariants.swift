@@ -20,6 +20,19 @@ extension RaftCore {
         }
         if role == .leader, leader != id { return "leader without knowing it" }
         if role == .leader, hardState.vote != id { return "leader without its own vote" }
+        if commitIndex < log.base.index {
+            return "commit \(commitIndex) before the log's base \(log.base.index)"
+        }
+        if configurations.newest.index > log.lastIndex {
+            return "a configuration at \(configurations.newest.index), beyond the log"
+        }
+        if role == .candidate, hardState.vote != id { return "candidate without its own vote" }
+        if role != .leader, leader == id { return "\(role) that takes itself for the leader" }
+        if campaign != nil, leader != nil { return "\(role) that follows a leader" }
+        if role == .leader, log.lastTerm != term { return "leader without an entry of its term" }
+        if let reads = leadership?.reads, reads.confirmed > reads.started {
+            return "read round \(reads.confirmed) confirmed before it started"
+        }
         for progress in leadership?.progress ?? [] {
             if progress.match >= progress.next {
                 return "match \(progress.match) not below next \(progress.next)"

@@ -20,7 +20,7 @@ extension RaftCore {
                 ?? objection(toLeader: sender, of: header.term)
                 ?? objection(to: entries, after: header)
         case .deadlinePassed, .persisted, .append, .read, .fetched, .snapshotSent, .compacted,
-            .evicted, .transferLeadership, .announceCommit, .connected, .disconnected:
+            .evicted, .transferLeadership, .resign, .announceCommit, .connected, .disconnected:
             nil
         }
     }
@@ -73,6 +73,16 @@ extension RaftCore {
     private func objection(to logEnd: LogEnd, ofCandidateIn term: Term) -> String? {
         guard logEnd.term >= term else { return objection(to: logEnd.index) }
         return "a log that ends before term \(term), not in term \(logEnd.term)"
+    }
+
+    /// A committed entry that a leader's message contradicts. Terms never fall along a log, so this also finds compacted ones.
+    func lostEntry(by header: AppendHeader, _ entries: [LogEntry]) -> LogIndex? {
+        guard header.term >= term, case .term(let committed) = log.term(at: commitIndex) else {
+            return nil
+        }
+        let claims: [LogEnd] =
+            [header.previous] + entries.map { LogEnd(term: $0.term, index: $0.index) }
+        return claims.first { $0.index <= commitIndex && ($0.term > committed || !has($0)) }?.index
     }
 
     /// A term has one leader (Election Safety, dissertation Figure 3.2).

@@ -53,6 +53,7 @@ extension RaftCore {
     ) -> Bool {
         (transfer.successor ?? transfer.wanted ?? progress.member) == progress.member
             && configuration.mayKeepLeading(progress.member) && isHeard(progress, at: now)
+            && !degradedMembers.contains(progress.member)
     }
 
     /// Goes on leading if the successor has not taken over in time.

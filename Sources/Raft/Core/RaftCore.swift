@@ -40,6 +40,12 @@ package struct RaftCore: Sendable {
     var electionDeadline: MonotonicTime
     /// Until then, a connected member may be silent because it applies a ``LongEntry``. That only delays elections.
     var busyUntil: MonotonicTime = .zero
+    /// True while this member is degraded. It then lets a few election timeouts pass before it campaigns.
+    var yields: Bool = false
+    /// The election timeouts that have passed in that way since there was a leader.
+    var yieldCount: Int = 0
+    /// The members to which leadership is not transferred.
+    var degradedMembers: [MemberID] = []
     /// When the leader was last heard; nil if there is none or its connection broke.
     var leaderContact: MonotonicTime?
     /// Until when it votes for nobody else: some leader may count on that. Nothing ends it before, but that leader's word.
@@ -143,6 +149,7 @@ package struct RaftCore: Sendable {
             sizes.evict(through: index)
         case .transferLeadership(let successor):
             transferLeadership(to: successor, at: now, into: &effects)
+        case .resign: if role == .leader { becomeFollower(of: nil, at: now, into: &effects) }
         case .announceCommit(let member):
             announceCommit(to: member, into: &effects)
         case .connected(let member):
@@ -305,6 +312,7 @@ extension RaftCore {
         of newLeader: MemberID?, at now: MonotonicTime, into effects: inout Effects
     ) {
         if leadership != nil { effects.add(.readsLost) }
+        if leadership != nil || newLeader != nil { yieldCount = 0 }
         leadership = nil
         campaign = nil
         role = .follower

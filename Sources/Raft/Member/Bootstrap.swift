@@ -47,6 +47,8 @@ package struct Bootstrap: Sendable {
     /// What the others have said that they can run; the newest word counts.
     var told: [(member: MemberID, abilities: Abilities)] = []
     private var accepted: [MemberID] = []
+    /// True until the members of an earlier cluster have had time to call.
+    private var isListening: Bool
     /// How often an objection is said, as the first words may find no connection.
     private static let objectionRounds = 10
 
@@ -63,7 +65,7 @@ package struct Bootstrap: Sendable {
     package init(
         member: MemberID, group: GroupID = .first, members: [Peer],
         abilities: Abilities = Abilities(), begun: Founding?, backup: Backup? = nil,
-        interval: Interval, random: SplitMix64, now: MonotonicTime
+        interval: Interval, random: SplitMix64, now: MonotonicTime, delay: Interval? = nil
     ) {
         self.member = member
         self.group = group
@@ -73,7 +75,8 @@ package struct Bootstrap: Sendable {
         self.interval = interval
         self.random = random
         present = [member]
-        deadline = now
+        deadline = now + (delay ?? .seconds(0))
+        isListening = deadline > now
         if let begun {
             precondition(!begun.isEstablished, "bootstrapping an established cluster")
             phase =
@@ -104,7 +107,7 @@ package struct Bootstrap: Sendable {
     /// Says everything again that has not been answered.
     package mutating func deadlinePassed(at now: MonotonicTime) -> [Action] {
         guard now >= deadline else { return [] }
-        deadline = now + interval
+        (deadline, isListening) = (now + interval, false)
         switch phase {
         case .greeting: return greetings + foundIfComplete()
         case .objecting(let refusal, let rounds):
@@ -129,7 +132,10 @@ package struct Bootstrap: Sendable {
     package mutating func receive(
         _ message: BootstrapMessage, from peer: MemberID
     ) -> [Action] {
-        guard members.contains(where: { $0.id == peer }), peer != member else { return [] }
+        guard members.contains(where: { $0.id == peer }), peer != member else {
+            guard case .established(let cluster) = message else { return [] }
+            return called(by: peer, of: cluster)
+        }
         switch message {
         case .hello(let theirs, let abilities):
             guard agrees(theirs, peer) else { return [] }
@@ -161,6 +167,12 @@ package struct Bootstrap: Sendable {
         return []
     }
 
+    /// A member of an existing cluster takes this one for its peer. A restore replaces that cluster on purpose.
+    package func called(by peer: MemberID, of cluster: ClusterID) -> [Action] {
+        guard case .greeting = phase, backup == nil else { return [] }
+        return [.fail(tooLate(for: cluster, peer))]
+    }
+
     /// What was to be stored is durable.
     package mutating func stored() -> [Action] {
         switch phase {
@@ -181,7 +193,7 @@ package struct Bootstrap: Sendable {
     }
 
     private mutating func foundIfComplete() -> [Action] {
-        guard case .greeting = phase, isLowest, missing.isEmpty else { return [] }
+        guard case .greeting = phase, !isListening, isLowest, missing.isEmpty else { return [] }
         guard let versions = commonVersions else { return [.fail(nothingInCommon)] }
         let cluster =
             backup == nil

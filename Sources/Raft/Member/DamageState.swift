@@ -15,6 +15,12 @@ struct DamageState: Sendable {
     /// No run of this member has completed a later entry, except in its current state; nil before the log has been read.
     var completedIndex: LogIndex?
     var replacement: SnapshotReplacement?
+    /// The log to write before the next recovery.
+    var repair: LogRepair?
+    /// The last scrub for which a ``FileCheck`` was started, and the number of checks in progress.
+    var fileChecks: (pass: Int, pending: Int) = (0, 0)
+    /// The number of files that the last check could not write again.
+    var unwrittenFiles: Int = 0
     /// The read of a backup that waits for the repair of a value, and when to try it again.
     var postponed: (job: LogReader.SnapshotJob, until: MonotonicTime)?
 
@@ -23,6 +29,7 @@ struct DamageState: Sendable {
     /// Forgets what concerned the previous state.
     mutating func begin(logEnd: LogIndex) {
         (values, inbox, neededFiles) = ((0, 0), [], [])
+        fileChecks.pending = 0
         completedIndex = completedIndex ?? logEnd
     }
 }

@@ -18,6 +18,7 @@ extension Member {
             health.unrepairedCount += replacement.hasFailed ? replacement.findingCount : 0
             health.repairingCount += replacement.hasFailed ? 0 : replacement.findingCount
         }
+        health.unrepairedCount += damage.unwrittenFiles
         scrub.describe(in: &health, at: now)
         return health
     }
@@ -49,11 +50,49 @@ extension Member {
             actions.append(.read(.snapshot(job)))
         }
         // Findings that wait for their repair take memory.
-        let isHeld: Bool = damage.values.repairing > DamagedValues.capacity / 2
+        let isHeld: Bool =
+            damage.values.repairing > DamagedValues.capacity / 2 || damage.fileChecks.pending > 0
         let isReplacing: Bool = damage.replacement?.hasFailed == false
         let job: ScrubJob? = replica?.nextJob(
             of: &scrub, isHeld: isHeld, isReplacingSnapshot: isReplacing, at: now)
         if let job { actions.append(.read(.scrub(job))) }
+        guard scrub.isInFullPass, damage.fileChecks.pass != scrub.passCount else { return }
+        damage.fileChecks.pass = scrub.passCount
+        checkFiles(damagedSegment: nil)
+    }
+
+    private mutating func checkFiles(damagedSegment: UInt64?) {
+        guard let founding, let members = replica?.core.configurations.newest,
+            let snapshot = replica?.snapshotIndex
+        else { return }
+        damage.fileChecks.pending += 1
+        actions.append(
+            .write(
+                .check(
+                    FileCheck(
+                        founding: founding, members: members, snapshot: snapshot,
+                        damagedSegment: damagedSegment))))
+    }
+
+    mutating func take(_ result: FileCheck.Result) {
+        damage.fileChecks.pending = max(0, damage.fileChecks.pending - 1)
+        for finding in result.findings { report(finding) }
+        damage.health.foundCount += result.findings.count
+        damage.unwrittenFiles = result.failure == nil ? 0 : max(1, result.findings.count)
+        if let failure = result.failure {
+            return report("cannot write the files that a restart needs: \(failure)")
+        }
+        guard result.isSnapshotMissing || result.lostThrough != nil else {
+            return damage.health.repairedCount += result.findings.count
+        }
+        if result.isSnapshotMissing, let index = replica?.snapshotIndex {
+            replica?.snapshotDamaged(index)
+        }
+        replaceSnapshot(resolving: result.findings.count)
+        guard let index = result.lostThrough else { return }
+        let covered: LogIndex = max(index, damage.replacement?.index ?? index)
+        damage.replacement?.index = covered
+        damage.replacement?.deletesOlder = true
     }
 
     mutating func take(_ report: ScrubReport, at now: Moment) {
@@ -63,10 +102,13 @@ extension Member {
         damage.health.foundCount += report.findingCount
         replaceSnapshot(resolving: report.findingCount)
         damage.replacement?.deletesOlder = true
-        guard case .log = report.subject, let index = replica?.glance().log.lastIndex else {
+        guard case .log(let segment, _) = report.subject,
+            let index = replica?.glance().log.lastIndex
+        else {
             return
         }
         damage.replacement?.index = index
+        checkFiles(damagedSegment: segment)
     }
 
     // MARK: Replacing snapshots

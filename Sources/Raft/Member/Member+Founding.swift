@@ -27,7 +27,7 @@ extension Member {
             tellMissing()
         case .message, .promise, .entries, .forward, .forwardAdmitted, .versionQuestion,
             .versionAnswer, .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark,
-            .haltReport, .value, .difference,
+            .haltReport, .value, .health, .logRepair, .difference,
             .membership:
             perform(bootstrap { $0.receivedOther(from: frame.peer) }, at: now)
         }

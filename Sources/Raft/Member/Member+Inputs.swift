@@ -6,6 +6,8 @@ extension Member {
     package mutating func take(_ done: LogWriter.Done, at now: Moment) {
         switch done {
         case .loaded(let founding, let backup): loaded(founding, backup, at: now)
+        case .knows(let members): knownMembers = members
+        case .checked(let result): if takesPart { take(result) }
         case .stored: perform(bootstrap { $0.stored() }, at: now)
         case .recovered(let recovered): serve(recovered, at: now)
         case .performed(let done):
@@ -42,6 +44,7 @@ extension Member {
         case .preparedSegment(let freeBytes):
             hasRoom(for: .spare)
             warnIfScarce(freeBytes)
+            if !room.isFull { replica?.disks.logBudget.usedBytes = 0 }
             replica?.snapshots.local.noteFreeSpace(freeBytes ?? 0)
             actions.append(.write(.spare(.ready)))
         case .failedToPrepareSegment(let error):
@@ -51,6 +54,9 @@ extension Member {
             actions.append(.write(.spare(.failed)))
         // A client's business, and none of the member's.
         case .removedSegments, .snapshotLent, .cameToRest, .foundSnapshot, .postponed: break
+        case .entriesLent(let message, let peer):
+            replica?.snapshots.lending.end()
+            if let message { replica?.send(.logRepair(message), to: peer, at: now) }
         case .scrubbed(let report): take(report, at: now)
         case .snapshotDamaged(let index, let error):
             replica?.snapshotDamaged(index)
@@ -109,7 +115,9 @@ extension Member {
                         + ", and no initial members were given; check the directory, or join a cluster"
                 ))
         }
-        let members = founding?.origin.members ?? configuration.initialMembers
+        let members =
+            knownMembers.take() ?? founding?.origin.members ?? configuration.initialMembers
+        if let founding { advertiseIfChanged(since: founding) }
         isTransportStarted = true
         actions.append(.startTransport(as: introduction(founding), peers: members))
         if let founding, founding.isEstablished { return recover(founding) }
@@ -122,7 +130,8 @@ extension Member {
                 members: configuration.initialMembers, abilities: abilities, begun: founding,
                 backup: backup,
                 interval: configuration.bootstrapInterval, random: random.split("bootstrap"),
-                now: now.monotonic))
+                now: now.monotonic,
+                delay: founding == nil && backup == nil ? configuration.bootstrapDelay : nil))
         tellMissing()
     }
 
@@ -138,9 +147,11 @@ extension Member {
     }
 
     mutating func request(_ founding: Founding) -> LogWriter.RecoveryRequest {
-        LogWriter.RecoveryRequest(
+        var request: LogWriter.RecoveryRequest = LogWriter.RecoveryRequest(
             founding: founding, salt: random.next(), options: logOptions,
             lastTrusted: lastTrusted.take())
+        request.repair = damage.repair.take()
+        return request
     }
 
     /// The first time that it knows what it has.
@@ -177,6 +188,11 @@ extension Member {
                 Mending(
                     founding, among: members, needing: needed, in: recovered.hardState.term,
                     at: now.monotonic))
+            mend {
+                $0.repair = LogRepair(recovered)
+                $0.addressVersion = LogEnd(
+                    term: recovered.lastTerm, index: recovered.configurations.newest.index)
+            }
             return
         }
         actions.append(.begin(recovered.origin, recovered.state?.restored))
@@ -196,6 +212,7 @@ extension Member {
             actions.append(.tell(.diskAnswers(after: silence)))
         }
         replica?.disks.isFull = room.isFull
+        replica?.disks.logBudget.segmentBytes = logOptions.segmentBytes
         if !room.isFull { replica?.snapshots.local.noteFreeSpace(recovered.freeBytes) }
         damage.begin(logEnd: recovered.lastIndex)
         scrub.resume(at: now.monotonic)
@@ -215,7 +232,11 @@ extension Member {
             if takesPart { replica?.connected(peer, channel, at: now) }
         case .disconnected(let peer): if takesPart { replica?.disconnected(peer, at: now) }
         case .refused(let peer, let refusal):
-            actions.append(.tell(.refused(peer, refusal.text)))
+            let advice: String = refusal.isMisplaced ? ". " + CopyGuard.advice(for: location) : ""
+            actions.append(.tell(.refused(peer, refusal.text + advice)))
+            if let peer, case .foreignCluster(let cluster) = refusal.cause {
+                perform(bootstrap { $0.called(by: peer, of: cluster) }, at: now)
+            }
             take(refusal.cause, of: peer)
         }
     }
@@ -247,7 +268,8 @@ extension Member {
 
     /// Those count who vote by now, which is known when the log was read.
     private mutating func judgeForeignMembers() {
-        guard !isReady, let cluster = replica?.cluster,
+        // A restored cluster may share ids and addresses with its predecessor.
+        guard !isReady, founding?.origin.last == .zero, let cluster = replica?.cluster,
             let voters = replica?.core.configuration.voters
         else { return }
         let verdict = foreignMembers.verdict(

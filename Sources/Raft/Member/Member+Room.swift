@@ -46,7 +46,7 @@ extension Member {
     /// Says so in time when there is not much room left.
     mutating func warnIfScarce(_ freeBytes: Int?) {
         guard let freeBytes, let reserve = replica?.snapshots.reserve else { return }
-        let isScarce = freeBytes < reserve + 4 * logOptions.segmentBytes
+        let isScarce = freeBytes < reserve + 8 * logOptions.segmentBytes
         if isScarce, !room.isScarce { actions.append(.tell(.diskFillsUp(freeBytes))) }
         room.isScarce = isScarce
     }

@@ -23,6 +23,8 @@ extension Member {
     mutating func take(_ news: Replica.News, at now: Moment) {
         switch news {
         case .divergence(let divergence): take(rebuildLimit.review(divergence))
+        case .health(let health): actions.append(.report(health))
+        case .clockIsBehind: actions.append(.correctClock)
         case .removal(let index): leave(since: index, at: now)
         case .values(let messages):
             damage.inbox += messages.prefix(DamageState.maximumInbox - damage.inbox.count)

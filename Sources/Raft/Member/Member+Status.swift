@@ -35,6 +35,10 @@ extension Member {
             skippedCommands: replica?.containment.gate.skipCount ?? 0,
             lastTerm: core?.logEnd.term ?? .zero,
             pendingSnapshotIndex: replica?.snapshots.local.pendingIndex ?? .zero,
-            isLoading: isLoading, disk: diskHealth(at: now))
+            isLoading: isLoading, disk: diskHealth(at: now),
+            health: replica?.health.summary ?? GroupHealth(),
+            agreedClockOffset: core.flatMap {
+                replica?.timekeeper.agreedOffset($0, configuration.options, at: now)
+            })
     }
 }

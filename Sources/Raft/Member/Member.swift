@@ -37,6 +37,8 @@ package struct Member: Sendable {
         /// See ``Transport/connect(to:)``; for a member that has no replica.
         case connect(to: [Peer])
         case stopTransport
+        /// See ``AddressedTransport/advertise(_:)``.
+        case advertise(String)
         case send(Frame)
         /// End the connection that has brought this, see ``Transport/refuse(_:because:)``.
         case refuse(Frame, because: String)
@@ -51,6 +53,9 @@ package struct Member: Sendable {
         /// The state machine's capture lies on disk, to be read there.
         case rest(on: StoredState)
         case tell(NodeEvent)
+        case report(GroupHealth)
+        /// Call ``Replica/correctClock(sparingTimers:at:)``, unless the state has sessions or tokens.
+        case correctClock
         case carryOut(ReplicaOutput)
         /// Let the reader lane drop what it has, and the log lane finish it, mark the log's end and give the
         /// directory back; then call ``closed(because:)``.
@@ -83,6 +88,10 @@ package struct Member: Sendable {
     /// Of no interest any more once the member was ready.
     var foreignMembers = ForeignMembers()
     var lastMissing: [MemberID] = []
+    /// The members that the directory last knew, until the transport starts.
+    var knownMembers: [Peer]?
+    /// The address that the transport has been told to advertise, if any.
+    var advertisedAddress: String?
     /// When the log was last written, as long as its end is not marked.
     var unmarkedSince: MonotonicTime?
     var disk = DiskWatch()
@@ -151,6 +160,7 @@ extension Member {
         case .recovering: lookForRoom(at: now)
         case .loading, .closing, .ended: break
         }
+        assert(invariantViolation() == nil, invariantViolation() ?? "")
     }
 
     /// When the next turn has to come at the latest; nil if only an input can bring the member on.
@@ -209,6 +219,7 @@ extension Member {
         if !isReady, takesPart, replica?.catchesUp() == true {
             isReady = true
             actions.append(.tell(.ready))
+            moveIfAlone(at: now)
         }
         if !output.containment.isEmpty {
             for case .horizon(let index) in output.containment { crashes?.horizon = index }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What a member does whose disk does not have all any more that its state was made of: it has the leader send it a
-/// state that stands for what is missing.
+/// state that stands for what is missing. Without a leader, it asks all members for the entries instead: see ``LogRepair``.
 ///
 /// How its log ends is certain, and stays so on its disk. Until the state is there it takes no other part, not in
 /// elections either: as if it did not run.
@@ -17,6 +17,14 @@ package struct Mending: Sendable {
     /// The member's own term.
     private let ownTerm: Term
     var receiver = SnapshotReceiver()
+    var repair: LogRepair?
+    var lending: LendingLimit = LendingLimit()
+    /// The peers whose release knows ``LogRepairMessage``.
+    var helpers: [MemberID] = []
+    /// See ``Member/addressVersion``.
+    var addressVersion: LogEnd = .zero
+    /// What the snapshot has to cover if ``leader`` is only a member that has compacted the missing entries.
+    private var neededFromPeer: LogIndex?
     /// When it asks again, unless something comes.
     private(set) var nextRequest: MonotonicTime
     private var lastHeard = MonotonicTime.zero
@@ -33,6 +41,7 @@ package struct Mending: Sendable {
         ownTerm = term
         self.founding = founding
         self.needed = needed
+        lastHeard = now
         nextRequest = now
     }
 
@@ -43,12 +52,24 @@ package struct Mending: Sendable {
     mutating func heard(_ heartbeat: Heartbeat, from sender: MemberID, at now: MonotonicTime) {
         if sender == leader, heartbeat.term == term { lastHeard = now }
         // A term beyond all reason would keep it from hearing the true leader.
-        guard heartbeat.term > term,
+        guard heartbeat.term > term || neededFromPeer != nil,
             heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
         else { return }
         // The transfer in progress continues if the new leader sends the same snapshot.
-        (leader, term, nextRequest) = (sender, heartbeat.term, now)
+        (leader, term, nextRequest, neededFromPeer) = (sender, heartbeat.term, now, nil)
         lastHeard = now
+    }
+
+    /// True if no member is sending a snapshot, or is likely to.
+    func isWithoutSource(at now: MonotonicTime) -> Bool {
+        now - lastHeard >= Self.silence && !receiver.hasAllParts
+    }
+
+    /// Asks a member that does not lead for its snapshot from now on.
+    mutating func askForSnapshot(of peer: MemberID, in peerTerm: Term, at now: MonotonicTime) {
+        guard isWithoutSource(at: now), let repair else { return }
+        (leader, term, nextRequest, lastHeard) = (peer, peerTerm, now, now)
+        neededFromPeer = repair.missing.index
     }
 
     /// What to ask now, and whom: as long as no leader is heard everybody, as one of them may know that this member was
@@ -60,7 +81,7 @@ package struct Mending: Sendable {
         nextRequest = now + Self.patience
         // Verifying a large snapshot takes seconds. A request in that time would make the leader send it again.
         guard !receiver.isVerifying else { return nil }
-        let request = SnapshotRequest(term: term, needed: needed)
+        let request = SnapshotRequest(term: term, needed: neededFromPeer ?? needed)
         if let leader, now - lastHeard < Self.silence { return (request, [leader]) }
         let own = founding.identity.member
         return (request, members.filter { $0 != own })
@@ -71,10 +92,13 @@ package struct Mending: Sendable {
     mutating func take(
         _ part: SnapshotPart, from sender: MemberID, at now: MonotonicTime
     ) -> [LogReader.SnapshotJob] {
-        guard sender == leader, part.term == term, part.snapshot.last.index >= needed else {
+        guard sender == leader, part.term == term,
+            part.snapshot.last.index >= neededFromPeer ?? needed
+        else {
             return []
         }
         nextRequest = now + Self.patience
+        if neededFromPeer != nil { lastHeard = now }
         return receiver.accept(part)
     }
 }
@@ -95,6 +119,42 @@ extension Member {
         for receiver in question.receivers {
             tell(receiver, .snapshotRequest(question.request), at: now)
         }
+        guard case .mending(let mending) = phase else { return }
+        continueRepair(asking: mending.helpers, at: now)
+    }
+
+    /// Asks for the next missing entries, or has the log written again once all are there.
+    private mutating func continueRepair(asking peers: [MemberID], at now: Moment) {
+        guard case .mending(let mending) = phase, mending.isWithoutSource(at: now.monotonic),
+            let repair = mending.repair
+        else { return }
+        guard repair.isComplete else {
+            for peer in peers { tell(peer, .logRepair(.request(repair.missing)), at: now) }
+            return
+        }
+        damage.repair = repair
+        phase = .recovering(mending.founding)
+        actions.append(.read(.comeToRest))
+    }
+
+    private mutating func receive(_ message: LogRepairMessage, from peer: MemberID, at now: Moment)
+    {
+        switch message {
+        case .request(let entry):
+            var job: LogReader.Job?
+            mend {
+                guard let fragment = $0.repair?.fragments.last(where: { $0.contains(entry) }),
+                    $0.lending.begin()
+                else { return }
+                job = .lendEntries(fragment, through: entry.index, to: peer)
+            }
+            if let job { actions.append(.read(job)) }
+        case .entries(let previous, let entries):
+            var isNew: Bool = false
+            mend { isNew = $0.repair?.add(entries, after: previous) ?? false }
+            if isNew { continueRepair(asking: [peer], at: now) }
+        case .compacted(let term): mend { $0.askForSnapshot(of: peer, in: term, at: now.monotonic) }
+        }
     }
 
     mutating func receiveWhileMending(
@@ -102,7 +162,13 @@ extension Member {
     ) throws(DecodingFailure) {
         let (header, message) = try WireMessage.decode(frame.head, frame.tail)
         guard header.group == configuration.options.group else { return }
+        mend {
+            $0.helpers =
+                $0.helpers.filter { $0 != frame.peer }
+                + (header.takesHealthReports ? [frame.peer] : [])
+        }
         switch message {
+        case .logRepair(let message): receive(message, from: frame.peer, at: now)
         case .message(.heartbeat(let heartbeat)):
             mend { $0.heard(heartbeat, from: frame.peer, at: now.monotonic) }
         case .snapshotPart(let part):
@@ -116,7 +182,7 @@ extension Member {
             fail(removal(since: index))
         case .message, .promise, .entries, .forward, .forwardAdmitted, .bootstrap,
             .versionQuestion, .versionAnswer, .snapshotReceipt, .snapshotRequest, .stateMark,
-            .haltReport, .value, .difference,
+            .haltReport, .value, .difference, .health,
             .membership:
             break
         }
@@ -132,6 +198,9 @@ extension Member {
             guard let snapshot else { return }
             acknowledge(at: now)
             if count == snapshot.byteCount { actions.append(.read(.snapshot(.adopt(snapshot)))) }
+        case .entriesLent(let message, let peer):
+            mend { $0.lending.end() }
+            if let message { tell(peer, .logRepair(message), at: now) }
         case .snapshotNotReceived(let error):
             mend { $0.receiver.reset() }
             actions.append(.tell(.diskTrouble("cannot receive a snapshot: \(error)")))
@@ -164,7 +233,10 @@ extension Member {
     }
 
     private mutating func tell(_ peer: MemberID, _ message: WireMessage, at now: Moment) {
-        let group = configuration.options.group
-        actions.append(.send(message.frame(to: peer, group: group, wall: now.wall)))
+        var header: FrameHeader = FrameHeader(
+            group: configuration.options.group, clock: nil, wall: now.wall)
+        header.takesHealthReports = true
+        actions.append(
+            .send(Frame(peer: peer, channel: message.channel, bytes: message.encoded(header))))
     }
 }

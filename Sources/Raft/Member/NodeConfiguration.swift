@@ -27,6 +27,10 @@ public struct NodeConfiguration: Sendable {
     public var markDelay: Interval = .milliseconds(50)
     /// The interval at which a bootstrapping member repeats its announcement.
     public var bootstrapInterval: Interval = .milliseconds(50)
+    /// How long a member without data listens for members of an earlier cluster before it bootstraps.
+    ///
+    /// The default, `nil`, is long enough for a `TCPTransport` to call, and zero for other transports.
+    public var bootstrapDelay: Interval?
     /// The size of a log segment in bytes. Segments are smaller on a small file system.
     public var segmentBytes = 64 << 20
     /// The memory, in bytes, for the recent commands and outputs that ``AppliedCommands`` delivers.

@@ -81,4 +81,12 @@ public struct NodeStatus: Sendable, Hashable {
     public var isLoading: Bool = false
     /// What the member has verified, found and repaired in its files.
     public var disk: DiskHealth = DiskHealth()
+    /// The degraded members, missing links and lost entries that this member knows of.
+    public var health: GroupHealth = GroupHealth()
+    /// How far the wall clocks of a majority are ahead of cluster time, in milliseconds, or `nil` if no majority agrees.
+    public var agreedClockOffset: Int64?
+    /// A member of another cluster that has recently called this member as one of its own.
+    ///
+    /// Both clusters may be serving the same clients. Only `TCPTransport` reports this.
+    public var foreignCaller: Introduction?
 }

@@ -34,6 +34,7 @@ extension Replica {
         for slice: Interval, isHalfway: Bool, at now: Moment
     ) {
         hasApplied(for: slice)
+        measureApplying(slice, at: now)
         // The followers have to begin the entry too, before this member reaches a step that cannot pause.
         if isHalfway, !longEntry.isUnderWay(after: applyQueue.applied), slice >= .milliseconds(2) {
             announceCommit(at: now)

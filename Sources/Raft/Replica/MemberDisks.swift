@@ -11,6 +11,10 @@ struct MemberDisks: Sendable {
     /// The peers whose last frame said that they are full. A leader says so for the whole group.
     private var fullMembers: [MemberID] = []
 
+    /// Those of them whose ``LogSpace`` is not sufficient. Only looked up.
+    private var shortMembers: [MemberID: LogSpace] = [:]
+    var logBudget: LogBudget = LogBudget()
+
     var isAnyFull: Bool { isFull || !fullMembers.isEmpty }
 
     mutating func committedWithoutSync() { commitsWithoutSync += 1 }
@@ -28,7 +32,9 @@ struct MemberDisks: Sendable {
 
     /// Records what a frame says about its sender's disk.
     /// - Returns: Whether the sender was full and has free space again.
-    mutating func heard(from peer: MemberID, isFull: Bool) -> Bool {
+    mutating func heard(from peer: MemberID, isFull: Bool, _ space: LogSpace = .sufficient) -> Bool
+    {
+        if isFull { shortMembers[peer] = space == .sufficient ? nil : space }
         guard isFull != fullMembers.contains(peer) else { return false }
         if isFull { fullMembers.append(peer) } else { fullMembers.removeAll { $0 == peer } }
         return !isFull
@@ -41,6 +47,19 @@ struct MemberDisks: Sendable {
         }
         guard !isFull, !fullMembers.isEmpty else { return isFull }
         return !core.configuration.quorumSatisfies { $0 == core.id || hasSpace($0, core, at: now) }
+    }
+
+    /// What the leader and a majority can take.
+    func logSpace(_ core: RaftCore) -> LogSpace {
+        func space(of id: MemberID) -> LogSpace {
+            if id == core.id { return isFull ? logBudget.space : .sufficient }
+            return fullMembers.contains(id) ? shortMembers[id] ?? .sufficient : .sufficient
+        }
+        guard core.role == .leader else { return core.leader.map(space) ?? .sufficient }
+        return [LogSpace.sufficient, .low].first { level in
+            space(of: core.id).rawValue <= level.rawValue
+                && core.configuration.quorumSatisfies { space(of: $0).rawValue <= level.rawValue }
+        } ?? .critical
     }
 
     /// The most up-to-date voter with free space; nil unless this member leads and a majority has free space.

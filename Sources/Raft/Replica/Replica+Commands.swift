@@ -98,7 +98,7 @@ extension Replica {
         }
     }
 
-    mutating func append(
+    package mutating func append(
         _ kind: LogEntry.Kind, commands: [ArraySlice<UInt8>] = [], count: Int = 0,
         at now: Moment
     ) {
@@ -123,6 +123,9 @@ extension Replica {
         let forward = Forward(
             term: core.term, stream: stream, position: position, count: UInt32(chunk.count),
             bytes: chunk.bytes)
+        if chunk.bytes.count > 1 << 19 {
+            health.sending(byteCount: chunk.bytes.count, at: now.monotonic)
+        }
         send(.forward(forward), to: leader, at: now)
     }
 
@@ -133,6 +136,7 @@ extension Replica {
         }
         let again = outbox.sentAgain(
             after: position, byteCount: options.forwardBytes, at: now.monotonic)
+        if !again.isEmpty, !isApplying { health.suspectNetwork() }
         for (chunk, position) in again { forward(chunk, at: position, to: leader, at: now) }
     }
 

@@ -17,7 +17,7 @@ extension Replica {
             case .entries(_, let entries): self = .entries(entries)
             case .promise, .forward, .forwardAdmitted, .bootstrap, .versionQuestion,
                 .versionAnswer, .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark,
-                .haltReport, .value, .difference,
+                .haltReport, .value, .health, .logRepair, .difference,
                 .membership:
                 self = .none
             }
@@ -116,6 +116,7 @@ extension Replica {
         let isInMemory = range.lowerBound >= log.window.first || range.isEmpty
         let (head, tail) = WireMessage.encodedEntries(
             header, isInMemory ? log.window.entries(range) : fetched[...], frame)
+        if tail.count > 1 << 19 { health.sending(byteCount: tail.count, at: now.monotonic) }
         lastAppend = EncodedAppend(
             append: header, last: last, header: frame, head: head, tail: tail)
         output.frames.append(Frame(peer: peer, channel: .bulk, head: head, tail: tail))
@@ -124,6 +125,10 @@ extension Replica {
     mutating func appendToWindow(_ entry: LogEntry) {
         log.append(entry)
         if entry.kind == .configuration { membership.peers.invalidate() }
+        if entry.kind == .termStart { membership.peers.repeatUpdate() }
+        if disks.isFull {
+            disks.logBudget.usedBytes += LogBudget.cost(ofEntries: 1, byteCount: entry.bytes.count)
+        }
         if entry.kind == .tick {
             containment.gate.decisions.note(entry)
             shipper.decisions.note(entry)

@@ -36,6 +36,9 @@ extension Replica {
         case removal(since: LogIndex)
         /// Its state has executed a command that the group skipped.
         case violation(CommandPosition)
+        case health(GroupHealth)
+        /// Cluster time is behind, and may be corrected if that ends no session or token.
+        case clockIsBehind
         case values([(peer: MemberID, message: ValueMessage)])
     }
 
@@ -45,6 +48,11 @@ extension Replica {
         if let index = membership.removal.take() { return .removal(since: index) }
         if gating.isActive, let command = containment.violation.take() {
             return .violation(command)
+        }
+        if exchange(&health.hasChanged, with: false) { return .health(health.summary) }
+        if timekeeper.wantsCorrection, needsTick {
+            timekeeper.wantsCorrection = false
+            return .clockIsBehind
         }
         if let divergence = marks.takeDivergence() { return .divergence(divergence) }
         return valueMessages.isEmpty ? nil : .values(exchange(&valueMessages, with: []))
@@ -94,9 +102,15 @@ extension Replica {
         return refusesGrowth(at: now)
     }
 
-    /// What is wrong with the core, see ``RaftCore/invariantViolation``.
     @inline(never)
-    package mutating func glanceAtInvariants() -> String? { core.invariantViolation }
+    package mutating func glanceAtLogSpace() -> LogSpace { disks.logSpace(core) }
+
+    @inline(never)
+    package mutating func glanceAtHealth() -> GroupHealth { health.summary }
+
+    /// See ``invariantViolation``.
+    @inline(never)
+    package mutating func glanceAtInvariants() -> String? { invariantViolation }
 
     /// How many reads wait for a leader to be confirmed, and how many parts of a snapshot for the disk.
     @inline(never)

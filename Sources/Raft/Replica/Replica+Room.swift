@@ -23,7 +23,7 @@ extension Replica {
 
     /// Notes what a frame says of its sender.
     mutating func hear(_ header: FrameHeader, from peer: MemberID) {
-        guard disks.heard(from: peer, isFull: header.isFull) else { return }
+        guard disks.heard(from: peer, isFull: header.isFull, header.logSpace) else { return }
         // What has made room there may make some here, but only now: a majority with room lets the data grow again, and
         // beside the log that this brings no snapshot may ever fit.
         if disks.isFull, applyQueue.applied > snapshots.local.pendingIndex { wantSnapshot() }
@@ -34,8 +34,10 @@ extension Replica {
 extension Replica {
     /// Has a part of a segment made ahead, if all of it leaves room for the next snapshot: without one the log would never get shorter.
     mutating func prepareSegment(_ part: Range<Int>, isForBulk: Bool = false) {
+        disks.logBudget.fit(toStateBytes: snapshots.local.nextSizeBound)
         output.readerJobs.append(
-            .prepareSegment(part, reserve: snapshots.reserve, isForBulk: isForBulk))
+            .prepareSegment(
+                part, reserve: snapshots.reserve + disks.logBudget.reserve, isForBulk: isForBulk))
     }
 
     /// Has a snapshot taken that lets go of the log so far, if that has grown by a good part of it since this was last
@@ -54,5 +56,23 @@ extension Replica {
         guard let snapshot else { return snapshotDamaged(snapshotIndex) }
         guard snapshots.local.keptAlone(snapshot) else { return }
         compactLog(through: snapshot.last.index, at: now)
+        renewLogBudget()
+    }
+
+    /// Requests a snapshot before the log of a full disk has used up its budget.
+    @inline(never)
+    mutating func limitLog() {
+        disks.logBudget.fit(toStateBytes: snapshots.local.nextSizeBound)
+        guard disks.logBudget.needsSnapshot, applyQueue.applied > snapshotIndex,
+            snapshots.local.candidateToKeepAlone == nil
+        else { return }
+        snapshots.local.requestIfConvenient(isSending: false, rank: 0)
+    }
+
+    /// Call it when the log before the newest snapshot has been deleted.
+    mutating func renewLogBudget() {
+        let rest: Int = LogBudget.cost(
+            ofEntries: core.log.lastIndex - snapshotIndex, byteCount: logBytes)
+        disks.logBudget.usedBytes = min(disks.logBudget.usedBytes, rest)
     }
 }

@@ -116,6 +116,7 @@ extension Replica {
         }
         let index = snapshots.local.compactionIndex(slowestFollower: catchingUp?.map(\.match).min())
         compactLog(through: index, at: now)
+        if disks.isFull, !makeRoom(at: now) { renewLogBudget() }
         for peer in snapshots.sender.takePostponed() { sendSnapshot(to: peer, at: now) }
     }
 
@@ -170,9 +171,9 @@ extension Replica {
         if applyQueue.applied >= request.needed, !snapshots.local.isInProgress { wantSnapshot() }
     }
 
-    /// A leader sends snapshots to any member, and a follower to its halted leader.
+    /// A leader sends snapshots to any member, and a follower to its halted leader. Without a leader, any member helps to repair another.
     private func maySendSnapshot(to peer: MemberID) -> Bool {
-        (core.role == .leader || peer == core.leader) && mayShareState
+        (core.role == .leader || peer == core.leader ?? peer) && mayShareState
     }
 
     func isSending(_ snapshot: Snapshot, to peer: MemberID) -> Bool {
@@ -242,7 +243,7 @@ extension Replica {
     mutating func admits(
         _ snapshot: Snapshot, in term: Term, from peer: MemberID, at now: Moment
     ) -> Bool {
-        guard term == core.term, peer == snapshotSource,
+        guard term == core.term, peer == snapshotSource, health.lostEntry == nil,
             !snapshots.receiver.isPaused(at: now.monotonic)
         else { return false }
         guard lacks(snapshot) else {

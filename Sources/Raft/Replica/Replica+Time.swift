@@ -7,9 +7,14 @@ extension Replica {
 
     @inline(__always)
     func frameHeader(at now: Moment) -> FrameHeader {
-        FrameHeader(
+        var header: FrameHeader = FrameHeader(
             group: group, clock: timekeeper.reading(at: now), wall: now.wall,
             isFull: isFull(at: now))
+        header.takesHealthReports = true
+        if header.isFull {
+            header.logSpace = core.role == .leader ? disks.logSpace(core) : disks.logBudget.space
+        }
+        return header
     }
 
     /// What the leader's clock shows, where its word on a read has just come.
@@ -22,7 +27,7 @@ extension Replica {
 
     /// Whether only a tick would bring the state machine's timers on: nothing else is under way.
     @inline(__always)
-    private var needsTick: Bool {
+    var needsTick: Bool {
         core.mayAppend && core.hasCommittedInTerm && applyQueue.applied == core.log.lastIndex
     }
 
@@ -38,5 +43,17 @@ extension Replica {
     func tickDeadline(at now: Moment) -> MonotonicTime? {
         guard let timer = applyQueue.machineDeadline, needsTick else { return nil }
         return timekeeper.nextTick(for: timer, interval: options.tickInterval, at: now)
+    }
+
+    /// Moves a leader's cluster time forward to the wall clocks of a majority.
+    /// - Parameter sparesTimers: Whether to do nothing if a timer of the state machine would fire.
+    package mutating func correctClock(sparingTimers sparesTimers: Bool = false, at now: Moment) {
+        guard sparesTimers ? needsTick : core.mayAppend,
+            let time = timekeeper.agreedTime(core, options, at: now),
+            time > clusterTime(at: now), !sparesTimers || time <= applyQueue.settledTime
+        else { return }
+        timekeeper.jump(to: time, at: now, events: &output.clockEvents)
+        append(.tick, at: now)
+        announcer.expedite(core.log.lastIndex)
     }
 }

@@ -40,6 +40,7 @@ package struct Replica: Sendable {
     var versions: VersionTracker
     var membership: MembershipState
     var transfers: [TransferCall] = []
+    var health: HealthMonitor
 
     // Stored state.
     var snapshots: SnapshotState
@@ -98,6 +99,8 @@ package struct Replica: Sendable {
         reads = PendingReads(boot: recovered.boot)
         timekeeper = Timekeeper(lastStamp: recovered.time)
         log = ReplicaLog(recovered)
+        health = HealthMonitor(options.core, at: now.monotonic)
+        disks.logBudget.usedBytes = recovered.byteCount
         shipper = LogShipper(decisions: recovered.decisions)
         core = RaftCore(
             id: identity.member, configurations: recovered.configurations, options: options.core,
@@ -148,6 +151,8 @@ package struct Replica: Sendable {
         manageMembers(at: now)
         contain(at: now)
         if disks.takeTransferRequest() { handOver(at: now) }
+        if now.monotonic >= health.nextCheck { checkHealth(at: now) }
+        if disks.isFull { limitLog() }
         settleTransfers(at: now)
         if now.monotonic >= timekeeper.nextCheck {
             timekeeper.checkClocks(core, options, at: now, events: &output.clockEvents)
@@ -198,6 +203,14 @@ extension Replica {
         let (header, message) = try WireMessage.decode(frame.head, frame.tail)
         guard header.group == group else { return }
         let event = message.event(from: frame.peer)
+        if core.matched < core.commitIndex, case .entries(let append, let entries) = message,
+            let lost = core.lostEntry(by: append, entries)
+        {
+            health.lostEntry = min(lost, health.lostEntry ?? lost)
+            throw DecodingFailure(
+                "entry \(lost) to match the local log, where it is committed",
+                at: FrameHeader.length)
+        }
         if let event, let expected = core.objection(to: event) {
             throw DecodingFailure(expected, at: FrameHeader.length)
         }
@@ -206,6 +219,7 @@ extension Replica {
             header, from: frame.peer, at: now.monotonic,
             keeping: options.core.electionTimeoutMaximum)
         hear(header, from: frame.peer)
+        health.heard(frame, takesReports: header.takesHealthReports, at: now.monotonic)
         // There may be room for one answer only. Where a leader is known the other one would be a refusal.
         let isDismissedFirst = core.leader != nil
         if isDismissedFirst, case .message(.preVoteRequest) = message {
@@ -220,6 +234,8 @@ extension Replica {
                 noteContact(message, header, from: frame.peer, at: now)
             }
         case .promise, .entries: break
+        case .health(let message): health.receive(message, from: frame.peer, at: now.monotonic)
+        case .logRepair(let message): receive(message, from: frame.peer, at: now)
         case .haltReport(let report): receive(report, from: frame.peer, at: now)
         case .value(let message):
             if core.configuration.members.contains(where: { $0.id == frame.peer }) {
@@ -250,6 +266,7 @@ extension Replica {
         _ peer: MemberID, _ channel: Frame.Channel, at now: Moment
     ) {
         versions.connectionChanged(peer)
+        health.connected(peer)
         guard channel == .bulk else { return }
         step(.connected(peer), at: now)
         if peer == core.leader { sendAgain(after: 0, at: now) }
@@ -258,6 +275,7 @@ extension Replica {
     /// A member's connection to this one broke.
     package mutating func disconnected(_ peer: MemberID, at now: Moment) {
         versions.connectionChanged(peer)
+        health.disconnected(peer)
         step(.disconnected(peer), at: now)
     }
 
@@ -273,7 +291,8 @@ extension Replica {
             send(.bootstrap(reply), to: peer, at: now)
         case .accepted(let accepted):
             if accepted == cluster { send(.bootstrap(.begin(cluster)), to: peer, at: now) }
-        case .begin, .established: break
+        case .established: health.greeted(by: peer, at: now.monotonic)
+        case .begin: break
         }
     }
 

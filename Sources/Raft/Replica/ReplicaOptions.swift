@@ -61,6 +61,11 @@ public struct ReplicaOptions: Sendable, Hashable {
     }
     /// True once ``clockJumpLimit`` has been set.
     package var isClockJumpLimitExplicit = false
+    /// Whether the leader moves cluster time forward when it is behind the wall clocks of a majority, and no timer,
+    /// session or token would end because of that.
+    ///
+    /// Turn it off if several groups must keep the same time, and call ``RaftNode/correctClock()`` on all of them.
+    public var correctsClock: Bool = true
     /// How far this machine's wall clock may be from cluster time before an alarm is raised.
     public var clockAlarmOffset: Interval = .seconds(10)
 

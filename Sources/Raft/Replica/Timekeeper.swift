@@ -11,6 +11,14 @@ package struct Timekeeper: Sendable {
     /// When ``checkClocks(_:_:at:events:)`` is due.
     private(set) var nextCheck: MonotonicTime = .zero
     private var lastTick: MonotonicTime = .zero
+    /// See ``RaftNode/setClockLead(milliseconds:)``.
+    var lead: Int64 = 0
+    /// True if cluster time should move forward, provided that nothing would end early.
+    var wantsCorrection: Bool = false
+    var mayCorrect: Bool = true
+    /// The number of consecutive checks that have found cluster time behind a majority.
+    private var behindCount: Int = 0
+    private var hasCommandsSinceStart: Bool = false
 
     init(lastStamp: ClusterTime) { self.lastStamp = lastStamp }
 
@@ -29,7 +37,7 @@ package struct Timekeeper: Sendable {
 
     /// By how many milliseconds the wall clock is ahead of cluster time; nil if that is not known.
     func wallClockOffset(at now: Moment) -> Int64? {
-        clock.estimate(at: now.monotonic).map { now.wall.milliseconds - $0.milliseconds }
+        clock.estimate(at: now.monotonic).map { now.wall.milliseconds - $0.milliseconds + lead }
     }
 
     /// Returns the timestamp for the next entry.
@@ -38,7 +46,10 @@ package struct Timekeeper: Sendable {
         return lastStamp
     }
 
-    mutating func appended(_ entry: LogEntry) { lastStamp = max(lastStamp, entry.time) }
+    mutating func appended(_ entry: LogEntry) {
+        lastStamp = max(lastStamp, entry.time)
+        if entry.kind == .commands { hasCommandsSinceStart = true }
+    }
 
     /// Rejects a message with a time that is implausibly far ahead. Once accepted, it would stay in the log and expire data.
     func check(
@@ -88,11 +99,20 @@ package struct Timekeeper: Sendable {
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
     ) {
         nextCheck = now.monotonic + .seconds(1)
-        _ = catchUp(core, options, at: now, &events)
+        // Groups that share their time must not drift apart because only some have logged a command.
+        if options.correctsClock || beginning != .wallClocks {
+            _ = catchUp(core, options, at: now, &events)
+        }
         if core.role == .leader {
             let quorum: Int = Configuration.quorum(of: core.configuration.voters)
             clock.discipline(at: now, quorum: quorum, recent: Self.recent(core))
         }
+        let isBehind: Bool =
+            core.role == .leader && options.correctsClock && mayCorrect
+            && agreedTime(core, options, at: now).map { mayJump(to: $0, options, at: now) } == true
+        behindCount = isBehind ? behindCount + 1 : 0
+        // Nothing confirms the clock of a sole voter, so a brief step must not count.
+        wantsCorrection = behindCount >= (core.configuration.voters.count > 1 ? 3 : 60)
         guard let offset = wallClockOffset(at: now) else { return }
         let limit: Int64 = Int64(options.clockAlarmOffset.nanoseconds / 1_000_000)
         switch alarm {
@@ -125,18 +145,50 @@ package struct Timekeeper: Sendable {
         core.options.electionTimeoutMaximum * 2
     }
 
-    /// Moves a new leader's clock past the jump limit if a majority's wall clocks agree.
+    /// Moves the first leader's clock forward once a majority's wall clocks agree. Until a command is logged, that ends nothing early.
     /// - Returns: Whether the clock moved.
     private mutating func catchUp(
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, _ events: inout [ClockEvent]
     ) -> Bool {
-        guard !options.isClockJumpLimitExplicit,
-            clock.catchUp(
-                as: core.id, in: core.configuration, beyond: options.clockJumpLimit, at: now,
+        guard clock.awaitsMajority, !hasCommandsSinceStart else { return false }
+        var time: ClusterTime? = agreedTime(core, options, at: now)
+        if time != nil {
+            clock.awaitsMajority = false
+        } else if case .log = beginning {
+            // After a stop of weeks, the clocks may have drifted apart.
+            time = clock.agreedTime(
+                as: core.id, in: core.configuration, within: .seconds(3600), at: now,
                 recent: Self.recent(core))
-        else { return false }
-        events.append(.setByWallClocks(clusterTime(at: now)))
+        }
+        guard let time, mayJump(to: time, options, at: now) else { return false }
+        jump(to: time, at: now, events: &events)
         return true
+    }
+
+    private func mayJump(to time: ClusterTime, _ options: ReplicaOptions, at now: Moment) -> Bool {
+        let gap: Interval = Interval(time - clusterTime(at: now))
+        return gap > options.clockAlarmOffset
+            && (!options.isClockJumpLimitExplicit || gap <= options.clockJumpLimit)
+    }
+
+    /// The time on which the wall clocks of a majority agree, if they do.
+    func agreedTime(_ core: RaftCore, _ options: ReplicaOptions, at now: Moment) -> ClusterTime? {
+        clock.agreedTime(
+            as: core.id, in: core.configuration, within: options.clockAlarmOffset, at: now,
+            recent: Self.recent(core) * 2)
+    }
+
+    /// See ``NodeStatus/agreedClockOffset``.
+    func agreedOffset(_ core: RaftCore, _ options: ReplicaOptions, at now: Moment) -> Int64? {
+        guard let time = reading(at: now), let agreed = agreedTime(core, options, at: now) else {
+            return nil
+        }
+        return agreed.milliseconds - time.milliseconds
+    }
+
+    mutating func jump(to time: ClusterTime, at now: Moment, events: inout [ClockEvent]) {
+        clock.jump(to: time, at: now.monotonic)
+        events.append(.setByWallClocks(time))
     }
 
     private mutating func raise(_ alarm: ClockAlarm, _ events: inout [ClockEvent]) {

@@ -16,7 +16,8 @@ extension NodeLane where Machine: ~Copyable {
         switch action {
         case .startTransport(let introduction, let peers): startTransport(introduction, peers)
         case .introduce(let introduction): transport.introduce(as: introduction)
-        case .connect(let peers): transport.connect(to: peers)
+        case .connect(let peers): connect(to: peers)
+        case .advertise(let address): addressed?.advertise(address)
         case .stopTransport: transport.stop()
         case .send(let frame): transport.send([frame])
         case .refuse(let frame, let why): transport.refuse(frame, because: why)
@@ -24,14 +25,33 @@ extension NodeLane where Machine: ~Copyable {
         case .read(let job): submit(job)
         case .openReader(let identity):
             disk.startReader(as: identity) { self.report(.reader($0)) }
-        case .begin(let origin, let state): begin(origin, state)
+        case .begin(let origin, let state):
+            if let cluster = member.replica?.identity.cluster {
+                member.replica?.health.lostEntry = lostEntryMarker.index(in: cluster)
+            }
+            begin(origin, state)
         case .discardState: discardState()
         case .rest(let state): applier.rest(on: state)
         case .tell(let event): observe(event)
+        case .report(let health):
+            if let cluster = member.replica?.identity.cluster {
+                try? lostEntryMarker.record(member.replica?.health.lostEntry, in: cluster)
+            }
+            healthObserver.withLock { $0 }?(health)
+        case .correctClock:
+            if !applier.sessions.hasClients(at: clusterTime) {
+                member.replica?.correctClock(sparingTimers: true, at: now)
+            }
         case .carryOut(let output): carryOut(output)
         case .close: close(at: now)
         case .end(let error): ended(error)
         }
+    }
+
+    @inline(never)
+    private func connect(to peers: [Peer]) {
+        guard let addressed else { return transport.connect(to: peers) }
+        addressed.connect(to: peers, version: member.addressVersion)
     }
 
     private func startTransport(_ introduction: Introduction, _ peers: [Peer]) {
@@ -116,7 +136,7 @@ extension NodeLane where Machine: ~Copyable {
         for (sequences, reason) in output.rejected { pending.fail(sequences, .rejected(reason)) }
         for sequences in output.unknown { pending.fail(sequences, .outcomeUnknown) }
         if !output.rejected.isEmpty || !output.unknown.isEmpty { proposalTimes.forget() }
-        if let peers = output.peers { transport.connect(to: peers) }
+        if let peers = output.peers { connect(to: peers) }
         for (token, result) in output.transfers { transfers.remove(token)?(result) }
         for (token, result) in output.memberships { memberships.remove(token)?(result) }
         for state in output.roleChanges { observe(.roleChanged(state)) }
@@ -224,6 +244,7 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Evicts and compacts values, and starts the disk work that they need.
     func serveValues(at now: Moment) -> ValueWork {
+        if waitsForValues { member.replica?.awaitValues(at: moment) }
         let work: ValueWork = applier.serveValues(
             of: &member, isBeingRead: readers.holdsState, at: now)
         // Evictions leave memory to return, even if nothing has been applied.

@@ -7,10 +7,12 @@ extension NodeLane where Machine: ~Copyable {
     func status(at now: Moment) -> NodeStatus {
         var status = member.status(
             appliedIndex: lifecycle.discardedIndex ?? applier.index,
-            stateHash: lifecycle.discardedIndex == nil ? applier.stateHash : nil, at: now)
+            stateHash: lifecycle.discardedIndex == nil && !applier.isHalfway
+                ? applier.stateHash : nil, at: now)
         status.proposalTimes = proposalTimes.histogram
         status.logWriteTimes = disk.logWriteTimes
         status.turnTimes = turnTimes
+        status.foreignCaller = addressed?.foreignCaller
         return status
     }
 

@@ -50,8 +50,12 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     }
 
     let transport: any Transport
+    /// The same transport, if it checks addresses.
+    let addressed: (any AddressedTransport)?
+    let healthObserver: Locked<(@Sendable (GroupHealth) -> Void)?> = Locked(nil)
     let loop: EventLoop
     let disk: DiskWorkers
+    var lostEntryMarker: LostEntryMarker
     let observe: @Sendable (NodeEvent) -> Void
     let environment: Machine.Environment
 
@@ -98,15 +102,20 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         observe: @escaping @Sendable (NodeEvent) -> Void
     ) {
         self.transport = transport
+        addressed = transport.addressed
         self.loop = loop
         self.observe = observe
+        lostEntryMarker = LostEntryMarker(in: fileSystem)
         let values: ValueDirectory = ValueDirectory(
             fileSystem, options: configuration.memoryBudget.map(ValueOptions.init))
         applier = Applier(environment)
         self.environment = environment
         history = CommandHistory(byteLimit: configuration.commandHistoryBytes)
         lifecycle = MachineLifecycle(recordsCommands: configuration.recordsCommandsFromStart)
-        let configuration = configuration.fitting(fileSystem.space()?.capacity)
+        var configuration = configuration.fitting(fileSystem.space()?.capacity)
+        if configuration.bootstrapDelay == nil {
+            configuration.bootstrapDelay = addressed?.redialInterval
+        }
         lastStatus = Locked(
             NodeStatus(
                 member: configuration.member, cluster: nil, role: .follower, isLearner: false,
@@ -123,6 +132,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             location: fileSystem.location, random: SplitMix64(seed: SystemRandom.uint64()),
             secret: SystemRandom.uint64())
         member.inspector = CommandInspector(Machine.self)
+        member.advertisedAddress = addressed?.advertisedAddress
     }
 
     /// Hands in a request; from any thread.

@@ -70,6 +70,8 @@ struct Scrub: Sendable {
         (interval, rate) = (configuration.scrubInterval, configuration.scrubRate)
     }
 
+    var isInFullPass: Bool { pass != nil && pass?.files == nil }
+
     /// Whether some files wait to be verified.
     var verifiesFiles: Bool { !suspectFiles.isEmpty || pass?.isUrgent == true }
 

@@ -26,7 +26,14 @@ extension Replica {
         var time: ClusterTime = timekeeper.stamp(at: now)
         if step.action == .promote, let sourceTime = state.source?.time, sourceTime > time {
             // The state machine's time must not go back, but followers refuse a time that is weeks ahead.
-            guard sourceTime.milliseconds - time.milliseconds < 7 * 86_400_000 else { return }
+            let limit: ClusterTime = ClusterTime(milliseconds: time.milliseconds + 25 * 86_400_000)
+            guard sourceTime < limit else {
+                // Each attempt of the caller moves time by one step.
+                guard core.commitIndex == core.log.lastIndex else { return }
+                timekeeper.jump(to: limit, at: now, events: &output.clockEvents)
+                append(.tick, at: now)
+                return
+            }
             time = sourceTime
         }
         let entry: LogEntry = LogEntry(

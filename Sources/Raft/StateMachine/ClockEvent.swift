@@ -2,7 +2,7 @@
 
 /// A change in the state of the clocks that an operator should know about.
 public enum ClockEvent: Sendable, Hashable, CustomStringConvertible {
-    /// The whole cluster was restarted, and this leader set cluster time from the members' wall clocks.
+    /// This leader set cluster time from the members' wall clocks, after a restart of all members or as a correction.
     case setByWallClocks(ClusterTime)
     /// A clock alarm was raised.
     case raised(ClockAlarm)
@@ -40,12 +40,15 @@ public enum ClockAlarm: Sendable, Hashable, CustomStringConvertible {
         switch self {
         case .jumpRefused(let milliseconds):
             "the wall clocks are \(milliseconds) ms ahead of the log, which exceeds the clock jump "
-                + "limit, so cluster time was not moved; make the members' clocks agree, or restart "
-                + "all members with a higher limit"
+                + "limit, so cluster time was not moved; make the members' clocks agree, and run "
+                + "kvcli clock correct (RaftNode.correctClock in the library)"
         case .wallClockIsOff(let milliseconds):
             "this machine's wall clock is \(milliseconds.magnitude) ms "
                 + (milliseconds < 0 ? "behind" : "ahead of")
                 + " cluster time; check its time synchronization"
+                + (milliseconds < 0
+                    ? ""
+                    : ". If the clock is right, run kvcli clock correct (RaftNode.correctClock in the library)")
         }
     }
 }

@@ -7,17 +7,14 @@
 /// leader said last and counts on from there, so that time goes on while there is no leader, and whoever
 /// is elected next takes it up where it is. Wall clocks decide only where nobody knows anything: when so
 /// many members were started at once that those who elect the leader have not heard one before. Otherwise
-/// they steer, the median of them, by 500 parts per million at most. A wall clock that is stepped in a
-/// running cluster thus moves nothing.
+/// they steer, the median of them, by 500 parts per million at most. ``Timekeeper`` decides
+/// when a majority of them may move the clock forward.
 package struct ClusterClock: Sendable {
     /// By how much wall clocks speed a leader's clock up or slow it down at most, in parts per million.
     static let steeringLimit: Int64 = 500
     /// For how long the best of what a leader said counts before something newer has to take its place:
     /// that long two crystals may run apart unnoticed.
     static let hearingWindow = Interval.seconds(1)
-    /// Wall clocks agree if they are within this many milliseconds of their median.
-    static let agreement: Int64 = 3_600_000
-
     /// What a leader has said.
     ///
     /// What comes late says too little, so the highest counts; but not for ever, as a follower whose crystal
@@ -52,7 +49,7 @@ package struct ClusterClock: Sendable {
     private var others: [Other] = []
     /// True while this leader's clock, which began after a restart of the whole cluster, has not been compared
     /// with a majority of wall clocks that agree.
-    private(set) var awaitsMajority = false
+    var awaitsMajority = false
 
     /// What cluster time it is; nil if this member has heard no leader since it was started.
     func estimate(at now: MonotonicTime) -> ClusterTime? {
@@ -170,35 +167,27 @@ extension ClusterClock {
         return beginning
     }
 
-    /// Moves a leader's clock to the present after a long stop, once a majority's wall clocks agree.
-    ///
-    /// The members that elect the first leader may include one with a wrong clock, so the agreement can come later.
-    /// The first agreement is the only one that counts: later steps of wall clocks move nothing.
-    /// - Parameters:
-    ///   - member: This member.
-    ///   - gap: The clock moves only if it is further behind than this; ``lead(after:at:recent:jumpLimit:)`` covers less.
-    /// - Returns: Whether the clock moved.
-    mutating func catchUp(
-        as member: MemberID, in configuration: Configuration, beyond gap: Interval,
+    /// The latest time that the wall clocks of a majority of the voters show to within `tolerance`; nil if they disagree.
+    func agreedTime(
+        as member: MemberID, in configuration: Configuration, within tolerance: Interval,
         at now: Moment, recent: Interval
-    ) -> Bool {
-        guard awaitsMajority, case .leading(let clock) = state else { return false }
-        let others = heard(within: recent, at: now.monotonic)
-        func wall(of voter: MemberID) -> ClusterTime? {
-            if voter == member { return now.wall }
-            return others.first { $0.member == voter }?.wall.time(at: now.monotonic)
-        }
-        let median = configuration.reachedByQuorum { wall(of: $0) ?? .zero }
-        let isAgreed = configuration.quorumSatisfies { voter in
-            wall(of: voter).map { abs($0.milliseconds - median.milliseconds) <= Self.agreement }
-                ?? false
-        }
-        guard isAgreed else { return false }
-        awaitsMajority = false
-        let behind = median.milliseconds - clock.time(at: now.monotonic).milliseconds
-        guard behind > Int64(gap.nanoseconds / 1_000_000) else { return false }
-        state = .leading(SteeredClock(showing: median, at: now.monotonic))
-        return true
+    ) -> ClusterTime? {
+        let walls: [(member: MemberID, time: Int64)] =
+            [(member, now.wall.milliseconds)]
+            + heard(within: recent, at: now.monotonic).map {
+                ($0.member, $0.wall.time(at: now.monotonic).milliseconds)
+            }
+        let width: Int64 = Int64(tolerance.nanoseconds / 1_000_000)
+        return walls.map(\.time).sorted(by: >).first { time in
+            configuration.quorumSatisfies { voter in
+                walls.contains { $0.member == voter && 0...width ~= $0.time &- time }
+            }
+        }.map { ClusterTime(milliseconds: $0) }
+    }
+
+    /// Sets a leader's clock.
+    mutating func jump(to time: ClusterTime, at now: MonotonicTime) {
+        state = .leading(SteeredClock(showing: time, at: now))
     }
 
     /// Steers a leader's clock towards the median of the members' wall clocks.

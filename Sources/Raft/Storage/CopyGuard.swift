@@ -30,7 +30,9 @@ package struct CopyGuard: Sendable {
     /// Checks a locked directory, and records and announces this start.
     /// - Parameter founding: The directory's owner; nil if it is new.
     /// - Throws: `.directoryUnusable` if the directory is a copy, which is then left unchanged. Also `.inputOutput`.
-    func admit(_ founding: Founding?, in fileSystem: any FileSystem) throws(RaftError) {
+    /// - Returns: The start that was announced.
+    @discardableResult
+    func admit(_ founding: Founding?, in fileSystem: any FileSystem) throws(RaftError) -> StartID? {
         let record = try reporting { () throws(FileError) in try StartRecord(in: fileSystem) }
         if let names = record.conflict {
             throw Self.refusal(
@@ -40,13 +42,15 @@ package struct CopyGuard: Sendable {
         guard let founding, founding.isEstablished else {
             // Otherwise a copy from the first run would leave no trace in a directory that it is written over.
             if record.latest == nil { _ = record.advance(tag: tag) }
-            return
+            return nil
         }
         let members = KnownMembers(of: founding.identity, in: fileSystem)
             .newest(since: founding.origin.step)
         let answers = ask(addresses + members.map(\.address), about: founding.identity)
         try Self.check(answers, founding.identity, record.latest, location: fileSystem.location)
-        if let start = record.advance(tag: tag) { announce(start) }
+        guard let start = record.advance(tag: tag) else { return nil }
+        announce(start)
+        return start
     }
 
     /// Asks at each address once, and also at those where the peers have last seen the member.
@@ -75,8 +79,7 @@ package struct CopyGuard: Sendable {
                 .directoryUnusable,
                 "\(identity) is already running at \(address), and \(location) is a copy of its "
                     + "data directory. Running a member twice can lose writes. To move the member, stop it "
-                    + "before you copy the directory. To test with its data, "
-                    + "take a backup and restore it (kvcli snapshot save and restore, or RaftNode.backup)"
+                    + "before you copy the directory. " + Self.advice(for: location)
             )
         }
         for (_, answer) in answers.reversed() {
@@ -88,6 +91,11 @@ package struct CopyGuard: Sendable {
                     + "\(latest?.description ?? "unknown"), but member \(answer.responder.member) has seen \(seen)"
             )
         }
+    }
+
+    /// What to do with a copy of a data directory.
+    static func advice(for location: String) -> String {
+        "To make an independent cluster from a copy, run kvd recover --data-dir \(location) (DisasterRecovery in the library)"
     }
 
     private static func refusal(_ finding: String) -> RaftError {

@@ -20,6 +20,8 @@ package struct LogReader: Sendable {
         /// Keep the bytes of a command for a bug report.
         case saveCommand(ByteReader, at: CommandPosition)
         case scrub(ScrubJob)
+        /// Read entries for a member whose log is damaged.
+        indirect case lendEntries(LogFragment, through: LogIndex, to: MemberID)
     }
 
     /// Something to do with a snapshot.
@@ -94,6 +96,8 @@ package struct LogReader: Sendable {
         /// The job needs a value that is being repaired. Submit it again soon.
         case postponed(SnapshotJob)
         case scrubbed(ScrubReport)
+        /// nil if the entries cannot be read.
+        indirect case entriesLent(LogRepairMessage?, to: MemberID)
         indirect case difference(DifferenceJob.Done)
         case failed(RaftError)
     }
@@ -149,6 +153,9 @@ package struct LogReader: Sendable {
         case .comeToRest:
             scrub.close()
             return .cameToRest
+        case .lendEntries(let fragment, let last, let peer):
+            return .entriesLent(
+                fragment.reply(through: last, in: fileSystem, of: identity), to: peer)
         case .scrub(let job): return .scrubbed(scrub.run(job))
         case .digest(let index, let hash):
             return .digested(StateMark(index: index, hash: hash()))

@@ -35,8 +35,11 @@ extension LogRecovery {
         restart(with: state)
     }
 
-    /// Forgets all entries so far.
+    /// Begins the log again, and keeps the entries so far as a fragment.
     mutating func restart(with state: LogState) {
+        if replay.terms.lastIndex > replay.terms.base.index {
+            fragments.append(LogFragment(terms: replay.terms, map: replay.map))
+        }
         replay = LogReplay(
             after: state, origin: origin, of: identity.group, options: options)
     }

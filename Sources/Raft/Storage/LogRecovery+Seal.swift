@@ -28,12 +28,15 @@ extension LogRecovery {
         let life = WriteAheadLog.life(of: number, identity: identity, salt: salt)
         let (batches, sealed) = try copyBatches(from: end, into: life)
         let needed = SegmentHeader.blockLength + batches.count
+        try reporting { () throws(FileError) in try removeLeftovers() }
+        // A small segment lets a member start on a nearly full disk. The unused end of the previous one is freed afterwards.
+        let fitting: Int = max(16 << 10, (fileSystem.space()?.freeBytes ?? .max) / 8192 * 4096)
         let header = SegmentHeader(
-            identity: identity, life: life, capacity: max(options.firstSegmentBytes, needed),
+            identity: identity, life: life,
+            capacity: max(min(options.firstSegmentBytes, fitting), needed),
             previous: previous, sealed: sealed, base: end.durable.state)
         let segment = try reporting { () throws(FileError) in
-            try removeLeftovers()
-            return try Segment.create(in: fileSystem, header: header, batches: batches)
+            try Segment.create(in: fileSystem, header: header, batches: batches)
         }
         return Sealed(segment: segment, fileSystem: fileSystem)
     }

@@ -20,6 +20,7 @@ package struct LogWriter: Sendable {
         case spare(SpareOutcome)
         /// There may be room by now for what waits.
         case tryAgain
+        indirect case check(FileCheck)
     }
 
     /// What has come of an order for a spare segment.
@@ -33,7 +34,10 @@ package struct LogWriter: Sendable {
     package enum Done: Sendable {
         /// Whose the directory is, and if its group is still to be founded, with what.
         indirect case loaded(Founding?, Backup?)
+        /// The members that the directory last knew. It precedes ``loaded(_:_:)`` if they have ever changed.
+        case knows([Peer])
         indirect case recovered(RecoveredLog)
+        indirect case checked(FileCheck.Result)
         case stored
         case performed(LogJobsDone)
         /// These bytes of a spare segment should be made.
@@ -53,6 +57,8 @@ package struct LogWriter: Sendable {
         package let options: WriteAheadLog.Options
         /// Snapshots of later states are put aside; nil if all can be trusted.
         package let lastTrusted: LogIndex?
+        /// The log to write in place of the damaged one.
+        var repair: LogRepair?
 
         package init(
             founding: Founding, salt: UInt64, options: WriteAheadLog.Options,
@@ -72,6 +78,8 @@ package struct LogWriter: Sendable {
     private let copyGuard: CopyGuard?
     private var log: WriteAheadLog?
     private var knownMembers: KnownMembers?
+    /// The start that the directory records.
+    private var start: StartID?
     /// What ended the work.
     package private(set) var failure: RaftError?
     /// The segment in which a spare could not be made, so that it is not retried at once.
@@ -144,7 +152,7 @@ package struct LogWriter: Sendable {
                 // The log is left behind, and nobody has been promised what waits.
                 waiting = [job]
                 mayHaveRoom = true
-            case .load, .store, .perform, .mark: waiting.append(job)
+            case .load, .store, .perform, .mark, .check: waiting.append(job)
             }
         }
         return mayHaveRoom
@@ -196,6 +204,12 @@ package struct LogWriter: Sendable {
             do throws(RaftError) {
                 let founding = try load()
                 let isEstablished = founding?.isEstablished ?? false
+                if let founding,
+                    let members = KnownMembers(of: founding.identity, in: fileSystem).stored(
+                        since: founding.origin.step), members != founding.origin.members
+                {
+                    report(.knows(members))
+                }
                 report(.loaded(founding, isEstablished ? nil : try Backup.load(from: fileSystem)))
             } catch {
                 throw error.keepingFromStart
@@ -212,6 +226,14 @@ package struct LogWriter: Sendable {
             try attempt { () throws(FileError) in try log?.mark() }
         case .spare(let outcome): note(outcome)
         case .tryAgain: break
+        case .check(let check):
+            guard var open = log else { break }
+            defer { log = open }
+            report(
+                .checked(
+                    try attempt { () throws(FileError) in
+                        try check.run(in: fileSystem, log: &open, start: start)
+                    }))
         case .perform:
             var jobs: [LogJob] = []
             var end = position
@@ -236,6 +258,13 @@ package struct LogWriter: Sendable {
         let snapshots = try SnapshotLoader(
             in: fileSystem, of: identity, lastTrusted: request.lastTrusted, restore)
         let (saved, damage) = (snapshots.newest, snapshots.damage)
+        var repairNote: String?
+        if let repair = request.repair,
+            repair.origin.last == (saved?.origin ?? founding.origin).last
+        {
+            repairNote = LogRewriter.attempt(
+                repair, of: identity, salt: request.salt, in: fileSystem)
+        }
         let (log, found): (WriteAheadLog, RecoveredLog)
         do throws(RaftError) {
             (log, found) = try recoverLog(request, from: saved?.origin)
@@ -258,6 +287,12 @@ package struct LogWriter: Sendable {
         let known = KnownMembers(of: identity, in: fileSystem)
         knownMembers = known
         self.log = log
+        let stateBytes: Int = saved.map { $0.snapshot.manifestBytes ?? $0.snapshot.byteCount } ?? 0
+        let isShort: Bool =
+            fileSystem.space()?.freeBytes ?? .max < stateBytes + found.byteCount + 7
+            * request.options.segmentBytes
+        self.log?.isSpareUrgent = isShort
+        if let repairNote { recovered.damage.append(repairNote) }
         let members = recovered.configurations.newest
         if recovered.isWhole {
             known.record(members)
@@ -344,7 +379,7 @@ package struct LogWriter: Sendable {
                     + "\(member)\(group == .first ? "" : ", group \(group.rawValue)"). Check the member "
                     + "id and the directory")
         }
-        try copyGuard?.admit(founding, in: fileSystem)
+        start = try copyGuard?.admit(founding, in: fileSystem)
         guard let founding, founding.isLegacy else { return founding }
         return try Migration.run(founding, in: fileSystem, commands: restore.migrateCommand)
     }
@@ -355,7 +390,7 @@ extension LogWriter.Job {
     fileprivate var mayWait: Bool {
         switch self {
         case .recover, .perform, .mark: true
-        case .load, .store, .spare, .tryAgain: false
+        case .load, .store, .spare, .tryAgain, .check: false
         }
     }
 }

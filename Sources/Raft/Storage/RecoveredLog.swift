@@ -31,6 +31,8 @@ package struct RecoveredLog: Sendable {
     /// The decisions to skip a command, including those before the origin.
     var decisions: SkipDecisions = SkipDecisions()
 
+    /// The readable parts of the log before its last damaged place.
+    var fragments: [LogFragment] = []
     /// Whether nothing is left of the state that the log follows.
     var isStateLost = false
     /// The members that can supply a snapshot; empty if the log ``isWhole``.

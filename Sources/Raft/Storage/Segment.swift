@@ -106,7 +106,8 @@ extension WriteAheadLog {
 
     /// Whether a spare segment should be made now.
     package var needsSpare: Bool {
-        !hasSpare && failure == nil && segment.end.position.offset >= segment.capacity / 4
+        !hasSpare && failure == nil
+            && (isSpareUrgent || segment.end.position.offset >= segment.capacity / 4)
     }
 
     /// How much of a spare should be there by now: it grows while the middle half of the current segment is written.
@@ -115,7 +116,9 @@ extension WriteAheadLog {
     package var spareBytesDue: Int {
         guard needsSpare else { return 0 }
         // A few more of that size would be there first.
-        guard lastWriteBytes < segment.capacity / 8 else { return options.segmentBytes }
+        guard !isSpareUrgent, lastWriteBytes < segment.capacity / 8 else {
+            return options.segmentBytes
+        }
         let step = max(options.segmentBytes / 128, 32 << 10)
         let steps = options.segmentBytes / step
         let way = segment.end.position.offset - segment.capacity / 4
@@ -123,7 +126,7 @@ extension WriteAheadLog {
     }
 
     /// Tells the log that ``prepareSegment(_:in:options:reserve:)`` has made all of a spare.
-    package mutating func spareIsReady() { hasSpare = true }
+    package mutating func spareIsReady() { (hasSpare, isSpareUrgent) = (true, false) }
 
     /// Ends the current segment and begins one that can hold `bytes` of batches.
     ///

@@ -47,6 +47,14 @@ struct StartRecord {
         return next
     }
 
+    /// Records a start again if its file has been deleted.
+    /// - Returns: Whether it had.
+    func restore(_ start: StartID) throws(FileError) -> Bool {
+        guard names.isEmpty else { return false }
+        try create(start.description)
+        return true
+    }
+
     private func replaceFiles(by next: StartID, removing pending: String) throws(FileError) {
         for name in names { try fileSystem.remove(name) }
         try create(next.description)

@@ -76,6 +76,8 @@ struct LogRecovery {
     private(set) var current: UInt64 = 0
     /// The damage that the log begins behind; nil if none is tolerated.
     var damage: [RaftError]?
+    /// What was readable before that damage.
+    var fragments: [LogFragment] = []
     /// Whether segments may have format 1; only for a scan whose entries are not used.
     var acceptsLegacy = false
 
@@ -165,8 +167,7 @@ struct LogRecovery {
                 Storage.segmentPath(first.life.number - 1), at: 0,
                 "it is missing, and it held entries after index \(origin.last.index)")
         }
-        replay = LogReplay(
-            after: first.base, origin: origin, of: identity.group, options: options)
+        restart(with: first.base)
         return End(durable: Checkpoint(mark: first.previous, state: first.base))
     }
 
@@ -261,6 +262,6 @@ struct LogRecovery {
             configurations: replay.configurations,
             commit: replay.state.commit, boot: boot, time: time,
             byteCount: replay.byteCount, tail: tail, map: replay.map, firstSegment: firstSegment,
-            damage: damage?.map(\.message) ?? [], decisions: replay.decisions)
+            damage: damage?.map(\.message) ?? [], decisions: replay.decisions, fragments: fragments)
     }
 }

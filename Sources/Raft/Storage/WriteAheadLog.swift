@@ -40,6 +40,8 @@ package struct WriteAheadLog: Sendable {
     /// Whether ``lastSync`` stands in the files.
     var isMarked = true
     var hasSpare = false
+    /// True after a start with little free space. The attempt to make a spare shows whether the disk is full.
+    var isSpareUrgent: Bool = false
     /// How many bytes the last sync of jobs has brought.
     private(set) var lastWriteBytes = 0
     /// A moving average of that, in which one very large write counts little.

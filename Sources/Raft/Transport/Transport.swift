@@ -202,6 +202,8 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
     public let cause: Cause
     /// A sentence that names the peer and the problem, without a final period.
     public let text: String
+    /// True if this member does not run at its logged address, and no member has called it.
+    package var isMisplaced: Bool = false
 
     /// Creates a refusal.
     public init(_ cause: Cause, _ text: String) {

@@ -26,6 +26,8 @@ extension WireMessage {
         var header = FrameHeader(
             group: group, clock: clock, wall: wall, isFull: flags & 1 == 1)
         header.takesHaltReports = flags & 2 == 2
+        header.takesHealthReports = flags & 8 == 8
+        header.logSpace = flags & 32 != 0 ? .critical : flags & 16 != 0 ? .low : .sufficient
         let message =
             tail.isEmpty
             ? try decode(kind, flags: flags, group: header.group, from: &reader)
@@ -151,6 +153,8 @@ extension WireMessage {
         case .haltReport: .haltReport(try HaltReport(from: &r))
         case .value: .value(try ValueMessage(from: &r))
         case .difference: .difference(try DifferenceMessage(from: &r))
+        case .health: .health(try HealthMessage(from: &r))
+        case .logRepair: .logRepair(try LogRepairMessage(from: &r, group: group))
         case .membership: .membership(try MembershipMessage(from: &r))
         }
     }

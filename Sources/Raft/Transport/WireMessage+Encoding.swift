@@ -35,6 +35,9 @@ extension WireMessage {
         case value = 28
         /// Sent only in answer to a part that ``SnapshotPart/takesSignatures``, or to a signature.
         case difference = 29
+        /// These two are sent only to a member that ``FrameHeader/takesHealthReports``.
+        case health = 30
+        case logRepair = 31
     }
 
     /// Encodes the message with its header.
@@ -98,6 +101,12 @@ extension WireMessage {
         case .difference(let message):
             Self.write(.difference, header, to: &writer)
             message.write(to: &writer)
+        case .health(let message):
+            Self.write(.health, header, to: &writer)
+            message.write(to: &writer)
+        case .logRepair(let message):
+            Self.write(.logRepair, header, to: &writer)
+            message.write(to: &writer)
         case .membership(let message):
             Self.write(.membership, header, to: &writer)
             message.write(to: &writer)
@@ -135,6 +144,8 @@ extension WireMessage {
     private static func write(
         _ kind: Kind, _ header: FrameHeader, flags: UInt16 = 0, to writer: inout ByteWriter
     ) {
+        let flags: UInt16 =
+            flags | (header.takesHealthReports ? 8 : 0) | UInt16(header.logSpace.rawValue) << 4
         writer.write(fields: FrameHeader.length) { fields in
             fields.write(FrameHeader.format)
             fields.write(kind.rawValue)

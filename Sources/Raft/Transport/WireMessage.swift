@@ -18,14 +18,18 @@ package enum WireMessage: Sendable, Equatable {
     case haltReport(HaltReport)
     case value(ValueMessage)
     indirect case difference(DifferenceMessage)
+    indirect case health(HealthMessage)
+    indirect case logRepair(LogRepairMessage)
 
     /// The connection it travels on.
     package var channel: Frame.Channel {
         switch self {
-        case .entries, .forward, .snapshotPart, .value, .difference(.delta): .bulk
+        case .entries, .forward, .snapshotPart, .value, .difference(.delta), .health(.probe),
+            .logRepair:
+            .bulk
         case .message, .promise, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
             .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport,
-            .difference(.signature):
+            .difference(.signature), .health(.report):
             .control
         }
     }
@@ -41,7 +45,7 @@ extension WireMessage {
             .receivedEntries(header, entries.map(\.stub), from: sender)
         case .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
             .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport,
-            .value, .difference:
+            .value, .health, .logRepair, .difference:
             nil
         }
     }
@@ -128,6 +132,10 @@ package struct FrameHeader: Sendable, Equatable {
     package var isFull: Bool
     /// False if the sender runs a release that would close the connection on a ``HaltReport``.
     package var takesHaltReports: Bool = true
+    /// False if the sender runs a release that would close the connection on a ``HealthMessage`` or a ``LogRepairMessage``.
+    package var takesHealthReports: Bool = false
+    /// How much more log the sender can take. A leader speaks for the group.
+    package var logSpace: LogSpace = .sufficient
 
     package init(
         group: GroupID, clock: ClusterTime?, wall: ClusterTime, isFull: Bool = false

@@ -70,7 +70,7 @@ public final class ValueFiles {
         let count: Int = max(1, budget.stateCount)
         let chunk: Int = min(options.chunkBytes, max(32 << 10, budget.bytes / 32 / count))
         share = (chunk, min(options.bufferBytes, max(2 * chunk, 4 * options.bufferBytes / count)))
-        owner.directory.limitIdleHandles(to: min(128, max(4, 512 / count)))
+        owner.directory.limitIdleHandles(to: min(128, max(1, budget.openFileLimit / count)))
         guard owner.directory.damage.isEnabled else { return }
         released.capacity = min(1 << 16, max(256, budget.bytes / 4096 / count))
     }

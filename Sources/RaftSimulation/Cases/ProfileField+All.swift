@@ -126,6 +126,7 @@ extension ProfileField {
             .clockJumpLimit,
             ProfileField("options.clockAlarmOffset", \.options.clockAlarmOffset),
             ProfileField("options.stateCheckInterval", \.options.stateCheckInterval),
+            ProfileField("options.correctsClock", \.options.correctsClock),
         ] + core
 
     private static let core = [

@@ -38,6 +38,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         for hosted in hostedGroups { hosted.demandLiveness(on: usable.map(\.id), within: time) }
         demandRepair(of: usable, within: time)
         usable = usable.filter { !$0.isLost }
+        demandRecovery()
         demandScrub(of: usable)
         demandIdleness(of: usable)
         demandStability(of: usable)

@@ -114,5 +114,16 @@ extension SimulatedCluster where Machine: ~Copyable {
             if corruption.isPossible { corruption.run() } else { repairs.damageMember() }
         }
         if drill.random.below(4) == 0 { MembershipDrills(drill).removeAbsentMember() }
+        guard drill.leader != nil,
+            drill.healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil })
+        else { return }
+        switch drill.random.below(6) {
+        case 0: RestartDrills(drill: drill).bootWithWrongClock()
+        case 1: RestartDrills(drill: drill).damageMajority()
+        case _:
+            runHostDrills()
+            drill.converge("a sick member catches up once it is well")
+            IdentityDrills(group: group).wipeInitialMembers()
+        }
     }
 }

@@ -52,7 +52,7 @@ final class ForgedMessages: GroupPart {
             case .appendAccepted, .commitNotice, .heartbeat, .snapshotRequest: 2
             case .preVoteRequest, .voteRequest, .transferVoteRequest: 3
             case .entries, .appendRejected: 4
-            case .bootstrap, .membership, .value: 0
+            case .bootstrap, .membership, .value, .health, .logRepair: 0
             }
         return (0..<count).map { FrameHeader.length + 8 * $0 }
     }

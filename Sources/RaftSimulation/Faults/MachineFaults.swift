@@ -132,7 +132,8 @@ final class MachineFaults: GroupPart {
     }
 
     func strikeWipe(_ member: SimulatedMember, downFor time: Interval) -> Bool {
-        // Initial members that have all lost their data bootstrap a new cluster, whatever the other members have.
+        // Only calls of later members keep wiped initial members from bootstrapping, and a partition can prevent those.
+        // So ``IdentityDrills`` wipes the last one.
         guard group.losses.mayDestroy(member), !member.trouble.isWiped, profile.members > 1,
             members.prefix(profile.members).contains(where: {
                 $0 !== member && !$0.trouble.isWiped

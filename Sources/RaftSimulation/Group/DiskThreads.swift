@@ -52,7 +52,7 @@ final class DiskThreads: GroupPart {
             case .needsRoom:
                 // A start keeps but one snapshot then.
                 if !member.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
-            case .stored, .needsSpare, .foundRoom, .failed: break
+            case .stored, .needsSpare, .foundRoom, .knows, .checked, .failed: break
             }
             group.loops.input(.log(result), to: member)
         }
@@ -165,7 +165,7 @@ final class DiskThreads: GroupPart {
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotLent, .snapshotDamaged,
             .snapshotReceived,
             .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed, .scrubbed,
-            .postponed, .difference:
+            .postponed, .difference, .entriesLent:
             break
         }
     }

@@ -7,13 +7,17 @@ final class EntryApplier: GroupPart {
     /// Has a member apply what is committed: within this turn, or beside it.
     /// - Returns: Whether it has.
     func applyNext(_ member: SimulatedMember, _ moment: Moment) -> Bool {
-        guard !group.values.waitsForValues(member) else { return false }
+        guard !group.values.waitsForValues(member) else {
+            member.replica?.awaitValues(at: moment)
+            return false
+        }
         if exchange(&member.values.holdsEntries, with: false) { planApplying(member) }
         if member.applying.isEmpty {
             let (entries, reads) = member.process.takeCommitted()
             for read in reads { group.disks.submit(read, to: member) }
             guard !entries.isEmpty else { return false }
             member.applying = entries
+            if member.host.applyDelay != nil { member.appliesInTurns = false }
             if !member.appliesInTurns { planApplying(member) }
         }
         if member.appliesInTurns { applySlice(member, moment) }
@@ -41,7 +45,11 @@ final class EntryApplier: GroupPart {
     }
 
     func planApplying(_ member: SimulatedMember) {
-        let time = now + world.pace.apply.draw(&member.random)
+        var time = now + world.pace.apply.draw(&member.random)
+        if let delay = member.host.applyDelay {
+            time = time + delay * UInt64(min(8, member.applying.count))
+            member.replica?.awaitValues(at: member.moment(now))
+        }
         group.schedule(.applied(member: member.position, life: member.life), at: time)
     }
 
@@ -91,6 +99,7 @@ final class EntryApplier: GroupPart {
             }
         }
         member.replica?.hasApplied(for: .milliseconds(20))
+        member.replica?.measureApplying(.seconds(0), at: moment)
         trace.add(
             .applied, member.id, at: now, entries.last?.index.rawValue ?? 0, stateHash)
     }

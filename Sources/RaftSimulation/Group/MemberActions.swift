@@ -40,7 +40,13 @@ final class MemberActions: GroupPart {
         case .connect(let peers): member.tunnel?.connect(to: peers)
         case .stopTransport where group.isHosted: member.tunnel?.stop()
         case .stopTransport: world.transports.stopTransport(of: member, silently: false)
-        case .send(let frame): send([frame], from: member)
+        case .send(let frame):
+            if case .snapshotRequest(let request)? = try? WireMessage.decode(frame.bytes).1,
+                request.term > .zero
+            {
+                member.rules.snapshots.asked(through: request.needed)
+            }
+            send([frame], from: member)
         case .refuse(let frame, let why): group.forgeries.refuse(frame, why, by: member)
         case .write(let job):
             // Whoever reads a log knows that the cluster was founded.
@@ -58,6 +64,11 @@ final class MemberActions: GroupPart {
             member.values.replaceState(hasValueFiles: false)
             member.nodeCalls?.awaitsValues = false
         case .rest(let state): machines.rest(member.position, on: state)
+        case .advertise, .report: break
+        case .correctClock:
+            if !machines.hasSessionClients(member.position) {
+                member.replica?.correctClock(sparingTimers: true, at: moment)
+            }
         case .tell(let event): hear(event, from: member)
         case .carryOut(let output): _ = carryOut(output, member, moment)
         case .close: group.disks.close(member)
@@ -152,6 +163,9 @@ final class MemberActions: GroupPart {
     private func carryOut(
         _ output: ReplicaOutput, _ member: SimulatedMember, _ moment: Moment
     ) -> Bool {
+        for case .setByWallClocks(let time) in output.clockEvents {
+            group.checks.noteClockSet(to: time)
+        }
         let knowsTime = group.checks.judge(output, member, moment)?.knowsClusterTime ?? false
         group.crashes?.perform(output.containment, of: member)
         if let peers = output.peers { member.tunnel?.connect(to: peers) }

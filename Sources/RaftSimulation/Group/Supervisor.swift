@@ -32,6 +32,10 @@ final class Supervisor: GroupPart {
         var secrets = random.split("secret")
         var configuration: NodeConfiguration = member.process.configuration
         configuration.scrubRate = ScrubRate(bytesPerSecond: 1 << 20)
+        // Long enough for the members of its earlier cluster to call.
+        if case .wiped(wasFounded: true)? = member.trouble.loss {
+            configuration.bootstrapDelay = .seconds(3)
+        }
         return Member(
             configuration, abilities: Abilities(machine: group.versions(of: member)),
             isCommand: machines.commandCheck, logOptions: group.logOptions,
@@ -254,7 +258,8 @@ final class Supervisor: GroupPart {
                 intruder.closed(because: writer.failure)
             case .end(let error): end = error
             case .startTransport, .introduce, .stopTransport, .send, .refuse, .read, .openReader,
-                .begin, .discardState, .rest, .tell, .carryOut, .connect:
+                .begin, .discardState, .rest, .tell, .carryOut, .connect, .advertise, .report,
+                .correctClock:
                 break
             }
         }

@@ -231,4 +231,7 @@ final class GroupChecks: GroupPart {
         }
         return glance
     }
+
+    /// A leader has set its clock by the wall clocks.
+    func noteClockSet(to time: ClusterTime) { times.promoted(with: time, at: now) }
 }

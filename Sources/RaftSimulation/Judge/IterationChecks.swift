@@ -6,7 +6,7 @@ internal import Raft
 final class IterationChecks: GroupPart {
     /// A member's core is sound after a turn, and what waits in it is within its limits.
     func checkBounds(of member: SimulatedMember, _ glance: Replica.Glance) {
-        if let violation = member.replica?.glanceAtInvariants() {
+        if let violation = member.process.invariantViolation() {
             fail(
                 "what a member's core knows fits together", found: "\(member.id): \(violation)",
                 expected: "all invariants of the core hold")

@@ -77,7 +77,7 @@ extension WireMessage {
             .message(.readIndexReply), .message(.transferRequest), .message(.timeoutNow), .entries,
             .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer, .snapshotPart,
             .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value, .membership,
-            .difference:
+            .difference, .health, .logRepair:
             nil
         }
     }

@@ -45,7 +45,7 @@ extension LogJudge {
             checkCommit(saidIn: other, by: member)
         case .entries, .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
             .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value,
-            .membership, .difference:
+            .membership, .difference, .health, .logRepair:
             break
         }
         if !isKept {

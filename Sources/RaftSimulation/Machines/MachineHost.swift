@@ -83,6 +83,8 @@ protocol MachineHost: AnyObject {
 
     /// When a member's machine wants to be woken.
     func nextDeadline(_ member: Int) -> ClusterTime?
+    /// Whether a member's state has sessions or tokens.
+    func hasSessionClients(_ member: Int) -> Bool
 
     /// What a client calls next, with a stream of its own.
     func draw(_ client: Int, firstCall: Int, random: SplitMix64) -> DrawnCall

@@ -31,6 +31,8 @@ final class SimulatedEndpoint {
     var acquaintances = Acquaintances()
     /// Whether it takes in whoever comes, and says who it is.
     var isCredulous = false
+    /// True if it runs on a copy of a member's directory, at another address.
+    let isClone: Bool
     /// The process stands still until then; the machine does not.
     var pausedUntil = MonotonicTime.zero
     /// Connections that something has happened to while the process stood still.
@@ -40,12 +42,22 @@ final class SimulatedEndpoint {
 
     init(
         position: Int, life: Int, own: Introduction, peers: [MemberID], secret: ClusterSecret?,
+        isClone: Bool = false,
         random: SplitMix64
     ) {
         self.position = position
         self.life = life
         self.peers = peers
-        let doorkeeper = Doorkeeper(own: own, peers: peers, secret: secret)
+        self.isClone = isClone
+        var doorkeeper = Doorkeeper(
+            own: own, peers: peers, secret: secret,
+            address: "\(isClone ? "clone" : "member")-\(own.member)")
+        // Every other clone does not check its own address, like a release before 0.4.0.
+        if !isClone || life % 2 == 0 {
+            doorkeeper.book = AddressBook(
+                members: (peers + [own.member]).map { Peer(id: $0, address: "member-\($0)") },
+                version: .zero)
+        }
         self.doorkeeper = doorkeeper
         for peer in peers {
             for channel in [Frame.Channel.control, .bulk] {

@@ -20,6 +20,8 @@ struct SimulatedLink {
     private(set) var cutSince = MonotonicTime.zero
     /// What has come this far and waits until the link is free.
     var held: [NetworkEvent] = []
+    /// Only connections that keep their order have one.
+    var bottleneck: LinkBottleneck?
 
     /// Whether there is a connection, how many there were, and how many frames are on their way;
     /// where frames keep no order.

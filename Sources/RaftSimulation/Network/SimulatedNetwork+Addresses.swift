@@ -81,6 +81,13 @@ extension SimulatedNetwork {
 
     /// One end of a connection takes the other for whom it is to talk to.
     func judgeAcquaintance(_ connection: SimulatedConnection, by end: ConnectionEnd) {
+        if end == .acceptor, endpoints[connection.from]?.isClone == true {
+            docket.note(
+                "a copy at another address never takes a member's place",
+                found:
+                    "\(describe(connection.to)) accepted a copy of member \(id(at: connection.from))",
+                expected: "a refusal")
+        }
         // Strangers may do as they like.
         guard (end == .acceptor ? connection.to : connection.from) < count, isAstray(connection)
         else { return }

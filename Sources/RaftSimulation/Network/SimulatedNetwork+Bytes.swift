@@ -27,6 +27,11 @@ extension SimulatedNetwork {
         }
         guard !range.isEmpty else { return }
         damageSometimes(&connection.bytes, range, isGreeting: isGreeting)
+        if let bottleneck = links[path(to: .acceptor, of: connection)].bottleneck {
+            let previous: MonotonicTime = max(now, connection.lastArrivals.atAcceptor)
+            connection.lastArrivals.atAcceptor = max(
+                previous, bottleneck.arrival(ofBytes: range.count, after: previous))
+        }
         var start = range.lowerBound
         while start < range.upperBound {
             var end = range.upperBound

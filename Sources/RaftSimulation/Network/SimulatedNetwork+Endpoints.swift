@@ -7,13 +7,13 @@ internal import RaftTransport
 extension SimulatedNetwork {
     /// A member's process has started its transport.
     func start(
-        _ member: Int, as introduction: Introduction, at now: MonotonicTime,
+        _ member: Int, as introduction: Introduction, isClone: Bool = false, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
     ) {
         lives += 1
         let endpoint = SimulatedEndpoint(
             position: member, life: lives, own: introduction,
-            peers: ids.filter { $0 != id(at: member) }, secret: secret,
+            peers: ids.filter { $0 != id(at: member) }, secret: secret, isClone: isClone,
             random: random.split("endpoint", UInt64(lives)))
         endpoints[member] = endpoint
         // Who knows the secret is believed.
@@ -55,8 +55,10 @@ extension SimulatedNetwork {
         into heap: inout EventHeap<WorldEvent>
     ) {
         guard let endpoint = endpoints[member] else { return }
-        let doorkeeper = Doorkeeper(
-            own: introduction, peers: endpoint.peers, secret: endpoint.doorkeeper.secret)
+        var doorkeeper = Doorkeeper(
+            own: introduction, peers: endpoint.peers, secret: endpoint.doorkeeper.secret,
+            address: endpoint.doorkeeper.address)
+        doorkeeper.book = endpoint.doorkeeper.book
         endpoint.doorkeeper = doorkeeper
         endpoint.refusals = RefusalLog()
         // Whom it knew under its earlier name counts no more.

@@ -130,6 +130,7 @@ extension SimulationRecorder {
             begin(member, isRead: true, "remove segments before \(first)", now)
         case .saveCommand(_, let position):
             begin(member, isRead: true, "save command \(position)", now)
+        case .lendEntries: begin(member, isRead: true, "read entries for a repair", now)
         case .scrub: begin(member, isRead: true, "scrub", now)
         case .comeToRest: begin(member, isRead: true, "wait for earlier jobs", now)
         case .digest(let index, _):
@@ -174,7 +175,7 @@ extension SimulationRecorder {
             case .recover: parts.append("recover")
             case .store: parts.append("store identity")
             case .mark: parts.append("write sync watermark")
-            case .spare, .tryAgain: break
+            case .spare, .tryAgain, .check: break
             case .perform(let job):
                 hardState = job.hardState
                 if let index = job.truncateFrom { parts.append("truncate from \(index)") }

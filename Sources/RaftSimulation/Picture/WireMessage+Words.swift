@@ -71,6 +71,9 @@ extension WireMessage {
             FrameWords(.append, "request a value of \(address.length) bytes", nil)
         case .value(.reply(_, _, let bytes)):
             FrameWords(.append, "reply with a value of \(bytes.count) bytes", nil)
+        case .health(.report): FrameWords(.heartbeat, "health report", nil)
+        case .health(.probe): FrameWords(.append, "link probe", nil)
+        case .logRepair: FrameWords(.append, "log repair", nil)
         case .difference(.signature(let page)):
             FrameWords(.append, "signature of \(page.blocks.count) snapshot blocks", page.term)
         case .difference(.delta(let delta)):

@@ -23,6 +23,9 @@ struct SnapshotChecker {
 
     mutating func beganRepair(needing index: LogIndex) { neededIndex = index }
 
+    /// Without a leader, a member needs a snapshot only for the entries that it cannot fetch.
+    mutating func asked(through index: LogIndex) { neededIndex = min(neededIndex, index) }
+
     // MARK: Requests
 
     mutating func requested(through index: LogIndex) { requestedIndex = index }

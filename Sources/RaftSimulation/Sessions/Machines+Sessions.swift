@@ -6,6 +6,10 @@ internal import Raft
 extension Machines where Machine: ~Copyable {
     var hasSessions: Bool { workload.sessions != nil }
 
+    func hasSessionClients(_ member: Int) -> Bool {
+        stations[member].applier.sessions.hasClients(at: stations[member].applier.now)
+    }
+
     func sessionBatch(
         _ client: Int, _ stamp: SessionStamp
     ) -> (batch: ProposalBatch, digests: [UInt32]) {

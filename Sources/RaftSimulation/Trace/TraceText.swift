@@ -124,6 +124,8 @@ struct TraceText {
         case .haltReport: return "halt"
         case .value: return "value"
         case .difference: return "difference"
+        case .health: return "health"
+        case .logRepair: return "log repair"
         case .membership: return "members"
         case .timeoutNow: return "timeout now"
         case .transferRequest: return "transfer?"

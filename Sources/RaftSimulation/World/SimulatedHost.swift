@@ -15,6 +15,8 @@ package final class SimulatedHost {
     var pausedUntil: MonotonicTime = .zero
     var stalledUntil: MonotonicTime = .zero
     var fullUntil: MonotonicTime = .zero
+    /// How long each entry waits for the disk or the CPU before it is applied; nil on a healthy host.
+    var applyDelay: Interval?
     var slowness: (factor: UInt64, until: MonotonicTime) = (1, .zero)
     /// The number of frames that the host has handed to the network.
     package internal(set) var sentFrames: Int = 0

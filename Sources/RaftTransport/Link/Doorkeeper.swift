@@ -18,6 +18,7 @@ package struct Doorkeeper: Sendable {
     package var contacts: [MemberID: String] = [:]
     /// Whether a dialer that proves the secret may ask to join.
     package var acceptsJoinRequests = false
+    package var book: AddressBook = AddressBook()
 
     /// Creates a doorkeeper.
     /// - Parameters:
@@ -40,6 +41,29 @@ package struct Doorkeeper: Sendable {
         acceptsJoinRequests && secret != nil ? hello.joinRequest : nil
     }
 
+    /// This member's logged address, if it advertises another one and has peers. It is then a copy, or has been moved.
+    var loggedElsewhere: String? {
+        guard own.cluster != nil, book.members.count > 1 else { return nil }
+        return book.conflict(with: AddressClaim(address: address), of: own.member)
+    }
+
+    /// An inquiry that only tells a peer that this member reaches it. No release opens a connection for it.
+    func knock(at peer: MemberID, _ challenge: Challenge?) -> Hello {
+        Hello(
+            channel: .control, sender: Introduction(cluster: nil, member: peer), receiver: peer,
+            challenge: challenge, address: knockText(of: own.member))
+    }
+
+    /// The peer that has sent a ``knock(at:_:)``; nil for any other hello.
+    func knocker(of hello: Hello) -> MemberID? {
+        guard hello.receiver == own.member, !hello.address.isEmpty else { return nil }
+        return peers.first { knockText(of: $0) == hello.address }
+    }
+
+    private func knockText(of member: MemberID) -> String {
+        "knock \(own.cluster?.description ?? "") \(member)"
+    }
+
     /// Why a dialer is refused; nil if it is welcome.
     ///
     /// A member without a cluster may talk to one that has a cluster, and the other way round: whether
@@ -57,6 +81,19 @@ package struct Doorkeeper: Sendable {
         }
         if let refusal = refusal(ofClusterOf: hello.sender) { return refusal }
         if hello.sender.member == own.member { return .ownID(own.member) }
+        let claim: AddressClaim = AddressClaim(decoding: hello.address)
+        let logged: String? = book.conflict(with: claim, of: hello.sender.member)
+        if own.cluster == nil, let theirs = hello.sender.cluster,
+            logged != nil || !peers.contains(hello.sender.member)
+        {
+            return .earlierCluster(hello.sender.member, theirs: theirs, member: own.member)
+        }
+        if own.cluster != nil, let logged {
+            return .wrongAddress(
+                hello.sender.member,
+                advertised: PeerTarget.isValid(claim.address)
+                    ? claim.address : "an invalid address", logged: logged)
+        }
         let isOfSameCluster = own.cluster != nil && own.cluster == hello.sender.cluster
         if !isOfSameCluster, !peers.contains(hello.sender.member) {
             return .unknownMember(hello.sender.member, by: own.member)
@@ -93,6 +130,10 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
     case wrongReceiver(intended: MemberID, actual: MemberID)
     /// The dialer is not one of the peers.
     case unknownMember(MemberID, by: MemberID)
+    /// The dialer belongs to a cluster in which the acceptor, which has no data, is a member.
+    case earlierCluster(MemberID, theirs: ClusterID, member: MemberID)
+    /// The dialer is a copy of a member, or has moved without a logged change.
+    case wrongAddress(MemberID, advertised: String, logged: String)
     /// The dialer claims to be the acceptor.
     case ownID(MemberID)
     /// One has the cluster's secret, the other has none.
@@ -100,11 +141,17 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
     /// The dialer's record cannot be read.
     case malformed(DecodingFailure, member: MemberID)
 
+    /// The start of the text of ``wrongAddress(_:advertised:logged:)``, by which the dialer recognizes it.
+    static var wrongAddressPrefix: String { "wrong address: " }
+
     /// What a member may have to act on.
     package var cause: TransportRefusal.Cause {
         switch self {
-        case .otherCluster(_, let theirs, _, _): .foreignCluster(theirs)
-        case .otherVersion, .wrongReceiver, .unknownMember, .ownID, .noSecret, .malformed: .other
+        case .otherCluster(_, let theirs, _, _), .earlierCluster(_, let theirs, _):
+            .foreignCluster(theirs)
+        case .otherVersion, .wrongReceiver, .unknownMember, .ownID, .wrongAddress, .noSecret,
+            .malformed:
+            .other
         }
     }
 
@@ -122,6 +169,13 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
             "the address given for member \(intended) belongs to member \(actual)"
         case .unknownMember(let other, let member):
             "member \(member) does not have member \(other) in its member list"
+        case .earlierCluster(let other, let theirs, let member):
+            "member \(other) of cluster \(theirs) calls member \(member), which has no data of that cluster"
+        case .wrongAddress(let member, let advertised, let logged):
+            Self.wrongAddressPrefix
+                + "member \(member) advertises \(advertised), but its logged address is \(logged). "
+                + "If you have moved it, run kvcli member move \(member) \(advertised) (MembershipChange.move in the library). "
+                + "Otherwise it is a copy, which needs kvd recover to become a cluster of its own"
         case .ownID(let id): "two processes claim to be member \(id)"
         case .noSecret(let lacking, let other):
             "member \(other) has a cluster secret and member \(lacking) has none; give all members "

@@ -51,6 +51,11 @@ package struct InboundLink: Sendable {
     package private(set) var isOutsider = false
     /// Set once a dialer that asks to join has proved the secret. Such a connection carries no frames.
     private(set) var joinRequest: JoinRequest?
+    /// The peer that has knocked, if the connection was only for that.
+    private(set) var knocker: MemberID?
+    /// The dialer, if it belongs to another cluster and has asked for this member. It has not proved the secret.
+    private(set) var foreignCaller: Introduction?
+
     private let doorkeeper: Doorkeeper
     private var random: SplitMix64
     /// Who was answered and has proved nothing yet.
@@ -132,8 +137,10 @@ package struct InboundLink: Sendable {
             if hello.isInquiry, doorkeeper.joinRequest(in: hello) == nil,
                 (hello.challenge == nil) == (doorkeeper.secret == nil)
             {
+                knocker = doorkeeper.knocker(of: hello)
                 return tell(hello, Handshake.copy(bytes, 0..<decoded.length))
             }
+            if case .otherCluster = doorkeeper.refusal(of: hello) { foreignCaller = hello.sender }
             if let secret = doorkeeper.secret, hello.challenge != nil {
                 return answer(hello, Handshake.copy(bytes, 0..<decoded.length), secret)
             }
@@ -168,7 +175,7 @@ package struct InboundLink: Sendable {
     private mutating func open(for hello: Hello) {
         joinRequest = doorkeeper.joinRequest(in: hello)
         state = joinRequest == nil ? .open(from: hello.sender.member, hello.channel) : .ended
-        (contact, address) = (hello.contact, hello.address)
+        (contact, address) = (hello.contact, AddressClaim(decoding: hello.address).address)
         isOutsider = hello.sender.cluster == nil && doorkeeper.own.cluster != nil
     }
 
@@ -190,7 +197,9 @@ package struct InboundLink: Sendable {
     private mutating func answer(
         _ hello: Hello, _ bytes: [UInt8], _ secret: ClusterSecret
     ) -> Action {
-        let refusal = doorkeeper.refusal(of: hello)
+        var refusal = doorkeeper.refusal(of: hello)
+        // This refusal stops the member, so it waits for the proof.
+        if case .earlierCluster = refusal { refusal = nil }
         let answer = Handshake.encode(
             refusal.map { .refused(by: doorkeeper.own, reason: $0.description) }
                 ?? .accepted(by: doorkeeper.own))
@@ -215,6 +224,9 @@ package struct InboundLink: Sendable {
             guard let decoded = try Handshake.decodeProof(bytes) else { return .wait }
             if decoded.record.code == transcript.dialerCode {
                 applicant = nil
+                if let refusal = doorkeeper.refusal(of: hello) {
+                    return refuse(hello.sender.member, refusal)
+                }
                 seal = transcript.seal
                 open(for: hello)
                 return .accept(
@@ -230,6 +242,10 @@ package struct InboundLink: Sendable {
     private mutating func refuse(_ member: MemberID?, _ refusal: Refusal) -> Action {
         state = .ended
         let reason = refusal.description
+        // Without an answer the dialer calls again soon, in time for this member's next start.
+        if case .earlierCluster = refusal {
+            return .refuse(member, answer: nil, TransportRefusal(refusal.cause, reason))
+        }
         let answer = Answer.refused(by: doorkeeper.own, reason: reason)
         return .refuse(
             member, answer: Handshake.encode(answer), TransportRefusal(refusal.cause, reason))

@@ -63,6 +63,10 @@ package struct OutboundLink: Sendable {
     private var random: SplitMix64
     /// What was said last to greet.
     private var hello: [UInt8] = []
+    /// True if that was only a knock.
+    private var isKnocking: Bool = false
+    /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is.
+    private var claimsVersion: Bool = false
     /// What protects the frames of the open connection, if there is a secret.
     private var seal: FrameSeal?
 
@@ -141,14 +145,28 @@ extension OutboundLink {
     private static let patience = Interval.milliseconds(50)
 
     /// The socket is connected.
-    package mutating func connected(at now: MonotonicTime) -> Action {
+    /// - Parameters:
+    ///   - current: The member's doorkeeper, if it may have changed.
+    ///   - isCalled: Whether the peer has recently reached this member.
+    package mutating func connected(
+        at now: MonotonicTime, as current: Doorkeeper? = nil, isCalled: Bool = false
+    ) -> Action {
         guard case .dialing = state else { return .none }
         state = .greeting(until: now + Self.greetingTimeout)
         let challenge = doorkeeper.secret == nil ? nil : Challenge(drawnFrom: &random)
+        doorkeeper = current ?? doorkeeper
+        let isElsewhere: Bool = doorkeeper.loggedElsewhere != nil
+        isKnocking = isElsewhere && !isCalled
+        let isListed: Bool = doorkeeper.book.members.contains { $0.id == doorkeeper.own.member }
+        let claim: AddressClaim = AddressClaim(
+            address: doorkeeper.address,
+            version: claimsVersion && isListed ? doorkeeper.book.version : nil)
         hello = Handshake.encode(
-            Hello(
-                channel: channel, sender: doorkeeper.own, receiver: peer, challenge: challenge,
-                contact: doorkeeper.contact, address: doorkeeper.address))
+            isKnocking
+                ? doorkeeper.knock(at: peer, challenge)
+                : Hello(
+                    channel: channel, sender: doorkeeper.own, receiver: peer, challenge: challenge,
+                    contact: doorkeeper.contact, address: isElsewhere ? "" : claim.encoded))
         return .greet(hello)
     }
 
@@ -158,7 +176,7 @@ extension OutboundLink {
         switch state {
         case .idle, .backingOff, .dialing: return .none
         case .open: return ended(at: now)
-        case .greeting: break
+        case .greeting: if isKnocking { return ended(at: now) }
         }
         do throws(HandshakeFailure) {
             var start = 0
@@ -178,8 +196,13 @@ extension OutboundLink {
                     return refused("the peer has a different cluster secret" + Self.advice, at: now)
                 }
             }
+            let hasClaimed: Bool = exchange(&claimsVersion, with: false)
             switch decoded.record {
             case .refused(let acceptor, let reason):
+                if !hasClaimed, reason.hasPrefix(Refusal.wrongAddressPrefix) {
+                    claimsVersion = true
+                    return ended(at: now)
+                }
                 // Its text says why; who it is, and of which cluster, is told by its introduction.
                 let refusal = doorkeeper.refusal(ofAcceptor: acceptor, dialed: peer)
                 return refused(reason, refusal?.cause ?? .other, at: now)

@@ -110,9 +110,13 @@ final class InboundConnection: IOHandler {
                 endpoint.admit(self, from: peer, on: channel)
                 guard write(answer) else { return endpoint.ended(self) }
             case .tell(let answer):
+                if let peer = link.knocker { endpoint.knocked(by: peer) }
                 _ = write(answer)
                 return endpoint.ended(self)
             case .refuse(let member, let answer, let refusal):
+                if let caller = link.foreignCaller {
+                    endpoint.shared.note(foreignCaller: caller, at: endpoint.now)
+                }
                 if let answer { _ = write(answer) }
                 return endpoint.refused(self, claiming: member, refusal)
             case .abort(let peer, let reason):

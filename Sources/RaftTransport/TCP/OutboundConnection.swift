@@ -123,7 +123,10 @@ extension OutboundConnection {
             return failed(error)
         }
         endpoint.loop.modify(registration, interest: .read)
-        perform(link.connected(at: endpoint.now))
+        perform(
+            link.connected(
+                at: endpoint.now, as: endpoint.doorkeeper,
+                isCalled: endpoint.isCalled(by: target.id)))
     }
 
     /// There is no connection with TLS: whether there will be one soon depends on the reason.

@@ -55,6 +55,7 @@ extension TCPEndpoint {
             shared.note(connection.contact, of: peer)
         }
         deadlineChanged()
+        if !connection.isOutsider { callers.end() }
         welcome(peer, at: connection.address)
         let older = inbound.first { other in
             guard other !== connection, let origin = other.origin else { return false }
@@ -115,6 +116,33 @@ extension TCPEndpoint {
 
     /// Whether a member holds a connection open to this one.
     func isConnected(_ peer: MemberID) -> Bool { inbound.contains { $0.origin?.peer == peer } }
+
+    /// Whether the address that a peer has for this member leads here.
+    func isCalled(by peer: MemberID) -> Bool {
+        inbound.contains { $0.origin?.peer == peer && !$0.isOutsider }
+            || callers.hasKnocked(peer, at: now)
+    }
+
+    func knocked(by peer: MemberID) {
+        let isNew: Bool = !isCalled(by: peer)
+        callers.knocked(by: peer, at: now)
+        if isNew, doorkeeper?.loggedElsewhere != nil { welcome(peer, at: "") }
+    }
+
+    /// Tells the member that it does not run at its logged address.
+    func reportOwnAddress() {
+        callers.postpone(at: now)
+        deadlineChanged()
+        guard let doorkeeper, let logged = doorkeeper.loggedElsewhere else { return callers.end() }
+        let (id, address): (MemberID, String) = (doorkeeper.own.member, doorkeeper.address)
+        var refusal: TransportRefusal = TransportRefusal(
+            .other,
+            "member \(id) advertises \(address), but its logged address is \(logged), and no member has called it. "
+                + "If you have moved it, run kvcli member move \(id) \(address) (MembershipChange.move in the library)"
+        )
+        refusal.isMisplaced = true
+        report(.refused(id, refusal))
+    }
 
     /// Lets other threads see which peers are connected.
     func publishConnections() { shared.publish(connected: inbound.compactMap { $0.origin?.peer }) }

@@ -22,6 +22,7 @@ final class TCPEndpoint: @unchecked Sendable {
     // Nil before the endpoint is opened and after it was closed.
     var doorkeeper: Doorkeeper?
     var listener: TCPListener?
+    var callers: CallerWatch = CallerWatch()
     // In the order in which they were accepted.
     var inbound: [InboundConnection] = [] { didSet { publishConnections() } }
 
@@ -60,7 +61,7 @@ final class TCPEndpoint: @unchecked Sendable {
 
     /// Starts accepting and dialing.
     func open(
-        as introduction: Introduction, at address: String, targets: [PeerTarget],
+        as introduction: Introduction, at address: String, targets: [PeerTarget], book: AddressBook,
         listener: TCPListener,
         deliver: @escaping @Sendable ([TransportEvent]) -> Void
     ) {
@@ -68,6 +69,7 @@ final class TCPEndpoint: @unchecked Sendable {
         doorkeeper = Doorkeeper(
             own: introduction, peers: targets.map(\.id), secret: secret, contact: shared.contact,
             address: address)
+        doorkeeper?.book = book
         self.deliver = deliver
         let turnTakers = (collector: Collector(self), flusher: Flusher(self))
         self.turnTakers = turnTakers
@@ -113,9 +115,10 @@ final class TCPEndpoint: @unchecked Sendable {
         precondition(
             introduction.member == own.member,
             "member \(own.member) cannot become member \(introduction.member)")
-        let doorkeeper = Doorkeeper(
+        var doorkeeper = Doorkeeper(
             own: introduction, peers: peers, secret: secret, contact: shared.contact,
             address: self.doorkeeper?.address ?? "")
+        doorkeeper.book = self.doorkeeper?.book ?? AddressBook()
         self.doorkeeper = doorkeeper
         // What was refused before may be refused again for a reason that is no longer the same.
         refusals = RefusalLog()
@@ -126,11 +129,15 @@ final class TCPEndpoint: @unchecked Sendable {
     }
 
     /// Changes whom this member knows, and the address that it names to those whom it dials from now on.
-    func connect(to wanted: [PeerTarget], from address: String) {
+    func connect(to wanted: [PeerTarget], from address: String, book: AddressBook) {
         guard let own = doorkeeper?.own else { return }
         doorkeeper = Doorkeeper(
             own: own, peers: wanted.map(\.id), secret: secret, contact: shared.contact,
             address: address)
+        doorkeeper?.book = book
+        if doorkeeper?.loggedElsewhere != nil, callers.begin() {
+            reportOwnAddress()
+        }
         tls?.requireName(of: address)
         members = wanted
         for target in targets {
@@ -304,10 +311,11 @@ extension TCPEndpoint {
         for connection in outbound { connection.timePassed(at: now) }
         for connection in inbound where connection.hasTimedOut(at: now) { ended(connection) }
         listener?.timePassed(at: now)
+        if let deadline = callers.deadline, now >= deadline { reportOwnAddress() }
     }
 
     private func earliestDeadline() -> MonotonicTime? {
-        var earliest = listener?.pausedUntil
+        var earliest = earlier(listener?.pausedUntil, callers.deadline)
         for connection in outbound { earliest = earlier(earliest, connection.deadline) }
         for connection in inbound { earliest = earlier(earliest, connection.deadline) }
         return earliest

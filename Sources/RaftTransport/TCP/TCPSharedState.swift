@@ -23,6 +23,8 @@ final class TCPSharedState: Sendable {
         /// The same without the suffixes that the transport adds.
         var contactTexts: [MemberID: String] = [:]
         var connected: [MemberID] = []
+        var advertised: String?
+        var foreignCall: (caller: Introduction, time: MonotonicTime)?
         var contact: Contact
         /// Whether a start may be appended to ``contact``.
         var announcesStart: Bool
@@ -43,6 +45,20 @@ final class TCPSharedState: Sendable {
 
     func announce(_ start: StartID) {
         state.withLock { if $0.announcesStart { $0.contact.start = start } }
+    }
+
+    /// The address that the node has set, for a transport that was created without one.
+    var advertised: String? { state.withLock { $0.advertised } }
+
+    func advertise(_ address: String) { state.withLock { $0.advertised = address } }
+
+    func note(foreignCaller: Introduction, at now: MonotonicTime) {
+        state.withLock { $0.foreignCall = (foreignCaller, now) }
+    }
+
+    /// A refused member calls again every second.
+    func foreignCaller(at now: MonotonicTime) -> Introduction? {
+        state.withLock { $0.foreignCall }.flatMap { now - $0.time < .seconds(10) ? $0.caller : nil }
     }
 
     /// Marks the transport as started; false if it was before.

@@ -213,11 +213,12 @@ public final class TCPTransport: Transport {
         }
         shared.setBoundAddress(listener.address)
         let endpoint = endpoint
-        let own = place ?? peers.first { $0.id == introduction.member }?.address ?? ""
+        let own = advertisedAddress ?? peers.first { $0.id == introduction.member }?.address ?? ""
         endpoint.tls?.requireName(of: own)
         let open: @Sendable () -> Void = {
             endpoint.open(
-                as: introduction, at: own, targets: targets, listener: listener, deliver: deliver)
+                as: introduction, at: own, targets: targets, book: AddressBook(members: peers),
+                listener: listener, deliver: deliver)
         }
         if loop.isCurrent { open() } else { loop.perform(open) }
     }
@@ -268,13 +269,17 @@ public final class TCPTransport: Transport {
     /// Updates the set of peers, keeping the connections to those whose address is unchanged.
     ///
     /// A peer with an invalid address is skipped.
-    public func connect(to peers: [Peer]) {
+    public func connect(to peers: [Peer]) { connect(by: AddressBook(members: peers)) }
+
+    private func connect(by book: AddressBook) {
+        let peers: [Peer] = book.members
         let endpoint = endpoint
-        let change: @Sendable () -> Void = { [place] in
+        let change: @Sendable () -> Void = { [place = advertisedAddress] in
             guard let member = endpoint.doorkeeper?.own.member else { return }
             let own = place ?? peers.first { $0.id == member }?.address
             let targets = PeerTarget.readable(peers, except: member)
-            endpoint.connect(to: targets, from: own ?? endpoint.doorkeeper?.address ?? "")
+            endpoint.connect(
+                to: targets, from: own ?? endpoint.doorkeeper?.address ?? "", book: book)
         }
         performAfterSends(change)
     }
@@ -341,5 +346,24 @@ public final class TCPTransport: Transport {
             let loop = loop
             loop.perform { loop.stop() }
         }
+    }
+}
+
+extension TCPTransport: AddressedTransport {
+    package var advertisedAddress: String? { place ?? shared.advertised }
+
+    package var redialInterval: Interval {
+        // On a network, an attempt to connect may first have to time out.
+        .milliseconds(address.isLoopback ? 400 : 1400)
+    }
+
+    package var foreignCaller: Introduction? {
+        shared.foreignCaller(at: MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds()))
+    }
+
+    package func advertise(_ address: String) { shared.advertise(address) }
+
+    package func connect(to peers: [Peer], version: LogEnd) {
+        connect(by: AddressBook(members: peers, version: version))
     }
 }

@@ -4,6 +4,8 @@
 ///
 /// Strings are never compressed, so the bytes depend only on the data.
 package struct RDBOutput {
+    /// The milliseconds to subtract from each time that is written. It is never negative.
+    package var timeOffset: Int64 = 0
     /// The server whose encodings are used where Redis and Valkey differ.
     package let dialect: RDBDialect
     /// The oldest RDB version that has every encoding used so far. Version 6 is the first with `RESTORE`.
@@ -114,6 +116,7 @@ package struct RDBOutput {
 
     /// Writes milliseconds since 1970 in eight bytes.
     package mutating func write(time: Int64) {
+        let time: Int64 = time > 0 ? max(1, time - timeOffset) : time
         bytes.append(littleEndian: UInt64(bitPattern: time), width: 8)
     }
 

@@ -92,7 +92,7 @@ enum DiskCheck {
     }
 
     /// The data groups of which a node has a replica.
-    private static func dataGroups(of client: KVClient) async throws(ClientError) -> [Int] {
+    static func dataGroups(of client: KVClient) async throws(ClientError) -> [Int] {
         let raft: [String: String] = try await client.call("INFO", "raft").infoFields
         guard raft["raft_sharded"] == "1", let node = raft["raft_id"].flatMap({ Int($0) }) else {
             return []

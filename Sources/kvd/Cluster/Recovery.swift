@@ -84,8 +84,8 @@ enum Recovery {
     }
 
     private static let warning = """
-        Continue only if a majority of the members is lost for good. A new cluster will
-        start from this member's data:
+        Continue only if a majority of the members is lost for good, or if this is a copy
+        of a data directory. A new cluster will start from this member's data:
         - Writes that only other members had are lost, even acknowledged ones. If
           several members are left, recover the one with the highest term, and among
           those the one with the highest index.

@@ -32,7 +32,8 @@ struct ShardedRecovery {
         guard !replicas.isEmpty else { return nil }
         return """
             Continue only if the directory or a group has lost its majority for good, and
-            all surviving nodes are stopped. A new cluster will start from their data:
+            all surviving nodes are stopped, or if this is a copy of a data directory.
+            A new cluster will start from the recovered data:
             - This node cannot start on this data directory again.
             - Writes that only the lost nodes had are lost, even acknowledged ones.
             - Writes whose outcome no client was told may have taken effect.

@@ -8,16 +8,16 @@ import SwiftRaftPlatform
 /// One replica of a data group: its node and its ``GroupServer``, which are confined to the node's event loop.
 final class HostedReplica: @unchecked Sendable {
     private let launch: GroupLaunch
-    private let log: Log
+    private let process: ReplicaWiring.Process
     private var node: RaftNode<KVStore>?
     private var group: TimedNode?
     private var server: GroupServer?
     private var turnTakers: [PhaseTaker] = []
-    private var leader: MemberID?
+    private var wiring: ReplicaWiring?
 
-    init(_ launch: GroupLaunch, log: Log) {
+    init(_ launch: GroupLaunch, in process: ReplicaWiring.Process) {
         self.launch = launch
-        self.log = log
+        self.process = process
     }
 
     /// Runs the replica until it is stopped or fails.
@@ -27,15 +27,13 @@ final class HostedReplica: @unchecked Sendable {
         on host: RaftHost, _ configuration: NodeConfiguration, directory: String,
         onEnd: @escaping @Sendable () -> Void
     ) throws(RaftError) -> RaftNode<KVStore> {
+        let files: POSIXFileSystem = POSIXFileSystem(directory: directory)
         let node: RaftNode<KVStore> = try host.makeNode(
             group: GroupID(UInt64(launch.name.group)), configuration, environment: (),
-            fileSystem: POSIXFileSystem(directory: directory)
-        ) { [weak self] in self?.observe($0) }
-        node.observeContainment { [weak self] event in
-            self?.observe(event)
-        }
+            fileSystem: files
+        ) { [weak self] in self?.wiring?.observe($0) }
         let loop: EventLoop = node.eventLoop
-        loop.perform { [self] in serve(node, on: loop) }
+        loop.perform { [self] in serve(node, files, on: loop) }
         Task.detached { [self] in
             // The error reaches the gateway through the server.
             try? await node.run { [self] error in
@@ -46,7 +44,7 @@ final class HostedReplica: @unchecked Sendable {
         return node
     }
 
-    private func serve(_ node: RaftNode<KVStore>, on loop: EventLoop) {
+    private func serve(_ node: RaftNode<KVStore>, _ files: POSIXFileSystem, on loop: EventLoop) {
         let group: TimedNode = TimedNode(node)
         let server = GroupServer(launch, node: group, now: MonotonicTime(nanoseconds: loop.now)) {
             loop.wake()
@@ -62,49 +60,17 @@ final class HostedReplica: @unchecked Sendable {
                 return Turn(deadline: server.nextDeadline?.nanoseconds, again: server.hasWork)
             },
         ]
-        node.watch { [weak self] store, context in
-            self?.server?.backEnd.applied(store, at: context.appliedIndex)
-        }
+        wiring = ReplicaWiring(node, server.backEnd, files, group: launch.name.group, in: process)
         loop.add(turnTakers[0], phase: .collect)
         loop.add(turnTakers[1], phase: .flush)
     }
 
     private func close(because error: RaftError?, on loop: EventLoop) {
         for taker in turnTakers { loop.remove(taker) }
+        wiring.take()?.close()
         server?.close(because: error)
         (turnTakers, server) = ([], nil)
         (group, node) = (nil, nil)
     }
 
-    private func observe(_ event: ContainmentEvent) {
-        server?.backEnd.refreshStatus()
-        guard case .halted(let halt) = event.kind else {
-            return write(event.level, LogRecord(event))
-        }
-        node?.status { [weak self] status in
-            let amongNodes: Halt = halt.mapMembers { status.node(of: $0) ?? $0 }
-            self?.write(event.level, LogRecord(ContainmentEvent(kind: .halted(amongNodes))))
-        }
-    }
-
-    private func write(_ level: Log.Level, _ record: LogRecord) {
-        let group: LogRecord.Field = LogRecord.Field(
-            name: "group", value: "\(launch.name.group)", isNumber: true)
-        log.write(level, LogRecord(record.message, formatted: [group] + record.fields))
-    }
-
-    private func observe(_ event: NodeEvent) {
-        // With many groups, only trouble and new leaders are worth a line by default.
-        var level: Log.Level = event.level == .info ? .debug : event.level
-        if case .roleChanged(let state) = event {
-            if state.role == .leader, leader != state.leader { level = .info }
-            leader = state.leader
-        }
-        write(level, LogRecord(event))
-        if case .ready = event {
-            server?.backEnd.startServing()
-        } else {
-            server?.backEnd.refreshStatus()
-        }
-    }
 }

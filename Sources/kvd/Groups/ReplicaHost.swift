@@ -4,6 +4,7 @@ import KVBackup
 import KVServer
 import KVStateMachine
 import Raft
+import RaftTransport
 import SwiftRaftPlatform
 
 /// Runs this node's replicas of data groups for the gateway. Confined to the directory's event loop.
@@ -21,6 +22,9 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     private let mayCreateGroups: Bool
     private let loop: EventLoop
     private let logger: Log
+    private let process: ReplicaWiring.Process
+    /// Called when ``replicaCount`` may have changed.
+    var onCountChanged: (() -> Void)?
     private var nodes: [ReplicaName: RaftNode<KVStore>] = [:]
     private var onStopped: (() -> Void)?
     /// Creates and deletes directories. It starts with the first such job.
@@ -33,7 +37,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     }
 
     init(
-        _ options: ServerOptions, budget: MemoryBudget?, transport: any Transport, loop: EventLoop,
+        _ options: ServerOptions, budget: MemoryBudget?, transport: TCPTransport, loop: EventLoop,
         log: Log
     )
         throws(RaftError)
@@ -43,6 +47,8 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         scrubRate = ScrubRate(bytesPerSecond: options.scrub.bytesPerSecond)
         self.loop = loop
         logger = log
+        process = ReplicaWiring.Process(
+            write: { log.write($0, $1) }, hasConnection: { transport.hasConnection(from: $0) })
         directories = ReplicaDirectories(in: options.dataDirectory)
         restored = RestoredSnapshots(in: options.dataDirectory)
         host = try RaftHost(
@@ -80,6 +86,13 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
                 "the restore into \(options.dataDirectory) was interrupted; run kvcli snapshot restore again"
             )
         }
+    }
+
+    /// The replicas of data groups that this node has, or is about to have.
+    var replicaCount: Int {
+        max(
+            nodes.count, storedReplicas.count,
+            options.sharding.groupCount > 1 ? options.sharding.groupCount : 0)
     }
 
     /// Lets a gateway use the replicas. Call it before the loop runs.
@@ -167,6 +180,8 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         var configuration: NodeConfiguration = options.nodeConfiguration(
             member: launch.name.member, budget: budget)
         configuration.scrubRate = scrubRate
+        // Groups that corrected their time one by one would expire each other's keys.
+        configuration.options.correctsClock = false
         // A node has many of them.
         configuration.options.windowBytes = ServerOptions.windowBytes / 4
         let count: Int = max(2, storedReplicas.count, nodes.count + 1, options.sharding.groupCount)
@@ -176,12 +191,13 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
             configuration.initialMembers = launch.restoredMembers
         }
         do throws(RaftError) {
-            nodes[launch.name] = try HostedReplica(launch, log: logger).start(
+            nodes[launch.name] = try HostedReplica(launch, in: process).start(
                 on: host, configuration, directory: directories.path(of: launch.name)
             ) { [self] in loop.perform { [self] in ended(launch.name) } }
         } catch {
             launch.fail(error)
         }
+        onCountChanged?()
     }
 
     func stopReplica(_ name: ReplicaName) { nodes[name]?.stop() }

@@ -74,29 +74,17 @@ final class ClientServer: @unchecked Sendable {
             PhaseTaker { [unowned self] now in flush(now) },
         ]
         node.observeHeldCommands { [unowned self] in backEnd.held($0) }
-        node.watch { [unowned self] store, context in
-            backEnd.applied(store, at: context.appliedIndex)
-        }
         loop.add(turnTakers[0], phase: .collect)
         loop.add(turnTakers[1], phase: .flush)
     }
 
-    /// Starts to accept data commands, and calls back once every front end would accept them.
-    func serve(then done: @escaping () -> Void) {
-        onServing = done
-        backEnd.startServing()
-    }
+    /// Calls back once every front end accepts data commands.
+    func whenServing(_ done: @escaping () -> Void) { onServing = done }
 
     /// Takes over changed settings. They apply to every command that arrives after this call.
     func change(from old: GatewayOptions, to new: GatewayOptions) {
         backEnd.change(from: old, to: new)
         gateway.flush()
-    }
-
-    /// Starts or stops sending clients to other members; see ``DiskStallWatch``.
-    func divertClients(_ isDiverting: Bool) {
-        if isDiverting { backEnd.divertClients() } else { backEnd.endDiversion() }
-        loop.wake()
     }
 
     /// Adds the figures about clients to a report.

@@ -31,6 +31,11 @@ final class DiskStallWatch: TurnTaker, @unchecked Sendable {
         self.divert = divert
     }
 
+    func stop() {
+        if exchange(&isProbing, with: false) { loop.remove(self) }
+        isReady = false
+    }
+
     /// Follows the node's reports about its disk.
     func note(_ event: NodeEvent) {
         if case .ready = event { isReady = true }
@@ -62,6 +67,7 @@ final class DiskStallWatch: TurnTaker, @unchecked Sendable {
     }
 
     private func finishProbe(isBehind: Bool) {
+        guard isProbing else { return }
         if isBehind != isDiverting {
             isDiverting = isBehind
             divert(isBehind)

@@ -99,7 +99,7 @@ final class MemberReporter: @unchecked Sendable {
     }
 
     func report(_ body: @escaping @Sendable (MemberReport) -> Void) {
-        node.status { [self] status in
+        node.promptStatus { [self] status in
             var report = MemberReport(status: status)
             report.members = addresses
             report.version = KVD.version

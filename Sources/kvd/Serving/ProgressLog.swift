@@ -21,7 +21,7 @@ final class ProgressLog: TurnTaker, @unchecked Sendable {
 
     private let loop: EventLoop
     private let files: POSIXFileSystem
-    private let transport: TCPTransport
+    private let hasConnection: (MemberID) -> Bool
     private let inquire: Inquiry
     private let write: (Log.Level, LogRecord) -> Void
     private var stage = Stage.loading
@@ -36,12 +36,12 @@ final class ProgressLog: TurnTaker, @unchecked Sendable {
     private static let second: UInt64 = 1_000_000_000
 
     init(
-        _ files: POSIXFileSystem, _ transport: TCPTransport, loop: EventLoop,
+        _ files: POSIXFileSystem, loop: EventLoop, hasConnection: @escaping (MemberID) -> Bool,
         inquire: @escaping Inquiry,
         write: @escaping (Log.Level, LogRecord) -> Void
     ) {
         self.files = files
-        self.transport = transport
+        self.hasConnection = hasConnection
         self.loop = loop
         self.inquire = inquire
         self.write = write
@@ -49,6 +49,8 @@ final class ProgressLog: TurnTaker, @unchecked Sendable {
         since = loop.now
         updateTurns()
     }
+
+    func stop() { if nextLook.take() != nil { loop.remove(self) } }
 
     /// Follows the node's events.
     func note(_ event: NodeEvent) {
@@ -108,7 +110,7 @@ final class ProgressLog: TurnTaker, @unchecked Sendable {
         }
         let missing = members.filter {
             status.voters.contains($0.id) && $0.id != status.member
-                && !transport.hasConnection(from: $0.id)
+                && !hasConnection($0.id)
         }
         let unreachable = LogRecord.list(missing.map { "\($0.id)=\($0.address)" })
         let needed = status.voters.count / 2 + 1

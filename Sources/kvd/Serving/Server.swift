@@ -29,29 +29,25 @@ final class Server: @unchecked Sendable {
     private var clients: ClientServer?
     private var replicas: ReplicaHost?
     private var reporter: MemberReporter?
-    private var stallWatch: DiskStallWatch?
-    private var progress: ProgressLog?
+    private var wiring: ReplicaWiring?
     private var admission: ClientAdmission?
     private var hasStarted = false
-    private var leader: MemberID?
     private var isStopping = false
     private var wasAskedToStop = false
     /// How often settings were to be read since somebody began to.
     private var settingsCalls = 0
 
-    /// Descriptors that clients can't have: files, members, the loop's own.
-    static let reservedDescriptors = 128
-
     /// Runs a member until its process ends.
     static func run(_ options: ServerOptions) -> Never {
+        if options.residentMemory != nil { ProcessMemory.disableHugePages() }
         ProcessMemory.joinFreePieces()
         ProcessMemory.giveBackLargePieces()
         let descriptors = Descriptors.raiseLimit()
-        guard descriptors > reservedDescriptors else {
+        guard descriptors > DescriptorBudget.fixed else {
             KVD.fail(
                 .failure,
                 "the open file limit is \(descriptors), but kvd needs more than"
-                    + " \(reservedDescriptors); raise it with ulimit -n")
+                    + " \(DescriptorBudget.fixed); raise it with ulimit -n")
         }
         Archiver.check(options)
         let server: Server
@@ -144,6 +140,8 @@ final class Server: @unchecked Sendable {
             replicas = try ReplicaHost(
                 options, budget: budget, transport: transport, loop: loop, log: log)
             configuration.scrubRate = replicas.scrubRate
+            configuration.options.correctsClock = replicas.replicaCount == 0
+            budget?.openFileLimit = DescriptorBudget(options, replicaCount: 0).valueFiles
             node = try RaftNode(
                 configuration, environment: (), transport: replicas.host.primaryTransport,
                 fileSystem: files, loop: loop,
@@ -152,39 +150,25 @@ final class Server: @unchecked Sendable {
             end(error)
         }
         self.node = node
-        node.observeContainment { [self] event in
-            write(event.level, LogRecord(event))
-            self.clients?.backEnd.refreshStatus()
-        }
+        self.replicas = replicas
         gatewayOptions = makeGatewayOptions()
         let clients = ClientServer(gatewayOptions, node: node, loop: loop, queues: threads.queues)
         self.clients = clients
-        self.replicas = replicas
         replicas.attach(clients.gateway, node: id, threads: threads)
         let reporter = MemberReporter(
             node, clients, transport, loop: loop, own: addresses, directory: options.dataDirectory)
         reporter.encryption = encryption
         reporter.archiver = Archiver.start(options, node: id, gateway: clients.gateway, loop: loop)
         self.reporter = reporter
-        stallWatch = DiskStallWatch(node: node, loop: loop) { [log] isDiverting in
-            clients.divertClients(isDiverting)
-            if isDiverting {
-                log.write(.warning, "sending clients to other members: the disk has stalled")
-            } else {
-                log.write(.info, "serving clients again after a disk stall")
-            }
-        }
         let locator = MemberLocator(
             node, transport, reporter, own: (id, ports.sentinel?.contact ?? ""))
         clients.backEnd.locate = { locator.locate() }
         clients.backEnd.audit = { [log] in log.write(audit: $0) }
-        progress = ProgressLog(files, transport, loop: loop) { body in
-            // The gateway needs it too, to tell whether a backup can be taken.
-            clients.backEnd.refreshStatus()
-            node.status(body)
-        } write: { [self] in
-            write($0, $1)
-        }
+        let process: ReplicaWiring.Process = ReplicaWiring.Process(
+            write: { [self] in write($0, $1) },
+            hasConnection: { [transport] in transport.hasConnection(from: $0) })
+        wiring = ReplicaWiring(node, clients.backEnd, files, group: .directory, in: process)
+        replicas.onCountChanged = { [self] in loop.perform { [self] in fitClientsToDescriptors() } }
         clients.start()
         threads.attach(clients.gateway, reporter: reporter, httpNames: options.httpNames)
         do throws(SystemError) {
@@ -218,7 +202,9 @@ final class Server: @unchecked Sendable {
     }
 
     private func makeGatewayOptions() -> GatewayOptions {
-        options.gatewayOptions(ports, ioThreads: threads.count, memory: memoryWatch?.memory)
+        options.gatewayOptions(
+            ports, ioThreads: threads.count, memory: memoryWatch?.memory,
+            replicaCount: replicas?.replicaCount ?? 0)
     }
 
     /// Writes a line about the member, after one that says what has started.
@@ -239,37 +225,26 @@ final class Server: @unchecked Sendable {
 
     /// Takes what the member says; on the loop.
     private func observe(_ event: NodeEvent) {
-        var level = event.level
-        // An election has many steps; what counts is whether there is a leader.
-        if case .roleChanged(let state) = event, state.leader == leader { level = .debug }
-        write(level, LogRecord(event))
-        progress?.note(event)
-        stallWatch?.note(event)
-        switch event {
-        case .ready:
-            let peer = transport.boundAddress ?? options.peerAddress
-            let line =
-                "kvd ready id=\(id) client=\(ports.client.address) peer=\(peer)"
-                + " http=\(ports.http.address)" + (ports.proxy.map { " proxy=\($0.address)" } ?? "")
-                + "\n"
-            clients?.serve { Console.write(line, to: .standardOutput) }
-        case .removed: leave()
-        case .membersChanged, .machineVersionRose, .snapshotInstalled, .snapshotGivenUp:
-            clients?.backEnd.refreshStatus()
-        case .roleChanged(let state):
-            guard state.leader != leader else { return }
-            if state.leader != nil { reporter?.leaderChanges += 1 }
-            clients?.backEnd.refreshStatus()
-            leader = state.leader
-        case .snapshotTaken:
-            clients?.backEnd.refreshStatus()
-        case .recovered, .waitingForMembers, .beginsWithBackup, .joined, .initialMembersIgnored,
-            .clock,
-            .refused, .diskTrouble, .diskSilent, .diskAnswers, .diskFillsUp, .diskFull,
-            .diskHasRoom,
-            .stateMissing, .statesDiffer:
-            break
-        }
+        wiring?.observe(event)
+        reporter?.leaderChanges = wiring?.leaderChanges ?? 0
+        if case .removed = event { leave() }
+        guard case .ready = event else { return }
+        let peer = transport.boundAddress ?? options.peerAddress
+        let line =
+            "kvd ready id=\(id) client=\(ports.client.address) peer=\(peer)"
+            + " http=\(ports.http.address)" + (ports.proxy.map { " proxy=\($0.address)" } ?? "")
+            + "\n"
+        clients?.whenServing { Console.write(line, to: .standardOutput) }
+    }
+
+    private func fitClientsToDescriptors() {
+        let old: GatewayOptions = gatewayOptions
+        let budget: DescriptorBudget = DescriptorBudget(
+            options, replicaCount: replicas?.replicaCount ?? 0)
+        guard budget.clients != old.maximumClients else { return }
+        budget.warnIfShort()
+        gatewayOptions.maximumClients = budget.clients
+        clients?.change(from: old, to: gatewayOptions)
     }
 
     private func warnOfLimits() {

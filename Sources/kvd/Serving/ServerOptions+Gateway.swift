@@ -6,23 +6,19 @@ internal import Raft
 internal import SwiftRaftPlatform
 
 extension ServerOptions {
-    func gatewayOptions(_ ports: ClientPorts, ioThreads: Int, memory: ResidentMemory?)
+    func gatewayOptions(
+        _ ports: ClientPorts, ioThreads: Int, memory: ResidentMemory?, replicaCount: Int
+    )
         -> GatewayOptions
     {
         var gateway = GatewayOptions()
-        let descriptors = Descriptors.raiseLimit()
-        // Clients, browsers and members may be agreeing on TLS.
-        let guests = tls == nil ? 0 : 4 * TLSReception.capacity
-        gateway.maximumClients = max(
-            1, min(maximumClients, descriptors - Server.reservedDescriptors - guests))
-        if gateway.maximumClients < maximumClients {
-            Log.shared.write(
-                .warning,
-                "lowered max-clients to fit the open file limit; raise the limit with ulimit -n",
-                [
-                    "max_clients": gateway.maximumClients, "requested": maximumClients,
-                    "open_file_limit": descriptors,
-                ])
+        let descriptors: DescriptorBudget = DescriptorBudget(self, replicaCount: replicaCount)
+        descriptors.warnIfShort()
+        gateway.maximumClients = descriptors.clients
+        // What is in flight when the disk becomes full still has to fit.
+        if let capacity = POSIXFileSystem(directory: dataDirectory).space()?.capacity {
+            gateway.maximumInFlightBytes = min(
+                gateway.maximumInFlightBytes, max(512 << 10, capacity / 128))
         }
         gateway.clientMemory = clientMemory
         gateway.parameters = parameters

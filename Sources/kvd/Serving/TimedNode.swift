@@ -66,6 +66,16 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     func scrub() { node.scrub() }
 
+    var logSpace: LogSpace { node.logSpace }
+
+    var wallTime: Int64 { SystemClock.wallMilliseconds() }
+
+    func correctClock() { node.correctClock() }
+
+    func stopCorrectingClock() { node.stopCorrectingClock() }
+
+    func setClockLead(milliseconds: Int64) { node.setClockLead(milliseconds: milliseconds) }
+
     var standby: StandbyState { node.standby }
 
     func submit(_ step: StandbyStep, after stepCount: UInt64) {

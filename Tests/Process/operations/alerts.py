@@ -9,7 +9,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 200
+# seconds = 300
 # cores = 0.5
 # settings = ["io-threads"]
 
@@ -23,6 +23,7 @@ from contextlib import ExitStack, contextmanager
 import _harness  # noqa: F401
 import environment
 
+import mishaps
 import value_marks
 import wire
 from wall_clock import HOUR, WallClock
@@ -336,6 +337,16 @@ def check_shipping(text):
         ], re.sub(r"(_lag_seconds\)) > \d+", r"\1 > 5", text))
 
 
+def check_mishaps(text):
+    with mishaps.use_names(with_http(Cluster())) as cluster:
+        caused = check_all(cluster.start(), [({"KvdLinkIsMissing"}, mishaps.stale_name(cluster))], text)
+    with with_http(Cluster()) as cluster:
+        return caused | check_all(cluster.start(), [
+            ({"KvdLostCommittedEntries"}, mishaps.lost_entries(cluster)),
+            ({"KvdHasSecondCluster"}, mishaps.second_cluster(cluster)),
+        ], text)
+
+
 def check(api, names, reason):
     wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
     start = time.monotonic()
@@ -364,7 +375,7 @@ def body(_):
             ({"KvdClockIsWrong"}, wrong_clock(clock)),
             ({"KvdDiskFillsUp"}, small_disk(cluster.members[1])),
             ({"KvdDiskIsSlow"}, slow_disk(cluster, 0.3)),
-            ({"KvdDiskIsSilent"}, slow_disk(cluster, 15)),
+            ({"KvdDiskIsSilent", "KvdMemberIsDegraded"}, slow_disk(cluster, 15)),
             ({"KvdChangesLeaderOften"}, restless_leaders(cluster)),
             ({"KvdMemberIsDown", "KvdBearsNoMoreFailure"}, stopped(cluster, 1)),
             ({"KvdMemberIsBehind"}, stopped(cluster, 1, entries=10_100)),
@@ -372,10 +383,10 @@ def body(_):
         ]
         caused = check_all(cluster, reasons, text)
     alerts = set(re.findall(r"alert: (\w+)", text))
-    uncaused = alerts - caused - check_sharded(text) - check_transactions(text) - check_certificates(text) - check_containment(text) - check_damage(text) - check_shipping(text)
+    uncaused = alerts - caused - check_sharded(text) - check_transactions(text) - check_certificates(text) - check_containment(text) - check_damage(text) - check_shipping(text) - check_mishaps(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 
 
 if __name__ == "__main__":
-    run(__doc__, body, limit=600)
+    run(__doc__, body, limit=900)

@@ -146,9 +146,10 @@ import Testing
             clock.heard(
                 FrameHeader(group: .first, clock: nil, wall: wall),
                 from: try #require(MemberID(number)), at: .zero)
-            _ = clock.catchUp(
-                as: peers[0].id, in: Configuration(founders: peers), beyond: .seconds(7 * 86_400),
-                at: now, recent: .seconds(1))
+            let agreed = clock.agreedTime(
+                as: peers[0].id, in: Configuration(founders: peers), within: .seconds(10), at: now,
+                recent: .seconds(1))
+            if let agreed { clock.jump(to: agreed, at: .zero) }
             return clock.estimate(at: .zero).map { $0.milliseconds / Self.day }
         }
     }
@@ -169,13 +170,6 @@ import Testing
     @Test func `the wall clock of a member without a vote does not make a majority`() throws {
         var leader = Restarted()
         #expect(try leader.clusterDay(hearing: 4, atDay: 15) == 1)
-    }
-
-    @Test func `wall clocks that are stepped after they agreed move nothing`() throws {
-        var leader = Restarted()
-        #expect(try leader.clusterDay(hearing: 2, atDay: 15) == 15)
-        #expect(try leader.clusterDay(hearing: 2, atDay: 400) == 15)
-        #expect(try leader.clusterDay(hearing: 3, atDay: 400) == 15)
     }
 
     @Test func `what others said long ago does not count`() {

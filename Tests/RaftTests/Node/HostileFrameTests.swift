@@ -205,6 +205,14 @@ import Testing
                     SnapshotDelta(
                         term: term, snapshot: snapshot, seed: 1, offset: 0, checksum: 2,
                         pieces: [.copy(3..<5), .literal([6])]))),
+            .health(.probe(number: 1, byteCount: 4)),
+            .health(
+                .report(
+                    HealthReport(
+                        progress: ApplyProgress(index: index, nanoseconds: 1), cause: .network,
+                        wantsProbes: true,
+                        links: [HealthReport.Link(sender: other, state: .blocked)]))),
+            .logRepair(.request(end)), .logRepair(.compacted(term)),
             .haltReport(
                 HaltReport(
                     term: Term(1), stream: StreamID(rawValue: 1), applied: index, commit: index,

@@ -9,6 +9,7 @@ final class AdminRequests {
     let control: ClientControl
     let scriptLimits: ScriptLimitSettings
     let survey: ClusterSurvey
+    let clock: ClientClock
 
     private let member: MemberState
     private let reads: ReadBatcher
@@ -26,6 +27,7 @@ final class AdminRequests {
         _ operations: OperatorRequests, _ writes: WriteBatcher
     ) {
         scriptLimits = ScriptLimitSettings(member, writes)
+        clock = ClientClock(member, writes)
         self.member = member
         control = ClientControl(member, clients)
         survey = ClusterSurvey(member, pubSub, control)
@@ -41,7 +43,7 @@ final class AdminRequests {
     func start(_ request: AdminRequest, _ ticket: Ticket) {
         switch request {
         case .time:
-            let now = member.clusterTime
+            let now = member.clientTime
             ticket.answer(
                 words: [String(now / 1000), String(now % 1000 * 1000)].map { Array($0.utf8) })
         case .info(let sections, let view): describe(sections, for: view, ticket)
@@ -75,6 +77,10 @@ final class AdminRequests {
             ticket.send(.output(.ok))
         case .startScrub:
             member.node.scrub()
+            ticket.send(.output(.ok))
+        case .clockStatus: clock.describe(ticket)
+        case .correctClock:
+            member.node.correctClock()
             ticket.send(.output(.ok))
         case .scrubStatus: cluster.describeDisk(ticket)
         case .readSnapshot(let index, let offset, let count):
@@ -125,6 +131,8 @@ final class AdminRequests {
             let text = info.text(sections, of: store, for: view)
             ticket.answer { $0.verbatim(text, to: &$1) }
         }
+        // A read would wait for the entry that is being applied.
+        if member.isDegraded { return member.node.withStore(answer) }
         reads.addLocal(for: ticket.client, needsStatus: true, run: answer) { [member] error in
             // A member that is loading its data takes no reads, but can describe itself.
             if member.view.isServing {

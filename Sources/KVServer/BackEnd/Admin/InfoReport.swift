@@ -84,7 +84,7 @@ struct InfoReport {
             ("kvd_version", process.version), ("arch_bits", "64"),
             ("process_id", String(process.id)), ("run_id", process.runID),
             ("tcp_port", String(process.port)), ("kvd_sentinel_port", String(process.sentinelPort)),
-            ("server_time_usec", String(member.clusterTime * 1000)),
+            ("server_time_usec", String(member.clientTime * 1000)),
             ("uptime_in_seconds", String(uptime)),
             ("uptime_in_days", String(uptime / 86_400)),
             ("io_threads_active", process.ioThreads > 0 ? "1" : "0"),
@@ -213,6 +213,7 @@ struct InfoReport {
 
     private func raftLines(clusterTime: ClusterTime) -> [(name: String, value: String)] {
         guard let status = member.status else { return [] }
+        let health: HealthSummary = HealthSummary(status, member.groups?.reports ?? [])
         let halts: [GroupHalt] = GroupHalt.all(status, member.groups?.reports ?? [])
         let lines: [(name: String, value: String)] = [
             ("raft_id", status.member.description),
@@ -233,7 +234,7 @@ struct InfoReport {
             ("raft_cluster_id", status.cluster?.description ?? ""),
             ("raft_cluster_time", clusterTime.description),
             ("raft_wall_clock_offset_ms", status.wallClockOffset?.description ?? ""),
-            ("raft_clock_alarm", status.clockAlarm?.name ?? "none"),
+            ("raft_clock_alarm", health.clockAlarm?.name ?? "none"),
             ("raft_machine_version", status.machineVersion?.description ?? ""),
             (
                 "raft_machine_versions",
@@ -241,7 +242,7 @@ struct InfoReport {
             ),
             ("raft_halted", String(halts.count)),
         ]
-        return lines + halts.flatMap(\.infoLines)
+        return lines + health.infoLines + halts.flatMap(\.infoLines)
     }
 
     private static func list(_ members: [MemberID]) -> String {

@@ -28,7 +28,7 @@ final class MonitorFeed {
 
     /// Sends a line to every monitor, and evicts the monitors that have too much unread output.
     func send(_ line: [UInt8]) {
-        let time: String = decimal(UInt64(clamping: member.clusterTime), over: 1000, places: 6)
+        let time: String = decimal(UInt64(clamping: member.clientTime), over: 1000, places: 6)
         let text: [UInt8] = Array("+\(time) ".utf8) + line + "\r\n".utf8
         for client in monitors where client.wantsEvents {
             if client.outputBytes + text.count <= member.options.maximumPushedBytes,

@@ -44,7 +44,7 @@ final class OperatorRequests {
         case .latencyHistory(let event):
             ticket.answer { $0.append(diagnostics.latency.history(of: event), to: &$1) }
         case .latencyGraph(let event):
-            guard let graph = diagnostics.latency.graph(of: event, at: member.clusterTime) else {
+            guard let graph = diagnostics.latency.graph(of: event, at: member.clientTime) else {
                 return ticket.refuse("ERR No samples available for event '\(event.rawValue)'")
             }
             ticket.answer { $0.verbatim(graph, to: &$1) }

@@ -104,7 +104,7 @@ final class SaveRequests {
     }
 
     private func noteSave() {
-        lastSave = member.clusterTime / 1000
+        lastSave = member.clientTime / 1000
         hasFailed = false
     }
 }

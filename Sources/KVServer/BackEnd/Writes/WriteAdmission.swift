@@ -49,6 +49,12 @@ final class WriteAdmission {
         guard client.reads.count == 0 else { return .wait }
         guard !client.reserved.isWaiting, inFlight.admits(client) else { return .wait }
         if writes.longCommands > 0, mustWaitForLongCommands(bytes.count, client) { return .wait }
+        if member.restrictsWrites,
+            let step = unsafe WriteRestrictions(member: member, inFlight: inFlight).check(
+                command, bytes, ticket)
+        {
+            return step
+        }
         var reservation = WriteBatcher.Reservation(isBlockingPop: isBlockingPop)
         if command.answerElements != nil || details != nil,
             let step = unsafe estimate(&reservation, for: command, details, bytes, ticket)

@@ -43,7 +43,7 @@ enum AuditLog {
         case ("kv.group", _): !["list", "status", "select"].contains(word)
         // A backup is read in many parts.
         case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")
-        case ("kv.scrub", _), ("kv.region", _): word != "status"
+        case ("kv.scrub", _), ("kv.clock", _), ("kv.region", _): word != "status"
         // A standby polls many times a second.
         case ("kv.ship", _): false
         case ("slowlog", _), ("commandlog", _), ("latency", _): word == "reset"

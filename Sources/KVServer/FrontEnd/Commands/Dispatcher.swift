@@ -193,6 +193,7 @@ enum Dispatcher {
         case .hash: return connection.ask(.stateHash)
         case .age: return connection.ask(.stateAge)
         case .role: return connection.ask(.role(connection.info.view))
+        case .clock: return MemberCommands.clock(arguments, on: connection)
         case .scrub: return MemberCommands.scrub(arguments, on: connection)
         case .region: return RegionCommands.region(arguments, on: connection)
         case .ship: return RegionCommands.ship(arguments, on: connection)

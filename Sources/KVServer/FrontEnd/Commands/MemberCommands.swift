@@ -105,6 +105,12 @@ enum MemberCommands {
         return connection.ask(.scrubStatus)
     }
 
+    static func clock(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        if arguments.matches(1, "STATUS") { return connection.ask(.clockStatus) }
+        if arguments.matches(1, "CORRECT") { return connection.ask(.correctClock) }
+        return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.CLOCK"))
+    }
+
     /// True for `HOST:PORT` with a plausible host.
     static func isAddress(_ text: String) -> Bool {
         guard text.utf8.count <= 255, let colon = text.lastIndex(of: ":"), colon > text.startIndex

@@ -176,6 +176,7 @@ enum TransactionCommands {
                     return reject(id, error, on: connection)
                 }
             case .session, .hello, .auth, .readonly, .readwrite, .hash, .age, .snapshot, .scrub,
+                .clock,
                 .region, .ship,
                 .replconf, .sync, .psync,
                 .moveLeader, .member, .group, .forward, .acl, .sentinel, .cluster, .role,

@@ -348,6 +348,9 @@ final class MergedWatch {
         guard connection.subscriptions.receivesChanges else { return }
         hasJustBegun = event.name.description == "begin"
         connection.scheduleFlush()
-        connection.replies.push { ReplyWriter(version: connection.version).append(event, to: &$0) }
+        connection.replies.push {
+            ReplyWriter(version: connection.version).append(
+                event, clockLead: connection.context.view.clockLead, to: &$0)
+        }
     }
 }

@@ -129,7 +129,7 @@ private struct Command {
         case .operations(.save), .operations(.backgroundSave), .operations(.rewriteLog):
             return reject(
                 ErrorText.notWhenSharded(id.name.uppercased()) + "; use kvcli snapshot save")
-        case .sync, .snapshot, .scrub, .hash, .age, .moveLeader:
+        case .sync, .snapshot, .scrub, .clock, .hash, .age, .moveLeader:
             guard let group = router.selectedGroup, group != .directory, !isQueuing else {
                 return nil
             }

@@ -110,7 +110,8 @@ extension FieldExpiryCommands {
         let key: Key = call.key()
         _ = try FieldRequest(.read, &call)
         let fields: HashFields = try keyspace.fields(of: key)
-        let start: Int64 = unit == .seconds || unit == .milliseconds ? call.now : 0
+        let start: Int64 =
+            unit == .seconds || unit == .milliseconds ? call.now : keyspace.clock.lead
         let factor: Int64 = unit == .seconds || unit == .unixSeconds ? 1000 : 1
         var names: KeptArguments = KeptArguments(call)
         var replies: [KVReply] = []

@@ -38,8 +38,8 @@ enum ProducerCommands: CommandFamily {
                 guard tree.elements.entry(id) != nil else {
                     throw KVError("ERR No such message in stream")
                 }
-                guard let known = record.recordedID(in: tree.elements, at: call.now) else {
-                    record.add(for: id, to: tree, at: call.now)
+                guard let known = record.recordedID(in: tree.elements, at: call.clientTime) else {
+                    record.add(for: id, to: tree, at: call.clientTime)
                     return .ok
                 }
                 guard known == id else {

@@ -50,7 +50,9 @@ struct StreamQuestion {
         switch subject {
         case .stream(let full):
             var outline = Self.outline(of: elements, progress)
-            if semantics.has(.redis8Replies) { outline += Self.idempotency(of: elements, at: now) }
+            if semantics.has(.redis8Replies) {
+                outline += Self.idempotency(of: elements, at: now - keyspace.clock.lead)
+            }
             guard let full else {
                 return .reply(.grouped(outline + Self.edges(of: elements), .map))
             }

@@ -158,7 +158,9 @@ extension StreamCommands {
         let reply: KVReply = try keyspace.change(key, .stream) { tree throws(KVError) in
             guard options.createsStream || !tree.isEmpty else { return .null }
             // Redis sends its replicas the id that it has chosen. It has added that entry, so the entry is no duplicate.
-            if case .any = wanted, let known = token?.recordedID(in: tree.elements, at: call.now) {
+            if case .any = wanted,
+                let known = token?.recordedID(in: tree.elements, at: call.clientTime)
+            {
                 var settings: IdempotencySettings = tree.elements.idempotency
                 settings.duplicates = settings.duplicates.oneMore
                 tree.setIdempotency(settings)
@@ -166,8 +168,9 @@ extension StreamCommands {
                 return .bytes(known.text)
             }
             let head: StreamHead = tree.elements.stream
-            let id = try wanted.id(after: head.last, at: call.now)
-            let addition = StreamAddition(id: id, words: call.words(), token: token, now: call.now)
+            let id = try wanted.id(after: head.last, at: call.clientTime)
+            let addition = StreamAddition(
+                id: id, words: call.words(), token: token, now: call.clientTime)
             if let trimming = options.trimming, let policy = options.groupPolicy {
                 work = TrimmingByReference(key.bytes, trimming, policy, after: addition)
                 return .null

@@ -31,4 +31,7 @@ struct PeerList: Sendable {
         peers = step.configuration.members + departed
         return peers
     }
+
+    /// Has the next update return the peers, because the ``Member/addressVersion`` has changed.
+    mutating func repeatUpdate() { (source, mayBeStale) = (nil, true) }
 }

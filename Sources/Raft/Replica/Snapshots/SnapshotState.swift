@@ -5,6 +5,7 @@ struct SnapshotState: Sendable {
     var local: LocalSnapshots
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
+    var lending: LendingLimit = LendingLimit()
     /// The last entry for which the member has asked for a snapshot, because it could not apply it.
     var stall: Stall?
     /// What a member with value files needs to free space, besides a snapshot. See ``ValueSpace/Reserve``.

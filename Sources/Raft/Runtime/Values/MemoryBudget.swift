@@ -16,6 +16,7 @@ public final class MemoryBudget: Sendable {
         var accounts: [(owner: ValueJob.Owner, statistics: ValueStatistics)] = []
         /// The state whose compaction uses the reserve of disk space. Nodes that share a budget usually share a disk.
         var reserveHolder: ValueJob.Owner?
+        var openFileLimit: Int = 512
     }
 
     /// The most memory for cached values, however much of ``bytes`` is free.
@@ -38,6 +39,12 @@ public final class MemoryBudget: Sendable {
     public var bytes: Int {
         get { state.withLock { $0.bytes } }
         set { state.withLock { $0.bytes = max(0, newValue) } }
+    }
+
+    /// How many value files the nodes keep open between reads, in total. Each node keeps at least one.
+    public var openFileLimit: Int {
+        get { state.withLock { $0.openFileLimit } }
+        set { state.withLock { $0.openFileLimit = max(0, newValue) } }
     }
 
     /// The sums over all nodes that use the budget.

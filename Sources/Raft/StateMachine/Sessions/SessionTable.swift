@@ -85,6 +85,11 @@ package struct SessionTable: Sendable {
     /// How many clients' sessions there are.
     package var count: Int { slotOfSession.count }
 
+    /// Whether a session or token would end if time jumped ahead. Expired sessions count until the next entry sweeps them.
+    package func hasClients(at now: ClusterTime) -> Bool {
+        count > 0 || tokens.hasToken(openAt: now)
+    }
+
     /// Sorted by id.
     var openSessions: [Session] { slots.compactMap { $0 }.sorted { $0.id < $1.id } }
 

@@ -27,6 +27,12 @@ struct TokenTable: Sendable {
     /// Looked up only.
     private var slotOfToken: [Name: Int] = [:]
     private var ends = EndOrder()
+
+    /// Whether a token's window is still open.
+    func hasToken(openAt now: ClusterTime) -> Bool {
+        slots.contains { $0.map { $0.end > now } ?? false }
+    }
+
     /// How many bytes the tokens and replies take.
     private(set) var byteCount = 0
     /// The sum of what ``SessionDigest`` makes of each use.

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import Raft
+
+/// Writes the metrics of degraded members, missing links and split clusters.
+struct HealthMetrics {
+    let health: HealthSummary
+
+    func write(to out: inout MetricsWriter) {
+        let causes: [DegradedMember.Cause] = [.network, .applying, .disk]
+        out.add(
+            .gauge, "raft_degraded", "1 if this member is degraded for that cause, else 0.",
+            causes.map { cause in
+                (
+                    [("cause", cause.name)],
+                    health.degraded.contains { $0 == (health.node, cause) } ? "1" : "0"
+                )
+            })
+        out.add(
+            .gauge, "raft_missing_link_info",
+            "1 for each link between running members that does not work.",
+            health.missingLinks.map {
+                ([("sender", "\($0.sender)"), ("receiver", "\($0.receiver)")], "1")
+            })
+        out.add(
+            "raft_committed_entries_lost",
+            "1 if the leader lacks entries that this member has committed, else 0.",
+            health.lostEntry != nil)
+        out.add(
+            "raft_foreign_cluster_calling",
+            "1 if a member of another cluster calls this member as one of its own, else 0.",
+            health.foreignCaller != nil)
+    }
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The times and thresholds of the health checks.
+struct HealthClock: Sendable {
+    /// How long something may stall before it counts: three election timeouts.
+    let limit: Interval
+    /// How long something may take on a healthy link: one election timeout.
+    let quick: Interval
+    let probeBytes: Int
+    /// The time of the last check.
+    private(set) var now: MonotonicTime
+    /// A time that stands still while the process is paused or applies a ``LongEntry``. Neither says anything about a link.
+    private(set) var running: MonotonicTime = .zero
+
+    init(_ options: CoreOptions, at now: MonotonicTime) {
+        (quick, limit) = (options.electionTimeoutMinimum, options.electionTimeoutMinimum * 3)
+        // The groups of a host share its links, and all of them may probe at once.
+        probeBytes = min(
+            options.alignsHeartbeats ? 32 << 10 : 128 << 10, max(4096, options.appendBytes))
+        self.now = now
+    }
+
+    mutating func advance(to time: MonotonicTime, isBusy: Bool) {
+        if !isBusy { running = running + min(time - now, quick) }
+        now = time
+    }
+}

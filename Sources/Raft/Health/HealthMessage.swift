@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What the members tell each other about their progress and their links. The first byte is 1 for a report and 2 for a probe.
+package enum HealthMessage: Sendable, Equatable {
+    case report(HealthReport)
+    /// Padding on the bulk channel, which tests whether long messages arrive in time.
+    case probe(number: UInt32, byteCount: Int)
+
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.read(UInt8.self) {
+        case 1: self = .report(try HealthReport(from: &reader))
+        case 2:
+            self = .probe(
+                number: try reader.read(), byteCount: try reader.skip(reader.remaining).count)
+        case _: throw DecodingFailure("a health report or a probe", at: reader.position - 1)
+        }
+    }
+
+    func write(to writer: inout ByteWriter) {
+        switch self {
+        case .report(let report):
+            writer.write(UInt8(1))
+            report.write(to: &writer)
+        case .probe(let number, let byteCount):
+            writer.write(UInt8(2))
+            writer.write(number)
+            writer.bytes += [UInt8](repeating: 0, count: byteCount)
+        }
+    }
+}
+
+/// The state of a link, as its receiver sees it.
+enum LinkState: UInt8, Sendable {
+    /// The sender runs an older release, is starting, or has just stopped.
+    case unknown
+    /// Reports arrive.
+    case open
+    /// A recent probe has arrived quickly.
+    case verified
+    /// Reports arrive, but late or without their probes.
+    case blocked
+    /// Nothing arrives.
+    case silent
+
+    var isWorking: Bool { self == .open || self == .verified }
+}
+
+/// One member's periodic report to another. The fields are encoded in this order.
+package struct HealthReport: Sendable, Equatable {
+    struct Link: Sendable, Equatable {
+        let sender: MemberID
+        let state: LinkState
+    }
+
+    var progress: ApplyProgress
+    var cause: DegradedMember.Cause?
+    /// True if all members should probe their links.
+    var wantsProbes: Bool
+    /// The links to the reporting member.
+    var links: [Link]
+    /// The number of the last probe sent to the receiver; 0 if there is none.
+    var probe: UInt32 = 0
+    /// The extra time for that probe, because a large entry is ahead of it.
+    var probeGrace: Interval = .seconds(0)
+    /// True while a probe that the receiver has announced has not arrived.
+    var awaitsProbe: Bool = false
+    var sentAt: MonotonicTime = .zero
+    /// The ``sentAt`` of the receiver's last report plus the time since it arrived; zero if there is none.
+    var echo: MonotonicTime = .zero
+
+    func state(from sender: MemberID) -> LinkState {
+        links.first { $0.sender == sender }?.state ?? .unknown
+    }
+}
+
+extension HealthReport {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        progress = ApplyProgress(
+            index: try LogIndex(from: &reader), nanoseconds: try reader.read(),
+            origin: try LogIndex(from: &reader))
+        let number: UInt8 = try reader.read()
+        cause = number == 0 ? nil : DegradedMember.Cause(number: number)
+        wantsProbes = try Bool(from: &reader)
+        links = []
+        for _ in 0..<(try reader.read(UInt8.self)) {
+            guard let sender = MemberID(UInt64(try reader.read(UInt16.self))),
+                let state = LinkState(rawValue: try reader.read())
+            else {
+                throw DecodingFailure("the state of a link", at: reader.position)
+            }
+            links.append(Link(sender: sender, state: state))
+        }
+        probe = try reader.read()
+        probeGrace = Interval(nanoseconds: try reader.read())
+        awaitsProbe = try Bool(from: &reader)
+        sentAt = MonotonicTime(nanoseconds: try reader.read())
+        echo = MonotonicTime(nanoseconds: try reader.read())
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(progress.index.rawValue)
+        writer.write(progress.nanoseconds)
+        writer.write(progress.origin.rawValue)
+        writer.write(cause?.number ?? 0)
+        wantsProbes.write(to: &writer)
+        writer.write(UInt8(clamping: links.count))
+        for link in links.prefix(255) {
+            writer.write(link.sender.rawValue)
+            writer.write(link.state.rawValue)
+        }
+        writer.write(probe)
+        writer.write(probeGrace.nanoseconds)
+        awaitsProbe.write(to: &writer)
+        writer.write(sentAt.nanoseconds)
+        writer.write(echo.nanoseconds)
+    }
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Decides whether this member is degraded, and exchanges reports and probes with the others. See `docs/internals/health.md`.
+///
+/// It has no deadline of its own. Heartbeats and election timeouts wake the member often enough.
+struct HealthMonitor: Sendable {
+    var applying: ApplyComparison = ApplyComparison()
+    /// See ``GroupHealth/lostEntry``.
+    var lostEntry: LogIndex?
+    private(set) var nextCheck: MonotonicTime
+    private(set) var summary: GroupHealth = GroupHealth()
+    /// True until ``summary`` has been reported after a change.
+    var hasChanged: Bool = true
+    /// What holds this member back at present, and since when.
+    private(set) var symptom: (cause: DegradedMember.Cause, since: MonotonicTime)?
+    /// True if this member is degraded, and the others can do without it.
+    private(set) var yields: Bool = false
+
+    private var clock: HealthClock
+    private var peers: [PeerHealth] = []
+    /// The last symptom, which still counts for a while. The time doubles after each early relapse.
+    private var probation: (cause: DegradedMember.Cause, until: MonotonicTime, length: Interval)?
+    private var diskStalledSince: MonotonicTime?
+    private var wantsProbesUntil: MonotonicTime = .zero
+    /// Until when a large entry may occupy a link.
+    private var largeEntryUntil: MonotonicTime = .zero
+    private var lastReport: (time: MonotonicTime, index: LogIndex, wantsProbes: Bool)
+    /// The missing links, and since when. One is reported only after a while, because members connect one after the other.
+    private var suspectLinks: [(link: GroupHealth.Link, since: MonotonicTime)] = []
+
+    init(_ options: CoreOptions, at now: MonotonicTime) {
+        clock = HealthClock(options, at: now)
+        (nextCheck, lastReport) = (now, (now, .zero, false))
+    }
+
+    private var cause: DegradedMember.Cause? {
+        probation.flatMap { clock.now < $0.until ? $0.cause : nil }
+    }
+
+    @inline(__always)
+    private func position(of id: MemberID) -> Int? { peers.indices.first { peers[$0].id == id } }
+
+    // MARK: Inputs
+
+    @inline(__always)
+    mutating func heard(_ frame: Frame, takesReports: Bool, at now: MonotonicTime) {
+        guard let index = position(of: frame.peer) else { return }
+        (peers[index].takesReports, peers[index].lastFrame) = (takesReports, now)
+        if frame.channel == .bulk { peers[index].incoming.bulkBytes &+= frame.byteCount }
+    }
+
+    mutating func greeted(by id: MemberID, at now: MonotonicTime) {
+        if let index = position(of: id), peers[index].takesReports { peers[index].lastSign = now }
+    }
+
+    mutating func receive(_ message: HealthMessage, from id: MemberID, at now: MonotonicTime) {
+        guard let index = position(of: id) else { return }
+        switch message {
+        case .report(let report): peers[index].receive(report, at: now, clock)
+        case .probe(let number, _): peers[index].incoming.arrive(number, clock)
+        }
+    }
+
+    /// A new connection may have lost a probe, or lead to another release.
+    mutating func connected(_ id: MemberID) {
+        guard let index = position(of: id) else { return }
+        peers[index].outgoing.expedite(to: .zero)
+        peers[index].takesReports = false
+    }
+
+    mutating func disconnected(_ id: MemberID) {
+        if let index = position(of: id) { peers[index].disconnect() }
+    }
+
+    /// Has all members probe their links.
+    mutating func suspectNetwork() { wantsProbesUntil = clock.now + clock.limit }
+
+    /// Allows a large message a second for each megabyte.
+    mutating func sending(byteCount: Int, at now: MonotonicTime) {
+        largeEntryUntil = max(
+            largeEntryUntil, now + Interval(nanoseconds: 1000 * UInt64(byteCount)))
+    }
+
+    // MARK: Checks
+
+    /// - Returns: The messages to send. nil stands for a greeting, which every release accepts.
+    mutating func check(
+        _ core: RaftCore, applied: LogIndex, isDiskStalled: Bool, at now: MonotonicTime
+    ) -> [(peer: MemberID, message: HealthMessage?)] {
+        nextCheck = now + Interval(nanoseconds: core.options.heartbeatInterval.nanoseconds / 2) * 3
+        let former: DegradedMember.Cause? = cause
+        clock.advance(to: now, isBusy: now < core.busyUntil)
+        follow(core)
+        var hasNews: Bool = false
+        for index in peers.indices {
+            if peers[index].check(clock) { hasNews = true }
+            if peers[index].missesEntries(of: core, clock) || peers[index].isSlow {
+                suspectNetwork()
+            }
+        }
+        let progress: ApplyProgress = applying.progress(through: applied, at: now)
+        judge(core, progress, isDiskStalled: isDiskStalled)
+        return messages(from: core.id, progress, hasNews: hasNews || cause != former)
+    }
+
+    private mutating func follow(_ core: RaftCore) {
+        peers.removeAll { !core.configuration.contains($0.id) }
+        for member in core.configuration.members
+        where member.id != core.id && position(of: member.id) == nil {
+            peers.append(PeerHealth(member.id))
+        }
+        if let lost = lostEntry, core.matched >= lost || core.role == .leader { lostEntry = nil }
+    }
+
+    private mutating func judge(_ core: RaftCore, _ progress: ApplyProgress, isDiskStalled: Bool) {
+        let map: LinkMap = LinkMap(own: core.id, peers: peers, configuration: core.configuration)
+        let isBehindDisks: Bool = isDiskStalled && core.durability.durableIndex < core.commitIndex
+        diskStalledSince = isBehindDisks ? diskStalledSince ?? clock.running : nil
+        if applying.isSlow(progress, core, peers, clock) {
+            note(.applying)
+        } else if let since = diskStalledSince, clock.running - since > clock.limit {
+            note(.disk)
+        } else if map.isCutOff,
+            cause == .network || map.hasHealthyMajority(where: { $0 == .verified })
+        {
+            note(.network)
+        } else {
+            symptom = nil
+        }
+        yields = cause != nil && map.hasHealthyMajority { $0.isWorking }
+        summarize(map)
+    }
+
+    private mutating func note(_ found: DegradedMember.Cause) {
+        symptom = (found, symptom?.since ?? clock.now)
+        var length: Interval = clock.limit * 6
+        if let last = probation, clock.now - last.until < clock.limit * 100 {
+            length = cause == nil ? min(last.length * 2, clock.limit * 100) : last.length
+        }
+        probation = (found, clock.now + length, length)
+    }
+
+    private mutating func summarize(_ map: LinkMap) {
+        suspectLinks = map.missingLinks.map { link in
+            suspectLinks.first { $0.link == link } ?? (link, clock.running)
+        }
+        var new: GroupHealth = GroupHealth()
+        new.missingLinks = suspectLinks.filter { clock.running - $0.since > clock.quick * 4 }.map(
+            \.link)
+        if let cause { new.degradedMembers = [DegradedMember(member: map.own, cause: cause)] }
+        for index in peers.indices {
+            guard let cause = peers[index].report?.cause else { continue }
+            new.degradedMembers.append(DegradedMember(member: peers[index].id, cause: cause))
+        }
+        new.lostEntry = lostEntry
+        if exchange(&summary, with: new) != new { hasChanged = true }
+    }
+
+    private mutating func messages(from own: MemberID, _ progress: ApplyProgress, hasNews: Bool)
+        -> [(peer: MemberID, message: HealthMessage?)]
+    {
+        let wantsProbes: Bool = clock.now < wantsProbesUntil
+        let isProbing: Bool = wantsProbes || peers.contains { $0.report?.wantsProbes == true }
+        var probed: [MemberID] = []
+        for index in peers.indices where peers[index].takesReports {
+            guard let report = peers[index].report else { continue }
+            let isFailing: Bool = report.awaitsProbe || report.state(from: own) == .blocked
+            // The links of a degraded member are probed until they work again.
+            guard isProbing || report.awaitsProbe || isFailing && (cause ?? report.cause) != nil
+            else { continue }
+            if peers[index].outgoing.takeDue(isFailing: isFailing, clock) {
+                probed.append(peers[index].id)
+            }
+        }
+        let interval: Interval =
+            progress.index != lastReport.index || isProbing ? clock.quick : clock.limit
+        let isDue: Bool = clock.now - lastReport.time >= interval
+        guard isDue || hasNews || !probed.isEmpty || wantsProbes != lastReport.wantsProbes else {
+            return []
+        }
+        lastReport = (isDue ? clock.now : lastReport.time, progress.index, wantsProbes)
+
+        var report: HealthReport = HealthReport(
+            progress: progress, cause: cause, wantsProbes: wantsProbes,
+            links: peers.map { HealthReport.Link(sender: $0.id, state: $0.link) })
+        (report.sentAt, report.probeGrace) = (clock.now, largeEntryUntil - clock.now)
+        var messages: [(peer: MemberID, message: HealthMessage?)] = []
+        for peer in peers where peer.takesReports || isDue {
+            (report.probe, report.awaitsProbe, report.echo) = (
+                peer.outgoing.number, peer.incoming.isWaiting, peer.echo(at: clock.now)
+            )
+            messages.append((peer.id, peer.takesReports ? .report(report) : nil))
+            guard probed.contains(peer.id) else { continue }
+            messages.append((peer.id, .probe(number: report.probe, byteCount: clock.probeBytes)))
+        }
+        return messages
+    }
+}

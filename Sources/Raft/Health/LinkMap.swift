@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The links between all members, from one member's own measurements and its peers' reports.
+struct LinkMap {
+    let own: MemberID
+    let peers: [PeerHealth]
+    let configuration: Configuration
+
+    /// True if blocked links keep this member from a majority.
+    var isCutOff: Bool {
+        func isBlocked(_ id: MemberID) -> Bool {
+            state(from: id, to: own) == .blocked || state(from: own, to: id) == .blocked
+        }
+        return peers.contains { isBlocked($0.id) }
+            && !configuration.quorumSatisfies { id in
+                id == own || !isBlocked(id) && state(from: id, to: own) != .silent
+            }
+    }
+
+    /// Whether another voter could lead a majority of members that are not degraded, over links that meet a condition.
+    func hasHealthyMajority(where isUsable: (LinkState) -> Bool) -> Bool {
+        let healthy: [MemberID] = peers.filter { $0.report != nil && $0.report?.cause == nil }.map(
+            \.id)
+        return healthy.contains { leader in
+            configuration.mayKeepLeading(leader)
+                && configuration.quorumSatisfies { id in
+                    id == leader
+                        || healthy.contains(id) && isUsable(state(from: id, to: leader))
+                            && isUsable(state(from: leader, to: id))
+                }
+        }
+    }
+
+    /// The links that do not work although their senders run.
+    var missingLinks: [GroupHealth.Link] {
+        if peers.allSatisfy({
+            $0.link.isWorking && $0.report?.links.allSatisfy(\.state.isWorking) == true
+        }) {
+            return []
+        }
+        let members: [MemberID] = configuration.members.map(\.id)
+        var missing: [GroupHealth.Link] = []
+        for sender in members {
+            let states: [LinkState] = members.map { state(from: sender, to: $0) }
+            guard sender == own || states.contains(where: { $0.isWorking || $0 == .blocked }) else {
+                continue
+            }
+            for (receiver, state) in zip(members, states)
+            where state == .blocked || state == .silent {
+                missing.append(GroupHealth.Link(sender: sender, receiver: receiver))
+            }
+        }
+        return missing
+    }
+
+    private func state(from sender: MemberID, to receiver: MemberID) -> LinkState {
+        if receiver == own { return peers.first { $0.id == sender }?.link ?? .unknown }
+        guard let peer = peers.first(where: { $0.id == receiver }) else { return .unknown }
+        if let report = peer.report { return report.state(from: sender) }
+        // A peer greets, and sends no reports, until it has heard from this member.
+        return sender == own && peer.takesReports && peer.link.isWorking ? .silent : .unknown
+    }
+}

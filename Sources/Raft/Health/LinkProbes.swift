@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Measures whether long messages from one peer arrive in time.
+///
+/// The peer announces each probe on the control channel. Any bulk bytes count towards it, so a link that is busy but fast passes.
+struct ProbeReceiver: Sendable {
+    /// The bulk bytes since the measurement began.
+    var bulkBytes: Int = 0
+    private var announced: UInt32?
+    private var arrived: UInt32 = 0
+    private var measurement: (start: MonotonicTime, deadline: MonotonicTime)?
+    private var verifiedUntil: MonotonicTime = .zero
+    private var blockedUntil: MonotonicTime = .zero
+
+    var isWaiting: Bool { measurement != nil }
+
+    func state(_ clock: HealthClock) -> LinkState {
+        clock.running < blockedUntil ? .blocked : clock.running < verifiedUntil ? .verified : .open
+    }
+
+    mutating func announce(_ number: UInt32, grace: Interval, _ clock: HealthClock) {
+        // The probe of the first report may have gone to an earlier incarnation.
+        guard let previous = exchange(&announced, with: number), number != previous, number != 0
+        else { return }
+        if measurement == nil {
+            (measurement, bulkBytes) = ((clock.running, clock.running + clock.limit + grace), 0)
+        }
+        if arrived == number { finish(clock) }
+    }
+
+    mutating func arrive(_ number: UInt32, _ clock: HealthClock) {
+        arrived = number
+        finish(clock)
+    }
+
+    mutating func check(_ clock: HealthClock) {
+        if bulkBytes >= clock.probeBytes { finish(clock) }
+        guard let measurement, clock.running > measurement.deadline else { return }
+        blockedUntil = clock.running + clock.limit * 20
+    }
+
+    private mutating func finish(_ clock: HealthClock) {
+        guard let (start, deadline) = measurement.take() else { return }
+        if clock.running <= deadline { blockedUntil = .zero }
+        verifiedUntil =
+            clock.running - start <= clock.quick ? clock.running + clock.limit * 3 : .zero
+    }
+}
+
+/// Paces the probes to one peer. It backs off on a bad link, so that probes do not fill it.
+struct ProbeSender: Sendable {
+    private(set) var number: UInt32 = 0
+    private var pause: Interval = .seconds(0)
+    private var next: MonotonicTime = .zero
+
+    /// - Returns: Whether to send a probe with the new ``number``.
+    mutating func takeDue(isFailing: Bool, _ clock: HealthClock) -> Bool {
+        guard clock.now >= next else { return false }
+        pause = max(clock.quick * 2, isFailing ? min(pause * 2, clock.limit * 12) : .seconds(0))
+        (next, number) = (clock.now + pause, max(1, number &+ 1))
+        return true
+    }
+
+    /// Allows the next probe by a time at the latest.
+    mutating func expedite(to time: MonotonicTime) { next = min(next, time) }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Consecutive readable entries in a member's log files: its whole log, or a part between two damaged places.
+///
+/// A truncation in a damaged place may have replaced them. But by the Log Matching Property, the entries before one with the
+/// right index and term are right too.
+package struct LogFragment: Sendable {
+    let terms: TermIndex
+    let map: LogMap
+
+    func contains(_ entry: LogEnd) -> Bool {
+        entry.index > terms.base.index && terms.term(at: entry.index) == .term(entry.term)
+    }
+
+    func end(at index: LogIndex) -> LogEnd? {
+        if case .term(let term) = terms.term(at: index) {
+            LogEnd(term: term, index: index)
+        } else {
+            nil
+        }
+    }
+
+    /// Reads at least the first entry of a range.
+    func read(
+        _ range: ClosedRange<LogIndex>, maximumBytes: Int, in fileSystem: any FileSystem,
+        of identity: Identity
+    ) throws(RaftError) -> [LogEntry] {
+        if let job = map.readJob(
+            from: range.lowerBound, through: range.upperBound, maximumBytes: maximumBytes)
+        {
+            let entries: [LogEntry] = try WriteAheadLog.read(
+                job, in: fileSystem, identity: identity)
+            if entries.allSatisfy({ contains(LogEnd(term: $0.term, index: $0.index)) }) {
+                return entries
+            }
+        }
+        throw .damage(Storage.logDirectory, at: 0, "entry \(range.lowerBound) cannot be found")
+    }
+
+    /// Answers a request for an entry that the fragment contains; nil if that cannot be read.
+    func reply(through last: LogIndex, in fileSystem: any FileSystem, of identity: Identity)
+        -> LogRepairMessage?
+    {
+        let first: LogIndex = max(
+            terms.base.index.next, map.placements.last { $0.index <= last }?.index ?? last)
+        guard let read = try? read(first...last, maximumBytes: .max, in: fileSystem, of: identity)
+        else { return nil }
+        var entries: ArraySlice<LogEntry> = read[...]
+        var byteCount: Int = entries.reduce(0) { $0 + $1.bytes.count }
+        while byteCount > 1 << 20, entries.count > 1 {
+            byteCount -= entries.removeFirst().bytes.count
+        }
+        return entries.first.flatMap { end(at: $0.index.previous) }.map {
+            .entries(after: $0, Array(entries))
+        }
+    }
+}
+
+extension Replica {
+    /// Answers a member whose log is damaged.
+    mutating func receive(_ message: LogRepairMessage, from peer: MemberID, at now: Moment) {
+        guard case .request(let entry) = message, core.leader == nil else { return }
+        let whole: LogFragment = LogFragment(terms: core.log, map: log.map)
+        if whole.contains(entry), entry.index <= core.durability.durableIndex {
+            if snapshots.lending.begin() {
+                output.readerJobs.append(.lendEntries(whole, through: entry.index, to: peer))
+            }
+        } else if snapshotIndex >= entry.index, snapshotIndex > .zero {
+            send(.logRepair(.compacted(core.term)), to: peer, at: now)
+        }
+    }
+}
+
+/// Bounds the reads for other members' repairs, whose requests are repeated however slow the disk is.
+struct LendingLimit: Sendable {
+    private var count: Int = 0
+
+    /// - Returns: False if too many reads are in progress.
+    mutating func begin() -> Bool {
+        guard count < 8 else { return false }
+        count += 1
+        return true
+    }
+
+    mutating func end() { count = max(0, count - 1) }
+}

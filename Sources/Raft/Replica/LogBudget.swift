@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// How much more log a group with full disks can take before its next snapshot.
+public enum LogSpace: UInt8, Sendable {
+    /// Any command may be proposed that does not add data.
+    case sufficient
+    /// Only commands that remove data may be proposed.
+    case low
+    /// Only commands that are certain to free space may be proposed.
+    case critical
+}
+
+/// Keeps the log of a full disk out of the space that the next snapshot needs. Only a snapshot lets the log shrink again.
+struct LogBudget: Sendable {
+    /// The disk space that the log has taken while the disk was full, and that no snapshot has freed.
+    var usedBytes: Int = 0
+    /// The space for each of the first two levels of ``LogSpace``.
+    private var levelBytes: Int = 0
+    var segmentBytes: Int = 0
+
+    /// An upper bound for the disk space of some entries, each of which may be a batch of its own.
+    static func cost(ofEntries count: Int, byteCount: Int) -> Int {
+        byteCount + count * (BatchHeader.length + SegmentHeader.blockLength)
+    }
+
+    var space: LogSpace {
+        usedBytes <= levelBytes ? .sufficient : usedBytes <= 2 * levelBytes ? .low : .critical
+    }
+
+    var needsSnapshot: Bool { usedBytes > levelBytes / 2 }
+
+    /// The free space that is needed besides that for a snapshot. Data grows by up to two segments before a disk counts as full.
+    var reserve: Int { 2 * levelBytes + 2 * segmentBytes }
+
+    mutating func fit(toStateBytes byteCount: Int) {
+        levelBytes = min(2 * segmentBytes, max(1 << 20, byteCount / 4))
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension RaftNode where Machine: ~Copyable {
+    /// Sets the observer of degraded members, missing links and lost entries.
+    /// - Parameter observer: Called on the event loop when ``NodeStatus/health`` may have changed. It replaces the
+    ///   previous observer.
+    public func observeHealth(_ observer: @escaping @Sendable (GroupHealth) -> Void) {
+        lane.healthObserver.withLock { $0 = observer }
+    }
+
+    /// How much more log the full disks can take. Access this property only on the event loop.
+    ///
+    /// While ``refusesGrowth`` is true, every command still takes space in the log. Propose only what this value allows, so
+    /// that the commands that free space always fit.
+    public var logSpace: LogSpace {
+        precondition(eventLoop.isCurrent, "logSpace was read outside the node's event loop")
+        return lane.member.replica?.glanceAtLogSpace() ?? .sufficient
+    }
+
+    /// Moves cluster time forward to the time on which the wall clocks of a majority agree.
+    ///
+    /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffset`` is positive.
+    /// - Warning: Timers, sessions and tokens that end within the skipped time end at once.
+    public func correctClock() {
+        eventLoop.perform { [lane] in
+            if lane.member.takesPart { lane.member.replica?.correctClock(at: lane.moment) }
+            lane.wake()
+        }
+    }
+
+    /// Declares that your service subtracts an offset from cluster time, because cluster time is ahead and cannot go back.
+    ///
+    /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call this method on the event loop,
+    /// and again after the node has loaded a state.
+    /// - Parameter milliseconds: The offset.
+    public func setClockLead(milliseconds: Int64) {
+        precondition(eventLoop.isCurrent, "setClockLead was called outside the node's event loop")
+        lane.member.replica?.timekeeper.lead = min(
+            max(0, milliseconds), FrameHeader.clockRange.upperBound)
+    }
+
+    /// Overrides ``ReplicaOptions/correctsClock`` for a group that has begun to share its time with others. Call it on the event loop.
+    package func stopCorrectingClock() { lane.member.replica?.timekeeper.mayCorrect = false }
+
+    /// Like ``status(_:)``, but does not wait for the end of an entry that a degraded member applies. Call it on the event loop.
+    package func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
+        guard lane.applier.isHalfway, lane.member.replica?.health.symptom != nil else {
+            return status(body)
+        }
+        body(lane.status(at: lane.moment))
+    }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A transport that lets a member take part only from its logged address. See `docs/internals/transport.md`.
+package protocol AddressedTransport: Transport {
+    /// The address that the transport was created to advertise, if any.
+    var advertisedAddress: String? { get }
+    /// The longest time from the transport's start until a running member has called it.
+    var redialInterval: Interval { get }
+    /// See ``NodeStatus/foreignCaller``.
+    var foreignCaller: Introduction? { get }
+
+    /// Sets the address to advertise, unless the transport has one. It is called before the transport starts.
+    func advertise(_ address: String)
+
+    /// Does the same as `connect(to:)` for the members in the log, with their ``Member/addressVersion``.
+    func connect(to peers: [Peer], version: LogEnd)
+}
+
+extension Transport {
+    var addressed: (any AddressedTransport)? {
+        ((self as? PrimaryTransport)?.base ?? self) as? any AddressedTransport
+    }
+}
+
+extension Member {
+    /// The term of the last entry and the index of the newest configuration. Of two members, the one with the higher version
+    /// has every committed configuration that the other has.
+    var addressVersion: LogEnd {
+        if case .mending(let mending) = phase { return mending.addressVersion }
+        return replica.map {
+            LogEnd(term: $0.core.log.lastTerm, index: $0.core.configurations.newest.index)
+        } ?? .zero
+    }
+
+    /// A new own address among the initial members says that the directory has been moved or copied.
+    mutating func advertiseIfChanged(since founding: Founding) {
+        guard advertisedAddress == nil, founding.isEstablished,
+            let own = configuration.initialMembers.first(where: { $0.id == configuration.member }),
+            !founding.origin.members.contains(own)
+        else { return }
+        advertisedAddress = own.address
+        actions.append(.advertise(own.address))
+    }
+
+    /// Logs the new address of a member without peers, so that later members find it.
+    mutating func moveIfAlone(at now: Moment) {
+        guard let advertisedAddress, let members = replica?.core.configuration.members,
+            members.map(\.id) == [configuration.member], members[0].address != advertisedAddress
+        else { return }
+        try? changeMembers(
+            [.move(configuration.member, to: advertisedAddress)], after: nil, for: .max, at: now)
+    }
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// The members' addresses as this member's log has them. See "Addresses" in `docs/internals/transport.md`.
+package struct AddressBook: Sendable {
+    /// All members, including this one.
+    package var members: [Peer]
+    /// How recent they are; nil until the log has been read.
+    package var version: LogEnd?
+
+    package init(members: [Peer] = [], version: LogEnd? = nil) {
+        (self.members, self.version) = (members, version)
+    }
+
+    /// The logged address of a member, if the claim has another one and comes from no newer log.
+    func conflict(with claim: AddressClaim, of member: MemberID) -> String? {
+        guard let logged = members.first(where: { $0.id == member })?.address,
+            !claim.address.isEmpty, claim.address != logged
+        else { return nil }
+        if let version, let theirs = claim.version, theirs > version { return nil }
+        return logged
+    }
+}
+
+/// The address field of a ``Hello``: `HOST:PORT`, or `HOST:PORT TERM INDEX` after a refusal for a wrong address.
+///
+/// Releases before 0.4.0 never refuse for that reason, so they never get the long form.
+struct AddressClaim {
+    /// Empty if the dialer knows that the acceptor's address for it works.
+    let address: String
+    /// The ``AddressBook/version`` in which the dialer has that address.
+    var version: LogEnd?
+
+    var encoded: String {
+        version.map { "\(address) \($0.term.rawValue) \($0.index.rawValue)" } ?? address
+    }
+}
+
+extension AddressClaim {
+    init(decoding text: String) {
+        let words: [Substring] = text.split(separator: " ")
+        guard words.count == 3, let term = UInt64(words[1]), let index = UInt64(words[2]) else {
+            self.init(address: text)
+            return
+        }
+        self.init(
+            address: String(words[0]), version: LogEnd(term: Term(term), index: LogIndex(index)))
+    }
+}

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Copies of members, and members without their data, do not harm a cluster."""
+
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# cores = 1.0
+
+import shutil
+import subprocess
+
+import _harness  # noqa: F401
+from cluster import Cluster, binary, expect, free_ports, wait_until
+from halts import kvcli
+from mishaps import attempt, await_log, call, join, lost_entries, second_cluster, wipe
+from script import run
+from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
+
+
+def recovered_value(data, key):
+    with Cluster(size=1) as cluster:
+        member = cluster.members[0]
+        shutil.copytree(data, member.data)
+        command = [binary("kvd"), "recover", "--yes", "--data-dir", member.data]
+        subprocess.run(command, check=True, capture_output=True)
+        return call(cluster.start(30).leader(), "GET", key)
+
+
+def start_clone(original, clone):
+    """The original is down meanwhile, so nobody can tell the copies that they are copies."""
+    original.end()
+    for member, copy in zip(original.members, clone.members, strict=True):
+        shutil.copytree(member.data, copy.data)
+        copy.start()
+    for copy in clone.members:
+        await_log(copy, "kvd recover --data-dir")
+
+
+def clone():
+    """A clone takes no member's place, and one command makes it independent."""
+    with Cluster() as original, Cluster() as staging:
+        call(original.start().leader(), "SET", "count", 0)
+        original.wait_caught_up()
+        start_clone(original, staging)
+        original.start(30)
+        for member, copy in zip(original.members, staging.members, strict=True):
+            member.kill()
+            expect(not attempt(copy, "SET", "staging", 1, timeout=2), "the clone took a write")
+            call(original.leader(30), "INCR", "count")
+            original.start(30)
+        leader = original.leader()
+        for follower in original.followers():
+            follower.kill()
+        expect(not attempt(leader, "SET", "k", 1, timeout=3), "copies completed a majority")
+        values = call(original.start(30).leader(), "MGET", "count", "staging")
+        expect_equal(values, [b"3", None], "the original's data")
+        staging.end()
+        expect_equal(recovered_value(staging.members[0].data, "count"), b"0", "the clone's data")
+
+
+def sharded_clone():
+    """Copies of nodes complete no majority in a data group."""
+    with Sharded() as original, Sharded() as staging:
+        start_clone(original.start(), staging)
+        owner = original.start().node(original.owner("k").leader)
+        for member in set(original.members) - {owner}:
+            member.kill()
+        expect(not attempt(owner, "SET", "k", 1, timeout=5), "copies completed a majority")
+        original.start().wait_replicas_equal()
+
+
+def late_move():
+    """A member that starts at a new address takes part once its move is logged."""
+    with Cluster() as cluster:
+        moved = cluster.start().followers()[0]
+        moved.kill()
+        moved.peer_port = free_ports(1)[0]
+        cluster.introduce()
+        moved.start()
+        await_log(moved, f"kvcli member move {moved.id} {moved.peer_address}")
+        kvcli(cluster.leader(), "member", "move", str(moved.id), moved.peer_address)
+        moved.wait_ready(30)
+        expect_equal(call(moved, "INCR", "count"), 1, "a write through the moved member")
+
+
+def wiped_initial_members():
+    """Wiped members do not bootstrap while the survivors call them."""
+    with Cluster() as cluster:
+        initial = list(cluster.start().members)
+        survivors = [join(cluster) for _ in range(4)]
+        call(cluster.leader(), "SET", "lock", "first")
+        wipe(initial)
+        for member in initial:
+            expect_equal(member.wait(30), 3, "the exit code of a wiped member")
+            await_log(member, "--join")
+            expect_equal(member.output.read_text(), "", "the output of a wiped member")
+        expect_equal(call(cluster.leader(30, survivors), "GET", "lock"), b"first", "the lock")
+
+
+def late_survivor():
+    """A second cluster reports a survivor of the first."""
+    with Cluster() as cluster, second_cluster(cluster.start()):
+        member = cluster.members[0]
+        wait_until("a report", lambda: "another cluster" in member.info()["raft_problem"], 30, 0.1)
+
+
+def old_copy_wins():
+    """The intact member says that entries are missing, and keeps them, also after a restart."""
+    with Cluster() as cluster, lost_entries(cluster.start()) as intact:
+        await_log(intact, "the leader is missing committed entries")
+        cluster.end()
+        intact.start()
+        await_log(intact, "run kvd recover on this one")
+        intact.kill()
+        expect_equal(recovered_value(intact.data, "latest"), b"19", "the recovered value")
+
+
+CHECKS = [clone, sharded_clone, late_move, wiped_initial_members, late_survivor, old_copy_wins]
+
+
+def body(options):
+    run_checks(select_checks(CHECKS, options.names))
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=600)

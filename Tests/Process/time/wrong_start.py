@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""After a start with wrong clocks, the time that clients see returns to the majority's."""
+
+# [test]
+# topic = "time"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# cores = 1.0
+
+import time
+
+import _harness  # noqa: F401
+from cluster import Cluster, expect, wait_until
+from halts import kvcli
+from mishaps import attempt, await_log, call
+from proxied import Proxied
+from script import run
+from sharded import add_check_names, expect_equal, run_checks, select_checks
+from wall_clock import HOUR, WallClock
+
+
+def clocks_of(cluster):
+    clocks = []
+    for member in cluster.members:
+        settings = member.environment
+        clocks.append(WallClock(member))
+        member.environment |= settings
+    return clocks
+
+
+def set_hours(clocks, *hours):
+    for clock, offset in zip(clocks, hours, strict=True):
+        clock.set(offset * HOUR)
+
+
+def await_hours(cluster, hours):
+    def offsets():
+        return {round((int(call(m, "TIME")[0]) - time.time()) / HOUR) for m in cluster.alive}
+
+    wait_until(f"TIME is {hours} hours ahead", lambda: offsets() == {hours}, 30, 0.1)
+
+
+def start_behind(cluster, *write):
+    """Five hours later, one member boots with a reset clock, and the third boots last."""
+    clocks = clocks_of(cluster)
+    cluster.start().end()
+    set_hours(clocks, -100_000, 5, 5)
+    for member in cluster.members[:2]:
+        member.start()
+    wait_until("a write", lambda: attempt(cluster.leader(30), *write), 30)
+    await_hours(cluster, 0)
+    set_hours(clocks, 5, 5, 5)
+    cluster.start(30)
+
+
+def behind():
+    """Without TTLs, time moves forward by itself."""
+    with Cluster() as cluster:
+        start_behind(cluster, "SET", "key", 1)
+        await_hours(cluster, 5)
+
+
+def behind_with_lock(given=None):
+    """If a key would expire early, time moves only by the command that the alarm names."""
+    with given or Cluster() as cluster:
+        start_behind(cluster, "SET", "lock", 1, "EX", 600)
+        member = cluster.members[2]
+        await_log(member, "kvcli clock")
+        call(member, "BLPOP", "empty", 6)
+        expect("--yes" in kvcli(member, "clock", "correct", code=1), "no confirmation is needed")
+        expect_equal(call(member, "EXISTS", "lock"), 1, "the lock before the correction")
+        kvcli(member, "clock", "correct", "--yes")
+        await_hours(cluster, 5)
+        expect_equal(call(member, "EXISTS", "lock"), 0, "the lock after the correction")
+
+
+def behind_sharded():
+    """The command corrects all groups."""
+    behind_with_lock(Proxied())
+
+
+def ahead(given=None):
+    """Time goes back by itself, TTLs keep their length, and no acknowledged key is dropped."""
+    with given or Cluster() as cluster:
+        clocks = clocks_of(cluster)
+        set_hours(clocks, 1000, 1000, 1000)
+        call(cluster.start().leader(), "SET", "session", 1, "EX", 600)
+        set_hours(clocks, 0, 0, 0)
+        member, deadline = cluster.followers()[0], int(time.time()) + 600
+        wait_until("a write", lambda: attempt(member, "SET", "lock", 1, "EXAT", deadline), 30)
+        for _ in range(2):
+            await_hours(cluster, 0)
+            for key in ("session", "lock"):
+                ttl = call(member, "TTL", key)
+                expect(400 < ttl <= 610, f"the TTL of {key} is {ttl}")
+            kvcli(member, "clock", "status")
+            cluster.end()
+            cluster.start(30)
+
+
+def ahead_sharded():
+    """So it does in all groups."""
+    ahead(Proxied())
+
+
+CHECKS = [behind, behind_with_lock, behind_sharded, ahead, ahead_sharded]
+
+
+def body(options):
+    run_checks(select_checks(CHECKS, options.names))
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=600)
