@@ -8,7 +8,7 @@ internal import SwiftRaftPlatform
 public final class POSIXFileSystem: FileSystem {
     private let root: String
     /// The one lock a member takes.
-    private let lockFile = Locked<FileDescriptor?>(nil)
+    private let lockFiles: Locked<[FileDescriptor]> = Locked([])
 
     private let readCount = Locked(0)
 
@@ -22,7 +22,7 @@ public final class POSIXFileSystem: FileSystem {
     /// The directory's path, as passed to the initializer.
     public var location: String { root }
 
-    deinit { lockFile.withLock { $0?.close() } }
+    deinit { unlock("") }
 
     private func path(_ path: String) -> String { path.isEmpty ? root : root + "/" + path }
 
@@ -154,7 +154,14 @@ public final class POSIXFileSystem: FileSystem {
                 fd.close()
                 return false
             }
-            self.lockFile.withLock { $0 = fd }
+            // The lock on the directory outlasts a deleted lock file. Not every file system supports it.
+            let directory: FileDescriptor? = try? Files.open(root, .directory)
+            if let directory, (try? Files.tryLock(directory)) == false {
+                directory.close()
+                fd.close()
+                return false
+            }
+            lockFiles.withLock { $0 += [fd, directory].compactMap { $0 } }
             return true
         }
         if !isLocked { throw FileError("lock", path, .locked) }
@@ -162,10 +169,7 @@ public final class POSIXFileSystem: FileSystem {
 
     /// Releases the lock.
     public func unlock(_ path: String) {
-        lockFile.withLock { file in
-            file?.close()
-            file = nil
-        }
+        for file in lockFiles.withLock({ exchange(&$0, with: []) }) { file.close() }
     }
 
     private func attempt<Result>(

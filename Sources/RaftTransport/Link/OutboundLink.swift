@@ -65,7 +65,8 @@ package struct OutboundLink: Sendable {
     private var hello: [UInt8] = []
     /// True if that was only a knock.
     private var isKnocking: Bool = false
-    /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is.
+    /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is,
+    /// or has none if the peer reaches this member.
     private var claimsVersion: Bool = false
     /// What protects the frames of the open connection, if there is a secret.
     private var seal: FrameSeal?
@@ -166,7 +167,8 @@ extension OutboundLink {
                 ? doorkeeper.knock(at: peer, challenge)
                 : Hello(
                     channel: channel, sender: doorkeeper.own, receiver: peer, challenge: challenge,
-                    contact: doorkeeper.contact, address: isElsewhere ? "" : claim.encoded))
+                    contact: doorkeeper.contact,
+                    address: isElsewhere || claimsVersion && isCalled ? "" : claim.encoded))
         return .greet(hello)
     }
 

@@ -91,7 +91,8 @@ enum Recovery {
           those the one with the highest index.
         - Writes whose outcome no client was told may have taken effect.
         - The old members cannot join the new cluster. Keep them stopped: a majority of
-          them would serve clients as a second cluster.
+          them would serve clients as a second cluster. If this is a clone, the original
+          cluster can keep running.
 
         """
 

@@ -17,9 +17,9 @@ struct DescriptorBudget {
     init(_ options: ServerOptions, replicaCount: Int) {
         let hasValues: Bool = options.residentMemory != nil
         valueFiles = hasValues ? min(512, limit / 8) : 0
-        // A replica has its lock, its log, its crash record, and a snapshot being written, sent or verified. With cold values it
+        // A replica has its locks, its log, its crash record, and a snapshot being written, sent or verified. With cold values it
         // also has its manifests and the files that it appends to.
-        let replicas: Int = replicaCount * (hasValues ? 10 : 6)
+        let replicas: Int = replicaCount * (hasValues ? 11 : 7)
         // Clients, browsers and members may be in a TLS handshake.
         let handshakes: Int = options.tls == nil ? 0 : 4 * TLSReception.capacity
         let free: Int = limit - Self.fixed - handshakes

@@ -85,6 +85,29 @@ def late_move():
         expect_equal(call(moved, "INCR", "count"), 1, "a write through the moved member")
 
 
+def move_with_old_list():
+    """A moved member needs only a new listen address."""
+    with Cluster() as cluster:
+        cluster.start()
+        for count, moved in enumerate(cluster.members * 2, 1):
+            moved.kill()
+            moved.peer_port = free_ports(1)[0]
+            moved.environment["KVD_PEER_ADDRESS"] = moved.peer_address
+            kvcli(cluster.leader(), "member", "move", str(moved.id), moved.peer_address)
+            cluster.start(30)
+            expect_equal(call(moved, "INCR", "count"), count, "a write through the moved member")
+
+
+def deleted_lock_file():
+    """A directory stays locked without its lock file."""
+    with Cluster(size=1) as cluster:
+        data = cluster.start().leader().data
+        (data / "LOCK").unlink()
+        command = [binary("kvd"), "recover", "--yes", "--data-dir", data]
+        done = subprocess.run(command, check=False, capture_output=True, text=True)
+        expect(done.returncode and "in use" in done.stderr, f"kvd recover: {done.stderr}")
+
+
 def wiped_initial_members():
     """Wiped members do not bootstrap while the survivors call them."""
     with Cluster() as cluster:
@@ -117,7 +140,8 @@ def old_copy_wins():
         expect_equal(recovered_value(intact.data, "latest"), b"19", "the recovered value")
 
 
-CHECKS = [clone, sharded_clone, late_move, wiped_initial_members, late_survivor, old_copy_wins]
+CHECKS = [clone, sharded_clone, late_move, move_with_old_list, deleted_lock_file]
+CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
 
 
 def body(options):

@@ -20,20 +20,29 @@ import Testing
         await one.stop()
     }
 
-    @Test func `answers who is connected where it says that it is, whatever others say`()
-        async throws
-    {
+    @Test func `refuses a member at another address until its move is logged`() async throws {
         let ports = try freePorts(3)
         let (one, two) = (try TestMember(1, port: ports[0]), try TestMember(2, port: ports[1]))
         try one.start(peers: [1: ports[0], 2: ports[2]])
         try two.start(peers: [1: ports[0], 2: ports[1]])
-        await one.probe.wait { $0.isConnected(to: 2) }
+        await one.probe.wait { $0.refused.contains { $0.reason.contains("wrong address") } }
+        #expect(!one.probe.delivered.isConnected(to: 2))
         one.transport.connect(to: [
             Peer(id: member(1), address: "127.0.0.1:\(ports[0])"),
-            Peer(id: member(2), address: "127.0.0.1:\(ports[2])"),
+            Peer(id: member(2), address: "127.0.0.1:\(ports[1])"),
         ])
-        one.transport.send([controlFrame(to: 2, [1])])
-        await two.probe.wait { $0.payloads == [[1]] }
+        await two.probe.wait { $0.isConnected(to: 1) }
+        for member in [one, two] { await member.stop() }
+    }
+
+    @Test func `accepts a member that it reaches, although that has missed its own move`()
+        async throws
+    {
+        let ports = try freePorts(3)
+        let (one, two) = (try TestMember(1, port: ports[0]), try TestMember(2, port: ports[1]))
+        try one.start(peers: [1: ports[0], 2: ports[1]])
+        try two.start(peers: [1: ports[0], 2: ports[2]])
+        await two.probe.wait { $0.isConnected(to: 1) }
         for member in [one, two] { await member.stop() }
     }
 

@@ -20,8 +20,8 @@ import Testing
         var replica = Replica(
             identity, options: ReplicaOptions(), recovered: recovered, random: SplitMix64(seed: 1),
             secret: 0, at: Moment(monotonic: .zero, wall: .zero))
-        let news = replica.takeNews()
-        #expect((news != nil) == isRemoved)
+        let knows = if case .removal = replica.takeNews() { true } else { false }
+        #expect(knows == isRemoved)
     }
 
     @Test(arguments: [0, 1])

@@ -65,6 +65,10 @@ struct ClientTarget: FuzzTarget {
             clients[number].send(bytes)
             gateway.run()
         }
+        while !gateway.node.probes.isEmpty {
+            gateway.findLeader(nil)
+            gateway.run()
+        }
         gateway.pass(seconds: 1)
         let sent = String(decoding: writes.flatMap(\.bytes), as: UTF8.self).lowercased()
         var count = 0
