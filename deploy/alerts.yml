@@ -108,11 +108,11 @@ groups:
           summary: "{{ $labels.instance }} is degraded: {{ $labels.cause }}"
           description: The member is much slower than the others and does not lead. Check its network (MTU, bandwidth) or its disk.
       - alert: KvdLinkIsMissing
-        expr: max by (job, sender, receiver) (raft_missing_link_info) == 1
+        expr: raft_link_missing == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Messages from member {{ $labels.sender }} do not reach member {{ $labels.receiver }}"
+          summary: "Messages from member {{ $labels.sender }} do not reach {{ $labels.instance }}"
           description: The cluster may not survive the loss of another member. Check DNS, firewalls and routes before you restart one.
       - alert: KvdLostCommittedEntries
         expr: raft_committed_entries_lost == 1

@@ -137,7 +137,7 @@ public enum TransferError: Error, Hashable, Sendable, CustomStringConvertible {
         case .notTakenOver(let successor, let leader):
             "leadership transfer" + (successor.map { " to member \($0)" } ?? "") + " timed out ("
                 + (leader.map { "member \($0) is the leader" } ?? "no leader is known")
-                + "); check that the other members are running and up to date"
+                + "); check that the other members are running, up to date and not degraded"
         case .overloaded: "too many leadership transfers are pending; try again later"
         case .stopped: "this member is shutting down; try another member"
         }

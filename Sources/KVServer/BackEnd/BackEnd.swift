@@ -258,6 +258,8 @@ package final class BackEnd {
         dataLimit.reconcile(status)
         admin.scriptLimits.reconcile(status)
         admin.clock.reconcile(status)
+        // Some writes wait until the time is certain.
+        inFlight.release(0)
         subscribers.observe(status)
         exports.observe(status)
         // This decides which members' limits count, so it precedes eviction.

@@ -82,6 +82,9 @@ final class MemberState {
     /// True if ``clientTime`` may be ahead of the real time.
     var doubtsTime: Bool { isWallClockBehind && !isWallClockOutvoted }
 
+    /// False once ``doubtsTime`` has been true for some seconds.
+    var isDoubtRecent: Bool = true
+
     func beginIteration(now: MonotonicTime) {
         time = now
         clusterTime = node.clusterTime.milliseconds

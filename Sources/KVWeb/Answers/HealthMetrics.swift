@@ -18,10 +18,13 @@ struct HealthMetrics {
                 )
             })
         out.add(
-            .gauge, "raft_missing_link_info",
-            "1 for each link between running members that does not work.",
-            health.missingLinks.map {
-                ([("sender", "\($0.sender)"), ("receiver", "\($0.receiver)")], "1")
+            .gauge, "raft_link_missing",
+            "1 if a running member's messages do not reach this member, else 0.",
+            health.nodes.filter { $0 != health.node }.map { sender in
+                let isMissing: Bool = health.missingLinks.contains {
+                    $0.sender == sender && $0.receiver == health.node
+                }
+                return ([("sender", "\(sender)")], isMissing ? "1" : "0")
             })
         out.add(
             "raft_committed_entries_lost",

@@ -24,8 +24,7 @@ from sharded import add_check_names, pipeline, run_checks, select_checks, why_no
 from strace import Tracer
 
 
-def expect_takeover(cluster, sick, cause, commands):
-    start = time.monotonic()
+def expect_takeover(cluster, sick, cause, commands, start):
     healthy = [member for member in cluster.members if member is not sick]
     for member in healthy:
         for command in commands:
@@ -62,7 +61,7 @@ def with_bad_port(cluster, fault, cure, value_bytes):
         inside = sick.command[:-1] if fault.startswith("tc") else []
         subprocess.run([*inside, *fault.format(sick.id - 1).split()], check=True)
         writes = [("SET", key, "x" * value_bytes) for key in "abc"]
-        expect_takeover(cluster, sick, "network", writes)
+        expect_takeover(cluster, sick, "network", writes, time.monotonic())
         subprocess.run([*inside, *cure.format(sick.id - 1).split()], check=True)
         expect_recovery(cluster, sick)
 
@@ -95,12 +94,13 @@ def slow_reads():
             tiering.take_snapshot(member)
         sick, follower = cluster.leader(), cluster.followers()[0]
         tracer = Tracer(sick.process.pid, cluster.folder, "reads", delay_reads=100_000)
+        start = time.monotonic()
         try:
             with follower.connect(60) as connection:
                 pipeline(connection, [["HSET", n, "other", 1] for n in range(3000)])
             call(follower, "SET", "brief", 1, "PX", 300)
             wait_until("the key expires", lambda: attempt(follower, "EXISTS", "brief") == 0, 20)
-            expect_takeover(cluster, sick, "applying", [("HGET", 1, "other")])
+            expect_takeover(cluster, sick, "applying", [("HGET", 1, "other")], start)
         finally:
             tracer.stop()
         expect_recovery(cluster, sick)

@@ -102,6 +102,7 @@ def slow_disk(cluster, seconds):
 
 @contextmanager
 def restless_leaders(cluster):
+    wait_until("no member is degraded", lambda: not any(m.info()["raft_degraded"] for m in cluster.members), 60, 0.2)
     for _ in range(6):
         call(cluster.leader(), "KV.MOVELEADER", cluster.followers()[0].id)
     yield

@@ -88,7 +88,8 @@ def ahead(given=None):
         call(cluster.start().leader(), "SET", "session", 1, "EX", 600)
         set_hours(clocks, 0, 0, 0)
         member, deadline = cluster.followers()[0], int(time.time()) + 600
-        wait_until("a write", lambda: attempt(member, "SET", "lock", 1, "EXAT", deadline), 30)
+        write = ("SET", "lock", 1, "EXAT", deadline)
+        wait_until("a write", lambda: attempt(member, *write, timeout=15), 30)
         for _ in range(2):
             await_hours(cluster, 0)
             for key in ("session", "lock"):

@@ -13,6 +13,7 @@ final class ClientClock {
     private var outvotedSince: UInt64?
     /// Since when the lead has been wrong.
     private var wrongSince: UInt64?
+    private var doubtedSince: UInt64?
 
     /// Clocks agree if they differ by at most this many milliseconds.
     static var tolerance: Int64 { 10_000 }
@@ -36,7 +37,9 @@ final class ClientClock {
             status.agreedClockOffset.map { $0 + lead >= -Self.tolerance } ?? false
         outvotedSince = isConfirmed && member.isWallClockBehind ? outvotedSince ?? member.now : nil
         // The other members' readings are up to a second old.
-        member.isWallClockOutvoted = outvotedSince.map { member.now - $0 > 3000 } ?? false
+        member.isWallClockOutvoted = outvotedSince.map { member.now - $0 > 2000 } ?? false
+        doubtedSince = member.doubtsTime ? doubtedSince ?? member.now : nil
+        member.isDoubtRecent = doubtedSince.map { member.now - $0 < 4000 } ?? true
 
         let since: UInt64 = wrongSince.take() ?? member.now
         guard status.role == .leader, !isProposing, member.view.isServing, !member.isStandby,

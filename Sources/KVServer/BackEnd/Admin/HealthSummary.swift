@@ -15,7 +15,7 @@ package struct HealthSummary {
     package private(set) var lostEntry: LogIndex?
     package private(set) var clockAlarm: ClockAlarm?
     package let foreignCaller: Introduction?
-    private let nodeCount: Int
+    package let nodes: [MemberID]
 
     package static var lostEntryAdvice: String {
         "another member has probably started from an old copy of its data; to keep this member's data, stop all members and run kvd recover on this one"
@@ -24,7 +24,7 @@ package struct HealthSummary {
     /// - Parameter status: That of the directory, or of an unsharded member.
     package init(_ status: NodeStatus, _ replicas: [GroupReport]) {
         (node, foreignCaller) = (status.member, status.foreignCaller)
-        nodeCount = status.voters.count + status.learners.count
+        nodes = status.voters + status.learners
         add(status) { $0 }
         for replica in replicas where replica.group != 0 {
             if let status = replica.status { add(status) { status.node(of: $0) ?? $0 } }
@@ -47,7 +47,7 @@ package struct HealthSummary {
 
     /// Why clients should use another node. Nodes that are degraded in different groups must not all leave the service.
     package var unreadiness: String? {
-        lostEntry != nil || 2 * Set(degraded.map(\.node)).count < nodeCount ? ownProblem : nil
+        lostEntry != nil || 2 * Set(degraded.map(\.node)).count < nodes.count ? ownProblem : nil
     }
 
     private var ownProblem: String? {

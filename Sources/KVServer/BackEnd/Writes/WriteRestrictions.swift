@@ -24,6 +24,13 @@ struct WriteRestrictions {
             unsafe WriteSurvey(command.id, arguments, in: $0)
         }
         guard survey.isOptional else { return nil }
+        // Most doubts end within seconds: time is corrected, or a majority confirms it.
+        if member.doubtsTime, member.isDoubtRecent,
+            survey.hasScripts || survey.expiryTimes.contains(where: { $0 > member.wallTime })
+        {
+            inFlight.awaitRelease(ticket.client)
+            return .wait
+        }
         if let text = refusal(of: survey, byteCount: bytes.count) {
             let error: [UInt8] = Array(text.utf8)
             ticket.refuse(
