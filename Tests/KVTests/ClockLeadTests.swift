@@ -44,6 +44,9 @@ import Testing
     @Test func `keeps the lead in a snapshot`() throws {
         let restored: StoreBench = try StoreBench(restoring: kv.captured)
         #expect(try restored.ask("EXPIRETIME earlier") == .integer(460))
+        // The hash includes the log index, which is not in the store's snapshot.
+        restored.index = kv.index
+        #expect(try restored.run("SET k 1 EXAT 410") == kv.run("SET k 1 EXAT 410"))
         #expect(restored.stateHash == kv.stateHash)
     }
 }
