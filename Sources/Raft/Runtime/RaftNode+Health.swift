@@ -40,10 +40,16 @@ extension RaftNode where Machine: ~Copyable {
     }
 
     /// Overrides ``ReplicaOptions/correctsClock`` for a group that has begun to share its time with others. Call it on the event loop.
-    package func stopCorrectingClock() { lane.member.replica?.timekeeper.mayCorrect = false }
+    public func stopCorrectingClock() {
+        precondition(
+            eventLoop.isCurrent, "stopCorrectingClock was called outside the node's event loop")
+        lane.member.replica?.timekeeper.mayCorrect = false
+    }
 
     /// Like ``status(_:)``, but does not wait for the end of an entry that a degraded member applies. Call it on the event loop.
-    package func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
+    /// - Parameter body: Called once on the event loop, possibly before this method returns. The status may have no state hash.
+    public func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
+        precondition(eventLoop.isCurrent, "promptStatus was called outside the node's event loop")
         guard lane.applier.isHalfway, lane.member.replica?.health.symptom != nil else {
             return status(body)
         }

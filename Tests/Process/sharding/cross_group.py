@@ -140,7 +140,7 @@ def undeclared_keys(cluster: Sharded) -> None:
 
 
 def failing_scripts(cluster: Sharded) -> None:
-    """A script that fails midway gets a clear error, and its earlier writes stay in all groups."""
+    """An undeclared key undoes a script. After its own error, its writes stay in all groups."""
     a, b, c, outside = key_per_group(cluster, "failing")
     nearby = cluster.owner(a).key("nearby")
     writes = "for _, key in ipairs(KEYS) do redis.call('INCR', key) end "
@@ -151,9 +151,9 @@ def failing_scripts(cluster: Sharded) -> None:
         "error('midway')": "midway",
     }
     with cluster.proxy() as proxy:
-        for count, (failure, text) in enumerate(failures.items(), 1):
+        for count, (failure, text) in zip((None, None, b"1", b"2"), failures.items(), strict=True):
             expect_error(proxy, ["EVAL", f"{writes} {failure} {writes}", 3, a, b, c], text)
-            wanted = [b"%d" % count] * 3 + [None] * 2
+            wanted = [count] * 3 + [None] * 2
             expect_reply(proxy, ["MGET", a, b, c, outside, nearby], wanted)
 
 
