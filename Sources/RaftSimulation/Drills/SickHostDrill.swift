@@ -28,10 +28,7 @@ struct SickHostDrill {
             $0.leader != nil && $0.checks.logs.decides(healthy(in: $0, without: host).map(\.id))
         }
         guard !groups.isEmpty else { return }
-        // Heartbeats that are queued on a throttled link delay the election until they have all arrived.
-        let rounds: UInt64 = sickness == .throttledLinks ? 40 : 16
-        let end: MonotonicTime =
-            world.primary.now + Interval(nanoseconds: timeout.nanoseconds * (rounds + 8))
+        let end: MonotonicTime = world.primary.now + timeout * 24
         world.scheduler.log("host \(host.id) falls sick: \(sickness)")
         switch sickness {
         case .dropsLongMessages:
@@ -40,7 +37,7 @@ struct SickHostDrill {
             restrictLinks(of: host, LinkBottleneck(kind: .rate(bytesPerSecond: 3000), until: end))
         case .slowApplying: host.applyDelay = timeout * 4
         }
-        for _ in 0..<rounds {
+        for _ in 0..<16 {
             for group in groups { _ = appendEntry(to: group) }
             world.scheduler.run(for: timeout)
         }
@@ -66,7 +63,7 @@ struct SickHostDrill {
             found:
                 "with \(sickness) on host \(host.id), host \(group.leader?.host.id.description ?? "-") leads, and the others have applied \(applied)",
             expected:
-                "a healthy leader, and entry \(goal?.description ?? "-") applied in time"
+                "a healthy leader, and entry \(goal?.description ?? "-") applied, within 19 election timeouts"
         )
     }
 
