@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 80
 # settings = ["io-threads"]
+# no_sharded_setting = "it measures the snapshot transfer of one group"
 
 import argparse
 import random

@@ -10,6 +10,7 @@ A second member has no limit, and must give the same replies and state hash.
 # needs = ["binaries"]
 # seconds = 90
 # settings = ["io-threads"]
+# no_sharded_setting = "its commands combine more data than a command across groups may copy"
 
 import argparse
 import random

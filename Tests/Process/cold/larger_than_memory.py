@@ -16,6 +16,7 @@ peak above 1.1 times the limit. The full size is --limit-mib 512 --data-mb 5000,
 # settings = ["io-threads"]
 # arguments.nightly = "--seed {seed}"
 # arguments.release = "--seed {seed}"
+# no_sharded_setting = "it compares two backups at one log index, and a sharded backup has none"
 
 import argparse
 import filecmp

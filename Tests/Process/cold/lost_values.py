@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 60
 # settings = ["io-threads"]
+# no_sharded_setting = "it damages the files of one group"
 
 import argparse
 import os

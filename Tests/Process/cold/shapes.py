@@ -16,6 +16,7 @@ that is a missed target and no failure, because its cost per byte depends on the
 # release_seconds = 1200
 # timeout = 3600
 # arguments.nightly = "--sample 3 --seed {seed}"
+# no_sharded_setting = "its limits are the documented capacity of one group"
 
 import argparse
 import itertools

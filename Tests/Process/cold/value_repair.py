@@ -10,6 +10,7 @@
 # settings = ["io-threads"]
 # arguments.nightly = "--seed {seed}"
 # arguments.release = "--seed {seed}"
+# no_sharded_setting = "it starts sharded clusters itself"
 
 import argparse
 import random

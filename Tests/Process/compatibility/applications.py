@@ -13,13 +13,7 @@ clusters must fail as they are, and work with the listed change.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 300
-# cores = 0.5
-# settings = ["io-threads", "cold"]
-#
-# [variant.sharded]
-# cores = 1
-# arguments.nightly = "--groups 4"
-# arguments.release = "--groups 4"
+# settings = ["io-threads", "cold", "sharded"]
 
 import re
 import time
@@ -31,6 +25,7 @@ import redis
 
 from across_groups import slot_mover
 from cluster import Cluster, expect, wait_until
+from proxied import group_count
 from script import run, say
 from sharded import Sharded
 from application_programs import FLOWS, Program, USES, interpreter
@@ -114,7 +109,7 @@ def body(options):
 
 def add_options(parser):
     parser.add_argument("names", nargs="*", help="celery_basic, for instance; all if none is named")
-    parser.add_argument("--groups", type=int, default=1, help="shard the cluster over this many groups")
+    parser.add_argument("--groups", type=int, default=group_count(4), help="shard the cluster over this many groups")
     parser.add_argument("--limit", type=int, default=180, help="seconds that one may take")
 
 

@@ -24,6 +24,7 @@ lock until it has killed the leader, so the workers cannot finish before the fai
 # cores = 2
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--percent 3 --limit 300"
+# no_sharded_setting = "its applications would need hash tags, as in applications.py"
 
 import argparse
 import fcntl

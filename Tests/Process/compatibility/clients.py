@@ -7,7 +7,7 @@
 # needs = ["binaries"]
 # seconds = 35
 # timed = true
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--starts 3 --requests 2000"
 
 import re
@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 import _harness  # noqa: F401
 import environment
 import redis
+from proxied import IS_SHARDED, any_cluster
 from redis.cluster import ClusterNode, RedisCluster
 from redis.sentinel import Sentinel
 
@@ -33,6 +34,7 @@ LEADER_WITHIN = 2.0
 
 def fresh_start():
     """Seconds from the last member's start to a leader that all know, in a new cluster."""
+    # The bound is for one election. A new sharded cluster also creates groups and moves slots.
     with Cluster() as cluster:
         for member in cluster.members:
             member.start()
@@ -120,14 +122,16 @@ def check_kvcli(member, folder):
     # Completes to SET, and goes back to mend the key.
     first.type("sETN\tkvcli:k \"wörld\"\x1b[H\x1b[1;5C\x1b[1;5C\x1b[C\x7f:", r"\(integer\) 1\r\n")
     first.type("get kvcli:k", r'"w\\xc3\\xb6rld"\r\n')
-    first.type("select 3", rf"{prompt}\[3\]> ")
-    first.type("auth secret", rf"auth \*\*\*\*\*\*(?s:.*)ERR AUTH(?s:.*){prompt}\[3\]> ")
+    # A sharded cluster has only database 0.
+    database, selected = (0, prompt) if IS_SHARDED else (3, rf"{prompt}\[3\]")
+    first.type(f"select {database}", rf"OK(?s:.*){selected}> " if IS_SHARDED else f"{selected}> ")
+    first.type("auth secret", rf"auth \*\*\*\*\*\*(?s:.*)ERR AUTH(?s:.*){selected}> ")
     start = len(first.text)
     first.press("blpop kvcli:nothing 0\r")
     # With this it stops taking keys one by one: the command runs.
     first.wait(r"\x1b\[\?2004l", start=start)
     first.press("\x03")
-    first.wait(rf"cancelled(?s:.*){prompt}\[3\]> ", start=start)
+    first.wait(rf"cancelled(?s:.*){selected}> ", start=start)
     first.press("\x04")
     expect(first.end() == 0, f"kvcli's terminal ended with {first.exit_code}")
     expect(history.stat().st_mode & 0o777 == 0o600, "others may read what was typed")
@@ -293,7 +297,7 @@ def body(options):
     expect(
         max(starts) < LEADER_WITHIN,
         f"a leader took {max(starts):.2f} s, allowed {LEADER_WITHIN} s")
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         leader = cluster.leader()
         for member in cluster.members:
@@ -307,7 +311,9 @@ def body(options):
             figures = check_benchmark(member, options.requests)
             say(f"member {member.id}, {role}: redis-cli, --pipe, redis-py ok; benchmark {figures}")
         race(cluster)
-        fail_over(cluster)
+        # A sharded cluster has no Sentinel replies, and its proxy port has no CLUSTER commands.
+        if not IS_SHARDED:
+            fail_over(cluster)
 
 
 def options(parser):

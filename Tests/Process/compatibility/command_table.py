@@ -11,14 +11,15 @@ GETKEYSANDFLAGS on random argument lists.
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 5
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
 
 import random
 
 import _harness  # noqa: F401
 import conda_tools
 import wire
-from cluster import Cluster, expect
+from cluster import expect
+from proxied import any_cluster
 from redis_server import Redis
 from script import run, say
 
@@ -147,7 +148,7 @@ def check_rules(kvd, theirs):
 
 def main(_):
     program = conda_tools.tool("redis-server")
-    with Cluster(1) as cluster, Redis(cluster.folder, program=program) as server:
+    with any_cluster(1) as cluster, Redis(cluster.folder, program=program) as server:
         cluster.start()
         with cluster.members[0].connect() as kvd, wire.Wire(server.client_port) as redis:
             theirs = table(redis)

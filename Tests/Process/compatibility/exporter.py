@@ -10,14 +10,15 @@ The script also checks the slow log, SAVE, and WAIT on every member while one me
 # needs = ["binaries"]
 # seconds = 5
 # cores = 0.5
-# settings = ["cold"]
+# settings = ["cold", "sharded"]
 
 import subprocess
 import urllib.request
 
 import _harness  # noqa: F401
 import environment
-from cluster import Cluster, expect, free_ports, wait_until
+from cluster import expect, free_ports, wait_until
+from proxied import IS_SHARDED, any_cluster
 from script import run, say
 
 WRITES = 200
@@ -49,7 +50,18 @@ def make_traffic(member):
         expect(entries[0][3] == [b"EVAL", SLOW_SCRIPT.encode(), b"0"], f"slow log: {entries}")
 
 
-def check_exporter(member):
+def reported_keys(cluster, member):
+    """In a sharded cluster, INFO counts the keys of the groups that the node leads."""
+    if not IS_SHARDED:
+        return WRITES
+    cluster.settle()
+    led = [group for group in cluster.groups() if group.leader == member.id]
+    count = sum(group.owns(f"key:{number}") for group in led for number in range(WRITES))
+    wait_until("INFO counts the keys", lambda: f"keys={count}," in str(member.info("keyspace")), 10)
+    return count
+
+
+def check_exporter(member, keys):
     port = free_ports(1)[0]
     command = ["setpriv", "--pdeathsig", "KILL", "prometheus-redis-exporter"]
     command += ["-redis.addr", f"127.0.0.1:{member.client_port}"]
@@ -65,7 +77,7 @@ def check_exporter(member):
         'redis_commands_total{cmd="set"}': WRITES,
         'redis_commands_failed_calls_total{cmd="llen"}': 2,
         'redis_errors_total{err="WRONGTYPE"}': 2,
-        'redis_db_keys{db="db0"}': WRITES,
+        'redis_db_keys{db="db0"}': keys,
         "redis_slowlog_length": 128,
     }
     positive = [
@@ -113,14 +125,16 @@ def check_wait(cluster):
 
 def main(_):
     environment.require_packages(["prometheus-redis-exporter"])
-    with Cluster(3) as cluster:
+    with any_cluster(3) as cluster:
         for member in cluster.members:
             member.environment["KVD_IO_THREADS"] = "2"
         cluster.start()
         follower = cluster.followers()[0]
         make_traffic(follower)
-        check_exporter(follower)
-        check_save(follower)
+        check_exporter(follower, reported_keys(cluster, follower))
+        # A sharded cluster refuses SAVE.
+        if not IS_SHARDED:
+            check_save(follower)
         check_wait(cluster)
 
 

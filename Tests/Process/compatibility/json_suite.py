@@ -15,7 +15,7 @@ The paths select no value twice, and none within another.
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 30
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import json
 import random
@@ -27,8 +27,9 @@ from xml.etree import ElementTree
 import _harness  # noqa: F401
 import environment
 import wire
-from cluster import Cluster, clean_environment, expect, free_ports, wait_until
+from cluster import clean_environment, expect, free_ports, wait_until
 from conda_tools import tool
+from proxied import any_cluster
 from redis_py_suite import PACKAGES, fetch_suite
 from script import run, say
 
@@ -169,7 +170,7 @@ def compare(ours, theirs, options):
 
 
 def body(options):
-    with Cluster(3) as cluster:
+    with any_cluster(3) as cluster:
         cluster.start().wait_caught_up()
         follower = cluster.followers()[0]
         for protocol in (2, 3):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Cursors, subscriber counts, consumers and client lists are the same through every member.
 
-The checks run on an unsharded cluster, and on the proxy ports of a sharded one.
+The checks run on an unsharded cluster, or on the proxy ports of a sharded one.
 """
 
 # [test]
@@ -9,7 +9,7 @@ The checks run on an unsharded cluster, and on the proxy ports of a sharded one.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 35
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import argparse
 import itertools
@@ -18,8 +18,9 @@ import subprocess
 import _harness  # noqa: F401
 import wire
 from cluster import Cluster, Member, binary, expect, wait_until
+from proxied import IS_SHARDED, any_cluster, group_count
 from regions import pair
-from script import run, say
+from script import run
 from sharded import Sharded, expect_equal, expect_reply, fields, pipeline, run_checks
 
 PUBLISH = "return redis.call('PUBLISH', ARGV[1], 'x')"
@@ -166,7 +167,7 @@ def promoted_standby(groups: int) -> None:
 
 def restored_backup() -> None:
     """A cluster that is restored from a backup does not count the subscribers of the old one."""
-    with Cluster(2) as old, Cluster(1) as new:
+    with any_cluster(2) as old, any_cluster(1) as new:
         old.start(60)
         file = old.folder / "backup"
         with old.members[0].connect() as first, old.members[1].connect() as second:
@@ -184,16 +185,14 @@ def restored_backup() -> None:
 
 
 def body(_: argparse.Namespace) -> None:
-    for kind in (Cluster, Sharded):
-        say(f"{kind.__name__}:")
-        with kind() as cluster:
-            for member in cluster.members:
-                member.environment["KVD_CLIENT_SCOPE"] = "cluster"
-            cluster.start(60)
-            checks = [cursors, subscribers, own_message, consumers, client_list, dead_member]
-            run_checks(checks, cluster)
-            cluster.wait_replicas_equal() if kind is Sharded else cluster.wait_equal()
-        run_checks([promoted_standby], 2 if kind is Sharded else 1)
+    with Sharded() if IS_SHARDED else Cluster() as cluster:
+        for member in cluster.members:
+            member.environment["KVD_CLIENT_SCOPE"] = "cluster"
+        cluster.start(60)
+        checks = [cursors, subscribers, own_message, consumers, client_list, dead_member]
+        run_checks(checks, cluster)
+        cluster.wait_replicas_equal() if IS_SHARDED else cluster.wait_equal()
+    run_checks([promoted_standby], group_count(2))
     run_checks([restored_backup])
 
 

@@ -18,16 +18,11 @@ blocks and scripts. The keys have no hash tags, and slots move during the second
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 15
-# settings = ["io-threads", "cold"]
+# seconds = 50
+# release_seconds = 240
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--seed {seed} --rounds 8"
 # arguments.release = "--seed {seed}"
-#
-# [variant.sharded]
-# seconds = 60
-# release_seconds = 240
-# arguments.nightly = "--groups 4 --seed {seed} --rounds 8 --commands 2000"
-# arguments.release = "--groups 4 --seed {seed}"
 
 import contextlib
 import json
@@ -45,6 +40,7 @@ from across_groups import slot_mover
 from cluster import VALUE_CACHE, Cluster, Member, clean_environment, expect, free_ports, wait_until
 from command_templates import COMBINATIONS, COMMON, REDIS_ONLY, VALKEY_ONLY, Combination, Generator
 from event_comparison import MARKER, EventListener
+from proxied import group_count
 from reply_comparison import Wire3, is_same, normal
 from script import run, say
 from sharded import Sharded
@@ -275,7 +271,9 @@ def add_options(parser):
     parser.add_argument("--rounds", type=int, default=20, help="each round starts without keys")
     parser.add_argument("--commands", type=int, default=3000, help="in each round")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--groups", type=int, default=1, help="shard kvd over this many groups")
+    parser.add_argument(
+        "--groups", type=int, default=group_count(4), help="shard kvd over this many groups"
+    )
     parser.add_argument(
         "--without",
         nargs="+",

@@ -16,6 +16,7 @@ to fixed ports, so it runs in a network namespace. That needs root.
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--protocol 3"
+# no_sharded_setting = "its list of allowed failures is for an unsharded cluster"
 
 import ctypes
 import fnmatch

@@ -12,7 +12,10 @@ failed; it is listed with its reasons in redis_suite.skip, and not run.
 # needs = ["binaries"]
 # seconds = 300
 # timeout = 3600
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
+# expected_failure.reason = "A sharded cluster has only database 0, and the suite selects database 9"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import hashlib
 import os
@@ -27,7 +30,8 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 import environment
-from cluster import Cluster, clean_environment, expect, free_ports
+from cluster import clean_environment, expect, free_ports
+from proxied import any_cluster
 from script import run, say
 
 environment.require_tools("tclsh", "setpriv")
@@ -160,7 +164,7 @@ def body(options):
         folder = Path(name)
         adapt(folder)
         entries = read_skip_list()
-        with Cluster(folder=folder) as cluster:
+        with any_cluster(folder=folder) as cluster:
             cluster.start()
             port = cluster.followers()[0].client_port
             all_passed = all_counted = 0

@@ -11,7 +11,10 @@ and name the folder with --suite or KVD_RESP_COMPATIBILITY.
 # needs = ["binaries"]
 # seconds = 5
 # cores = 0.5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
+# expected_failure.reason = "A sharded cluster has only database 0, and refuses MOVE and SWAPDB"
+# expected_failure.output = "(?s)has only database 0.*fewer than 99% pass"
+# expected_failure.setting = "sharded"
 
 import os
 import re
@@ -20,7 +23,8 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 import environment
-from cluster import Cluster, expect
+from cluster import expect
+from proxied import any_cluster
 from script import Skipped, run, say
 
 LEAST_SHARE = 0.99
@@ -32,7 +36,7 @@ def main(options):
     if not options.suite:
         raise Skipped("name a clone of resp-compatibility with --suite")
     python = environment.python(PACKAGES)
-    with Cluster(3) as cluster:
+    with any_cluster(3) as cluster:
         cluster.start()
         port = cluster.followers()[0].client_port
         output = subprocess.run(

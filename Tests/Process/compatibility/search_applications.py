@@ -2,7 +2,7 @@
 """LangGraph's checkpointer and store, redis-om and RedisVL run their usual flows through a failover.
 
 Each flow writes through a follower, the leader is killed, and the flow goes on at once with the same
-objects. The flows then run on the proxy port of a sharded cluster, as far as their keys allow it.
+objects. With the `sharded` setting, they run on a proxy port instead, as far as their keys allow it.
 """
 
 # [test]
@@ -10,7 +10,7 @@ objects. The flows then run on the proxy port of a sharded cluster, as far as th
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 40
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import subprocess
 from pathlib import Path
@@ -18,6 +18,7 @@ from pathlib import Path
 import _harness  # noqa: F401
 import environment
 from cluster import Cluster, clean_environment, expect
+from proxied import IS_SHARDED
 from script import run, say
 from sharded import Sharded
 
@@ -40,7 +41,7 @@ def run_flows(port, names, interrupt):
         expect(flows.returncode == 0, "the flows failed in their second half")
 
 
-def body(_):
+def through_a_failover():
     with Cluster(3) as cluster:
         cluster.start().wait_caught_up()
         leader, follower = cluster.leader(), cluster.followers()[0]
@@ -49,10 +50,20 @@ def body(_):
         leader.wait_ready()
         cluster.wait_equal()
         say("all four flows survive the loss of the leader")
+
+
+def through_a_move():
     with Sharded(groups=3, election_timeout=500) as cluster:
         cluster.start()
         run_flows(cluster.proxy_port(cluster.members[0]), ["om"], lambda: cluster.move("any"))
         say("redis-om works on the proxy port of a sharded cluster")
+
+
+def body(_):
+    if IS_SHARDED:
+        through_a_move()
+    else:
+        through_a_failover()
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ The tests run in RESP2 and RESP3. Each one that fails must need a feature that k
 # needs = ["binaries"]
 # seconds = 200
 # settings = ["io-threads", "cold"]
+# no_sharded_setting = "it needs exact scores, and flushes that drop indexes"
 
 import json
 import re

@@ -17,6 +17,7 @@ agreement of ROLE and INFO with the Sentinel replies (ioredis), and TCP keepaliv
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--kills 3"
+# no_sharded_setting = "it needs Sentinel; sharded_clients.py covers Cluster clients"
 
 import select
 import socket

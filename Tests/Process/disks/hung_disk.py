@@ -15,6 +15,7 @@ completely sends its clients elsewhere once it cannot follow the log, and takes 
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--seconds 20"
+# no_sharded_setting = "it needs a member that only follows, and counts the terms of one group"
 
 import statistics
 import subprocess

@@ -11,6 +11,7 @@ strace sends the kill at a random system call on the files concerned, so each on
 # seconds = 15
 # settings = ["io-threads"]
 # arguments.nightly = "--rounds 4"
+# no_sharded_setting = "it aims kills and damage at the files of one group"
 
 import random
 import signal

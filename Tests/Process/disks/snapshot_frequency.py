@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 40
 # timed = true
+# no_sharded_setting = "its sizes and counts are those of one log"
 
 import shutil
 import tempfile

@@ -14,6 +14,7 @@ purge, an installation or a start, lose nothing and come back equal. A snapshot 
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--writes 4000000 --rounds 6"
+# no_sharded_setting = "its sizes and counts are those of one log"
 
 import os
 import random

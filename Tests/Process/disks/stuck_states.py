@@ -7,6 +7,7 @@
 # needs = ["binaries", "root"]
 # seconds = 120
 # cores = 1.0
+# settings = ["sharded"]
 
 import shutil
 from contextlib import ExitStack
@@ -21,6 +22,7 @@ from cluster import Cluster, expect, wait_until
 from disk_filling import Books, write_until_full
 from halts import kvcli
 from mishaps import attempt, call
+from proxied import any_cluster
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, pipeline, run_checks, select_checks
 
@@ -38,7 +40,7 @@ def flood(member, command, count):
 def full_disks():
     """Deletes work on full disks whatever clients have sent, also after a restart."""
     power.require_loop_device()
-    with Cluster() as cluster, ExitStack() as stack:
+    with any_cluster() as cluster, ExitStack() as stack:
         for member in cluster.members:
             disk = power.Disk(cluster.folder, f"disk-{member.id}", megabytes=48)
             disk.mount()
@@ -85,7 +87,7 @@ def missing_files():
 def damaged_logs():
     """Different entries are damaged on two members, and then on all three."""
     for count in (2, 3):
-        with Cluster() as cluster:
+        with any_cluster() as cluster:
             values = [value_marks.text(str(number)) for number in range(100)]
             with cluster.start().leader().connect() as connection:
                 for number, value in enumerate(values):
@@ -93,7 +95,7 @@ def damaged_logs():
             cluster.wait_caught_up()
             cluster.end()
             for member in cluster.members[:count]:
-                files, names = member.data.glob("wal/*"), [str(20 * member.id)]
+                files, names = member.data.glob("**/wal/*"), [str(20 * member.id)]
                 expect(value_marks.corrupt(files, names, value_marks.flip), "no such entry")
             for member in cluster.start(60).members:
                 expect(call(member, "MGET", *range(100)) == values, "values were lost")

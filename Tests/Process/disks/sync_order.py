@@ -12,7 +12,7 @@ that a reply that does not wait for it would be early by as much.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import re
 import statistics
@@ -21,7 +21,8 @@ import threading
 import _harness  # noqa: F401
 import strace
 import wire
-from cluster import Cluster, expect
+from cluster import expect
+from proxied import any_cluster
 from script import run, say
 
 DELAY = 20_000
@@ -137,7 +138,7 @@ def judge_pass(title, verdict, expected):
 
 def body(options):
     check_analyser()
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         total = options.connections * options.writes
         verdict, traces, replies = traced_writes(

@@ -12,6 +12,7 @@ restarted, and recovered from one member. Then the values are there, the members
 # seconds = 20
 # cores = 0.5
 # settings = ["io-threads"]
+# no_sharded_setting = "it runs the manual's commands as they are written"
 
 import os
 import re

@@ -13,6 +13,7 @@ the parent ends them too, and a member that cannot start is reported.
 # needs = ["binaries", "fixed-ports", "build-folder"]
 # seconds = 240
 # cores = 2
+# no_sharded_setting = "it runs the README's commands as they are written"
 
 import os
 import re

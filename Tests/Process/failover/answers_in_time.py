@@ -13,15 +13,19 @@ time. When all are back, every answer is held against what the keys hold.
 # needs = ["binaries"]
 # seconds = 90
 # timed = true
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--seconds 5"
+# expected_failure.reason = "Without a majority, the commands of a pipeline time out one after another"
+# expected_failure.output = "(both followers|leader and a follower) (stopped|killed): an answer .* took"
+# expected_failure.setting = "sharded"
 
 import threading
 import time
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, Failure, expect, wait_until
+from cluster import Failure, expect, wait_until
+from proxied import any_cluster
 from script import plural, run, say
 
 # What a busy machine may add to what the contract says.
@@ -193,7 +197,7 @@ def body(options):
         ("the leader killed", lambda leader, _: [leader], kill, ()),
     ]
     total = 0
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         for number, (what, missing, how, expected) in enumerate(scenes):
             try:

@@ -13,6 +13,7 @@ is killed: whoever confirms before others have it loses it so. The dead one come
 # seconds = 90
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--seconds 45"
+# no_sharded_setting = "its clients use Sentinel, which a sharded cluster lacks"
 
 import random
 import threading

@@ -11,7 +11,7 @@ follower and a leader are cut off from the other members, and must make their cl
 # tier = "nightly"
 # needs = ["binaries", "root"]
 # seconds = 15
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--kills 3"
 
 import random
@@ -24,6 +24,7 @@ import redis
 import wire
 from cluster import Cluster, Member, expect, wait_until
 from namespaces import Network
+from proxied import any_cluster
 from redis.backoff import NoBackoff
 from redis.cache import CacheConfig
 from redis.retry import Retry
@@ -104,7 +105,7 @@ def wait_for_progress(workloads: list[Workload]) -> None:
 
 
 def read_across_leader_kills(kills: int) -> None:
-    with Cluster(3) as cluster:
+    with any_cluster(3) as cluster:
         cluster.start()
         stop = threading.Event()
         workloads = []
@@ -176,7 +177,7 @@ def cut_off(network: Network, cluster: Cluster, role: str) -> None:
 
 def body(options) -> None:
     read_across_leader_kills(options.kills)
-    with Network(3) as network, Cluster(3) as cluster:
+    with Network(3) as network, any_cluster(3) as cluster:
         network.take_in(cluster)
         cluster.start()
         for role in ("follower", "leader"):

@@ -11,9 +11,12 @@ killed. Data and replies must be equal, and a load that stops must say where.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--first {seed} --seeds 1"
 # arguments.release = "--first {seed}"
+# expected_failure.reason = "A sharded cluster has only database 0, and the scripts select others"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import contextlib
 import random
@@ -26,7 +29,8 @@ import threading
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, binary, clean_environment, expect, wait_until
+from cluster import binary, clean_environment, expect, wait_until
+from proxied import any_cluster
 from redis_server import Redis
 from script import run, say
 
@@ -282,7 +286,7 @@ def wait_through_a_kill(cluster):
 
 
 def body(options):
-    with Cluster() as cluster, Redis(cluster.folder, "no") as redis:
+    with any_cluster() as cluster, Redis(cluster.folder, "no") as redis:
         cluster.start(60)
         cutters = [Cutter(member.client_port, n) for n, member in enumerate(cluster.members)]
         for seed in range(options.first, options.first + options.seeds):

@@ -8,6 +8,7 @@
 # seconds = 60
 # cores = 0.5
 # settings = ["io-threads"]
+# no_sharded_setting = "it starts sharded clusters itself"
 
 import argparse
 import json

@@ -11,7 +11,7 @@ that talks to a survivor sees no gap between two acknowledgements beyond 1.5 s a
 # needs = ["binaries"]
 # seconds = 15
 # timed = true
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.change = "--rounds 2"
 # arguments.nightly = "--rounds 6"
 
@@ -23,7 +23,8 @@ import _harness  # noqa: F401
 import redis
 
 import load
-from cluster import Cluster, Failure, expect, wait_until
+from cluster import Failure, expect, wait_until
+from proxied import any_cluster
 from script import plural, run, say, spread
 
 LONGEST_GAP = 1.5
@@ -104,7 +105,7 @@ def kill_round(number, cluster, ledger):
 def body(options):
     ledger = load.Ledger()
     gaps = []
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         with load.Load(cluster, ledger, threads=options.writers):
             for number in range(options.rounds):

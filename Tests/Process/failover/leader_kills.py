@@ -28,7 +28,7 @@ import redis
 
 from cluster import VALUE_CACHE, Failure, expect
 from counting import Counting, wait_counting
-from proxied import Proxied, any_cluster
+from proxied import any_cluster, save_snapshots
 from script import plural, run, say, spread
 
 environment.require_tools("redis-benchmark")
@@ -70,16 +70,6 @@ class Benchmark:
         expect(not self.failure, self.failure)
 
 
-def take_snapshots(cluster):
-    groups = [group.id for group in cluster.groups()] if isinstance(cluster, Proxied) else [None]
-    for member in cluster.members:
-        with member.connect(30) as connection:
-            for group in groups:
-                if group is not None:
-                    connection.call("KV.GROUP", "SELECT", group)
-                connection.call("KV.SNAPSHOT", "SAVE")
-
-
 def kill_round(number, cluster, clients, benchmark, options):
     """One kill and return; the longest that a client waited for an answer, in seconds."""
     leader = cluster.leader()
@@ -105,7 +95,7 @@ def kill_round(number, cluster, clients, benchmark, options):
     cluster.wait_caught_up()
     # Without a value cache, a replay takes as long as the writes did, so each round would double.
     if os.environ.get(VALUE_CACHE) == "0":
-        take_snapshots(cluster)
+        save_snapshots(cluster)
     return max(client.longest for client in clients)
 
 

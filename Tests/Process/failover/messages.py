@@ -12,7 +12,7 @@ killed member, the beginning of the same. Now and then a subscriber reads on its
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 25
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 4"
 
 import random
@@ -22,7 +22,8 @@ import time
 import _harness  # noqa: F401
 import redis
 
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import IS_SHARDED, any_cluster
 from script import plural, run, say, spread
 
 CHANNEL = "news"
@@ -47,7 +48,9 @@ class Subscriber:
 
     def _run(self):
         try:
-            self.reader.execute_command("READONLY")
+            # In a sharded cluster, only a linearizable read must see the writes before a message.
+            if not IS_SHARDED:
+                self.reader.execute_command("READONLY")
             while True:
                 message = self.listener.get_message(timeout=10)
                 expect(message, f"member {self.member.id}: no message for 10 s")
@@ -95,7 +98,8 @@ class Publisher:
                 while not self.stopping.is_set():
                     message = f"{self.name}:{len(self.answered)}"
                     start = time.monotonic()
-                    with client.pipeline() as transaction:
+                    # In a sharded cluster, a failover can lose the message of a transaction.
+                    with client.pipeline(transaction=not IS_SHARDED) as transaction:
                         transaction.set(message, "done", ex=600)
                         transaction.publish(CHANNEL, message)
                         _, receivers = transaction.execute()
@@ -174,7 +178,7 @@ def difference(one, other):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         rounds = [kill_round(number, cluster) for number in range(options.rounds)]
         cluster.wait_equal()

@@ -14,7 +14,7 @@ between was not executed.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 10"
 
 import random
@@ -23,7 +23,8 @@ import time
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, Failure, expect
+from cluster import Failure, expect
+from proxied import any_cluster, leader_of
 from script import plural, run, say
 
 WRITES = 1000
@@ -106,12 +107,12 @@ def check_replies(replies, asks):
 
 def one_round(number, cluster):
     """A pipeline and a kill. Whether the client's member was killed, and how its writes were answered."""
-    leader = cluster.leader()
-    survivors = cluster.followers()
+    key = f"ordered:{number}"
+    leader = leader_of(cluster, key)
+    survivors = [member for member in cluster.members if member is not leader]
     own = number % 3 == 2
     member = leader if own else survivors[number % len(survivors)]
     asks = number % 2 == 1
-    key = f"ordered:{number}"
     watchers = [Watcher(survivor, key) for survivor in survivors]
     more = ("GET",) if asks else ()
     data = b"".join(wire.encode("SET", key, i, *more) for i in range(1, WRITES + 1))
@@ -148,7 +149,7 @@ def one_round(number, cluster):
 
 def body(options):
     rounds = []
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         for number in range(options.rounds):
             try:

@@ -11,8 +11,11 @@ the end may be no more than what the killed member was handing out: one element 
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 20
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 4"
+# expected_failure.reason = "While BLPOP waits for keys in two groups, a failover makes pushes time out"
+# expected_failure.output = "(producer|consumer) at member .*(INDOUBT|TRYAGAIN|TryAgain)"
+# expected_failure.setting = "sharded"
 
 import random
 import threading
@@ -21,7 +24,8 @@ import time
 import _harness  # noqa: F401
 import redis
 
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import any_cluster, leader_of
 from script import plural, run, say, spread
 
 QUEUE = "jobs"
@@ -96,13 +100,14 @@ def kill_round(number, cluster, options):
         Consumer(member, timeout) for member in cluster.members for timeout in [0, 1] * options.consumers]
     producers = [Producer(member, f"{number}.{member.id}") for member in cluster.members]
     time.sleep(0.5 + random.random() * 0.5)
-    leader = cluster.leader()
+    leader = leader_of(cluster, QUEUE)
     leader.kill()
     living = [worker for worker in producers + consumers if worker.member is not leader]
     counts = {worker: len(progress(worker)) for worker in living}
     wait_until(
         "producers and consumers at members that live go on",
-        lambda: all(w.failure or w.has_lost or len(progress(w)) > counts[w] + 5 for w in living), 20)
+        lambda: any(w.failure for w in living)
+        or all(w.has_lost or len(progress(w)) > counts[w] + 5 for w in living), 20)
     for producer in producers:
         producer.stopping.set()
     for producer in producers:
@@ -142,7 +147,7 @@ def check(producers, consumers, killed):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         rounds = [kill_round(number, cluster, options) for number in range(options.rounds)]
         cluster.wait_equal()

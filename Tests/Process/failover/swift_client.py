@@ -10,12 +10,12 @@ member that each of the client's connections uses.
 # tier = "change"
 # needs = ["binaries"]
 # seconds = 15
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.change = "--kills 3 --hangs 0"
 # arguments.nightly = "--kills 5 --hangs 1"
 
 import _harness  # noqa: F401
-from cluster import Cluster
+from proxied import IS_SHARDED, any_cluster
 from script import run, say
 from swift_checks import checks, wait_for_progress
 
@@ -43,11 +43,13 @@ def hang(cluster, victim):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
-        with checks("calls", cluster):
+        # `calls` has DBSIZE in a transaction, and `failover` allows no lost message of one.
+        # A sharded cluster promises neither, so it has modes of its own.
+        with checks("groups" if IS_SHARDED else "calls", cluster):
             pass
-        with checks("failover", cluster):
+        with checks("sharding" if IS_SHARDED else "failover", cluster):
             kills = leader_kills = 0
             while leader_kills < options.kills:
                 leader_kills += kill_as_leader(cluster, cluster.members[kills % 3])

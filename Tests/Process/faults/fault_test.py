@@ -15,6 +15,7 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # settings = ["io-threads"]
 # arguments.nightly = "--seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--seed {seed} --minutes 3 --report {output}"
+# no_sharded_setting = "it has sharded variants, which also move slots"
 #
 # [variant.cold]
 # arguments.nightly = "--cold --leases on --seed {seed} --minutes 1 --report {output}"

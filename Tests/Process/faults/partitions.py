@@ -12,7 +12,7 @@ written, and no count is lost or doubled: with leases and without.
 # needs = ["binaries", "root"]
 # seconds = 70
 # timed = true
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import itertools
 import math
@@ -24,9 +24,10 @@ import _harness  # noqa: F401
 import load
 import wire
 
-from cluster import Cluster, Failure, expect, wait_until
+from cluster import Failure, expect, wait_until
 from linearizability import Operation, check, check_checker
 from namespaces import Network
+from proxied import any_cluster
 from script import plural, run, say
 from partition_shapes import FAULTS
 
@@ -174,7 +175,7 @@ def trials(cluster, network, seconds):
 
 def fail(network, leases, seconds):
     ledger = load.Ledger()
-    with Cluster(5) as cluster:
+    with any_cluster(5) as cluster:
         for member in cluster.members:
             member.environment["KVD_LEASES"] = leases
         network.take_in(cluster)

@@ -11,7 +11,7 @@ only what was written last before it was sent, or something newer.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 15
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--seconds 4 --rounds 3"
 
 import threading
@@ -19,7 +19,8 @@ import time
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import any_cluster, leader_of
 from script import plural, run, say
 
 KEY = "counted"
@@ -96,7 +97,7 @@ class Reader:
 
 def pause(cluster, seconds, readers):
     """Stops the leader for so long; (seconds until another led, fresh answers, errors)."""
-    leader = cluster.leader()
+    leader = leader_of(cluster, KEY)
     others = [member for member in cluster.members if member is not leader]
     writer = Writer(others[0])
     writer.wait_for_more(50)
@@ -158,7 +159,7 @@ def check_pending(pending, key, member):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         for seconds in [options.seconds] + [options.short] * options.rounds:
             replaced, fresh, errors = pause(cluster, seconds, options.readers)

@@ -7,6 +7,7 @@
 # needs = ["binaries", "root"]
 # seconds = 90
 # cores = 1.0
+# settings = ["sharded"]
 
 import subprocess
 import time
@@ -18,7 +19,7 @@ from cluster import Cluster, expect, wait_until
 from halts import kvcli
 from mishaps import attempt, await_log, call, stale_name, use_names
 from namespaces import Network
-from proxied import Proxied
+from proxied import any_cluster
 from script import run, target
 from sharded import add_check_names, pipeline, run_checks, select_checks, why_not_ready, with_http
 from strace import Tracer
@@ -52,8 +53,6 @@ def with_bad_port(cluster, fault, cure, value_bytes):
         network.take_in(cluster)
         for member in cluster.members:
             member.http_host = member.host
-            if isinstance(cluster, Proxied):
-                cluster.configure(member)
             # A veth device passes offloaded segments of any size.
             command = ["ip", "link", "set", "eth0", "gso_max_segs", "1"]
             subprocess.run([*member.command[:-1], *command], check=True)
@@ -66,21 +65,16 @@ def with_bad_port(cluster, fault, cure, value_bytes):
         expect_recovery(cluster, sick)
 
 
-def wrong_mtu(cluster=None):
+def wrong_mtu():
     """The leader's switch port drops large packets."""
     fault, cure = (f"ip link set place{{}} mtu {size}" for size in (1400, 1500))
-    with_bad_port(cluster or Cluster(), fault, cure, 2000)
-
-
-def wrong_mtu_sharded():
-    """The same fault moves the leaders of data groups."""
-    wrong_mtu(Proxied(election_timeout=300))
+    with_bad_port(any_cluster(), fault, cure, 2000)
 
 
 def throttled():
     """The leader can send 50 kB per second."""
     fault = "tc qdisc add dev eth0 root tbf rate 400kbit burst 4kb latency 50ms"
-    with_bad_port(Cluster(), fault, "tc qdisc del dev eth0 root", 50_000)
+    with_bad_port(any_cluster(), fault, "tc qdisc del dev eth0 root", 50_000)
 
 
 def slow_reads():
@@ -120,7 +114,7 @@ def missing_link():
         wait_until("the link is back", lambda: all_report(""), 60, 0.1)
 
 
-CHECKS = [slow_reads, missing_link, wrong_mtu, wrong_mtu_sharded, throttled]
+CHECKS = [slow_reads, missing_link, wrong_mtu, throttled]
 
 
 def body(options):

@@ -170,13 +170,16 @@ class Member:
         #: What runs it: another program, or the same somewhere else.
         self.command = [binary("kvd")]
         self.environment = {}
+        #: The variables that the cluster sets. They stay when a test replaces `environment`.
+        self.cluster_environment = {}
         self.process = None
         self.starts = 0
 
     def arguments(self):
         role = (["--join", self.contacts, "--peer-address", self.peer_address] if self.contacts
                 else ["--id", str(self.id), "--initial-cluster", self.initial_cluster])
-        return role + [
+        proxy = ["--proxy-address", f"{self.host}:{self.client_port}"] if self.direct_port else []
+        return role + proxy + [
             "--data-dir", str(self.data),
             "--client-address", f"{self.host}:{self.direct_port or self.client_port}",
             "--http-address", f"{self.http_host}:{self.http_port}",
@@ -198,7 +201,7 @@ class Member:
         with open(self.output, "wb") as out, open(self.log, "wb") as err:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=out, stderr=err,
-                env=variables | self.environment, start_new_session=True)
+                env=variables | self.cluster_environment | self.environment, start_new_session=True)
 
     @property
     def output(self):

@@ -57,6 +57,9 @@ class Network:
         """Gives each member that is yet to start a place."""
         for number, member in enumerate(cluster.members, first):
             member.host = _address(number)
+            if member.direct_port:
+                # `Proxied` asks for /readyz from outside the namespace.
+                member.http_host = member.host
             member.command = [*_inside(self.places[number]), *member.command]
             member.environment |= {"KVD_INSECURE": "true"}
         cluster.introduce()

@@ -250,12 +250,14 @@ class Sharded(Cluster):
         expect_equal(self.owner(key).id, target.id, f"the owner of slot {slot}")
         return target
 
-    def wait_replicas_equal(self) -> None:
-        """Compares the state of each group, and of the directory, on all of its replicas."""
+    def wait_replicas_equal(self, among: list[Member] | None = None) -> None:
+        """Compares the state of each group, and of the directory, by default on all replicas."""
 
         def is_equal(group: Group) -> bool:
             states = set()
             for member in map(self.node, group.members):
+                if among is not None and member not in among:
+                    continue
                 with member.connect(15) as connection:
                     connection.call("KV.GROUP", "SELECT", group.id)
                     states.add(tuple(connection.call("KV.HASH")))

@@ -10,7 +10,10 @@ changes, and checks what the page has written.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 30
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
+# expected_failure.reason = "A sharded cluster has only database 0, and the page edits database 3"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import re
 import shutil
@@ -20,10 +23,11 @@ import _harness  # noqa: F401
 import environment
 import tiering
 import wire
-from cluster import Cluster, expect, free_ports, wait_until
+from cluster import expect, free_ports, wait_until
 from dashboard_page import SAVED, Dashboard, add_options
 from playwright.sync_api import expect as see
 from playwright.sync_api import sync_playwright
+from proxied import any_cluster
 from script import run, say
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -295,7 +299,7 @@ def check_refusals(ui):
 def body(options):
     environment.require_tools("chromium")
     see.set_options(timeout=30_000)
-    with Cluster() as cluster, sync_playwright() as playwright:
+    with any_cluster() as cluster, sync_playwright() as playwright:
         for member, port in zip(cluster.members, free_ports(3), strict=True):
             member.http_port = port
         tiering.configure(cluster.members[0], 256 * tiering.MIB, cache=0)

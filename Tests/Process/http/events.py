@@ -11,7 +11,7 @@ order, and the last ones are what the store says.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 4 --changes 20000"
 
 import http.client
@@ -22,7 +22,8 @@ import time
 import _harness  # noqa: F401
 import redis
 
-from cluster import Cluster, Failure, expect, free_ports, wait_until
+from cluster import Failure, expect, free_ports, wait_until
+from proxied import any_cluster
 from script import plural, run, say
 
 
@@ -114,7 +115,7 @@ class Writer:
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         for member, port in zip(cluster.members, free_ports(3)):
             member.http_port = port
         cluster.start()

@@ -10,7 +10,7 @@ member's memory stays bounded, /livez is answered all the while, and no key is w
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 20
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
 
 import base64
 import json
@@ -23,7 +23,8 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import _harness  # noqa: F401
-from cluster import Cluster, expect, free_ports, wait_until
+from cluster import expect, free_ports, wait_until
+from proxied import IS_SHARDED, any_cluster
 from script import run, say
 
 #: More than a member takes by HTTP.
@@ -75,7 +76,9 @@ def check_deaf(member):
 def check_listings(member):
     """With their escapes, keys are nine times as long: a page of four has 2.3 MB."""
     path = "/v1/kv?prefix=long:"
-    keys = [b"long:%d" % number + b"\1" * 65_000 for number in range(4)]
+    # In a sharded cluster, a page has the keys of one group. This tag is in slot 0.
+    tag = b"{06S}" if IS_SHARDED else b""
+    keys = [b"long:%d" % number + tag + b"\1" * 65_000 for number in range(4)]
     with member.connect() as connection, ExitStack() as stack:
         for key in keys:
             connection.call("SET", key, 1)
@@ -150,7 +153,7 @@ def check_passwords(member):
 
 def body(_):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    with Cluster(1) as cluster:
+    with any_cluster(1) as cluster:
         member, = cluster.members
         member.http_port, = free_ports(1)
         cluster.start()

@@ -7,7 +7,7 @@
 # needs = ["binaries"]
 # seconds = 5
 # cores = 0.5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import json
 import subprocess
@@ -18,7 +18,8 @@ from http.client import HTTPConnection
 
 import _harness  # noqa: F401
 import environment
-from cluster import Cluster, expect, free_ports
+from cluster import expect, free_ports
+from proxied import any_cluster
 from script import run
 
 environment.require_tools("curl")
@@ -73,7 +74,7 @@ def check_one_connection(connection):
 
 
 def body(_):
-    with Cluster(1) as cluster:
+    with any_cluster(1) as cluster:
         member = cluster.members[0]
         member.http_port = free_ports(1)[0]
         cluster.start(60)

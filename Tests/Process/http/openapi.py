@@ -13,6 +13,7 @@ and status in the file must be exercised here.
 # seconds = 10
 # cores = 0.5
 # settings = ["io-threads"]
+# no_sharded_setting = "it starts sharded clusters itself"
 
 import http.client
 import json

@@ -13,7 +13,7 @@ others, and says within a second who leads.
 # needs = ["binaries"]
 # seconds = 40
 # timed = true
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import json
 import re
@@ -27,9 +27,10 @@ import _harness  # noqa: F401
 import environment
 
 import wire
-from cluster import Cluster, binary, expect, free_ports, wait_until
+from cluster import binary, expect, free_ports, wait_until
 from curl import curl
 from dashboard_failover import take_over, wait_healthy
+from proxied import IS_SHARDED, any_cluster
 from script import run, say, spread
 
 from playwright.sync_api import expect as playwright_expect, sync_playwright
@@ -161,7 +162,7 @@ def check_strangers(cluster):
 def check_metrics(cluster):
     documented = set(re.findall(
         r"^\| `([a-z0-9_]+)", (environment.REPOSITORY / "docs/reference/metrics.md").read_text()
-        .partition("\n## Sharding")[0], re.MULTILINE))
+        .partition("\n## Regions" if IS_SHARDED else "\n## Sharding")[0], re.MULTILINE))
     told = set()
     for member in cluster.members:
         status, body = curl(member, "/metrics")
@@ -353,18 +354,21 @@ def check_page(cluster, pictures):
 
 def body(options):
     environment.require_tools("curl")
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         for member, port in zip(cluster.members, free_ports(len(cluster.members))):
             member.http_port = port
         cluster.start()
         check_keys(cluster)
         check_conditions(cluster)
-        check_backup(cluster)
+        # A sharded cluster has no backup by HTTP.
+        if not IS_SHARDED:
+            check_backup(cluster)
         check_socket(cluster)
         check_strangers(cluster)
         check_metrics(cluster)
         check_health(cluster)
-        if not options.no_page:
+        # The page of a sharded cluster shows groups instead of one leader: see sharded_dashboard.py.
+        if not options.no_page and not IS_SHARDED:
             check_page(cluster, options.pictures)
 
 

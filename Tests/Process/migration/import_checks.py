@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 10
 # settings = ["io-threads"]
+# no_sharded_setting = "it starts sharded clusters itself"
 
 import subprocess
 from contextlib import contextmanager

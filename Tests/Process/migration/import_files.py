@@ -9,8 +9,11 @@ A damaged file writes nothing and says where it is damaged.
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 20
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--short"
+# expected_failure.reason = "A sharded cluster has only database 0, and the files have other databases"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import gzip
 import random
@@ -24,8 +27,9 @@ import zlib
 import _harness  # noqa: F401
 import environment
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
 from import_support import Import, Server, compare, do, fill, write_everything
+from proxied import any_cluster
 from script import run, say
 
 COMPRESSORS = ("zstd", "xz", "bzip2", "lz4")
@@ -220,7 +224,7 @@ def aof(cluster, kind, preamble):
 
 
 def body(options):
-    with Cluster(1) as cluster:
+    with any_cluster(1) as cluster:
         cluster.start(60)
         old_encodings(cluster)
         for kind in ("system", "valkey", "redis"):

@@ -6,7 +6,10 @@
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 20
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
+# expected_failure.reason = "A sharded cluster has only database 0, and the source has other databases"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import itertools
 import signal
@@ -14,8 +17,9 @@ from contextlib import ExitStack
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
 from import_support import Import, Server, compare, do, fill, library
+from proxied import any_cluster
 from script import run, say
 
 # The third primary has two ranges of slots.
@@ -119,7 +123,7 @@ def sharded(cluster, kind):
 
 
 def body(_):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start(60)
         Import(cluster, "dump.rdb", "--scan").ends(128, "--scan needs a running Redis")
         for kind in ("redis", "valkey"):

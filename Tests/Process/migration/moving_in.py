@@ -9,8 +9,11 @@ Every write command runs on the source during the import. Failures are reported,
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 30
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--short"
+# expected_failure.reason = "A sharded cluster has only database 0, and the source has other databases"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import signal
 import threading
@@ -18,8 +21,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import _harness  # noqa: F401
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
 from import_support import Import, Server, compare, do, fill, write_everything
+from proxied import any_cluster
 from script import plural, run, say
 
 
@@ -109,7 +113,7 @@ def mishaps(source, cluster, url):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start(60)
         for kind in options.source or ("redis", "valkey", "system"):
             with Server(kind, cluster.folder) as source:

@@ -7,7 +7,10 @@
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 15
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
+# expected_failure.reason = "A sharded cluster has only database 0, and the data has other databases"
+# expected_failure.output = "a sharded cluster has only database 0"
+# expected_failure.setting = "sharded"
 
 import tempfile
 import threading
@@ -15,7 +18,8 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 import script
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import any_cluster
 from round_trip_data import (
     LIBRARY,
     Server,
@@ -215,7 +219,7 @@ def stale_data_can_leave_without_a_majority(cluster, member, folder):
 
 
 def main(_):
-    with Cluster() as cluster, tempfile.TemporaryDirectory() as name:
+    with any_cluster() as cluster, tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         cluster.start()
         member = cluster.followers()[0]

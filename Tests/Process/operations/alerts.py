@@ -12,6 +12,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 # seconds = 300
 # cores = 0.5
 # settings = ["io-threads"]
+# no_sharded_setting = "it starts sharded clusters itself"
 
 import re
 import select

@@ -10,7 +10,7 @@ old cluster can't take part in the new one, whatever they are told.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 10
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
 # arguments.nightly = "--keys 200000"
 
 import json
@@ -20,7 +20,8 @@ import threading
 import _harness  # noqa: F401
 import environment
 import wire
-from cluster import Cluster, binary, clean_environment, expect, wait_until
+from cluster import binary, clean_environment, expect, wait_until
+from proxied import IS_SHARDED, any_cluster
 from script import run, say
 
 environment.require_tools("redis-benchmark", "time")
@@ -95,7 +96,7 @@ def refuse_old(new, old):
 
 
 def body(options):
-    with Cluster() as old, Cluster() as new, Cluster(size=1) as alone:
+    with any_cluster() as old, any_cluster() as new, any_cluster(size=1) as alone:
         old.start()
         leader = old.leader()
         subprocess.run(
@@ -152,7 +153,11 @@ def body(options):
         left = new.members[1]
         succeed("kvd", "recover", "--data-dir", left.data, "--yes")
         expect(any(left.data.glob("cluster-*/start-*")), "what was put aside would pass for an old copy")
-        alone.members[0].data = left.data
+        if IS_SHARDED:
+            succeed("kvcli", "snapshot", "merge", merged := new.folder / "merged.kvd", left.data / "recovered.kvd")
+            succeed("kvcli", "snapshot", "restore", merged, "--data-dir", alone.members[0].data)
+        else:
+            alone.members[0].data = left.data
         alone.start()
         check(alone.members[0], expected, counted + 1, options.keys)
         say("two of three members lost for good: the third goes on as a cluster of its own")

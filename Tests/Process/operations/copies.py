@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 60
 # cores = 1.0
+# settings = ["sharded"]
 
 import shutil
 import subprocess
@@ -15,6 +16,7 @@ import _harness  # noqa: F401
 from cluster import Cluster, binary, expect, free_ports, wait_until
 from halts import kvcli
 from mishaps import attempt, await_log, call, join, lost_entries, second_cluster, wipe
+from proxied import IS_SHARDED, any_cluster
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
 
@@ -73,7 +75,7 @@ def sharded_clone():
 
 def late_move():
     """A member that starts at a new address takes part once its move is logged."""
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         moved = cluster.start().followers()[0]
         moved.kill()
         moved.peer_port = free_ports(1)[0]
@@ -87,7 +89,7 @@ def late_move():
 
 def move_with_old_list():
     """A moved member needs only a new listen address."""
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         for count, moved in enumerate(cluster.members * 2, 1):
             moved.kill()
@@ -100,7 +102,7 @@ def move_with_old_list():
 
 def deleted_lock_file():
     """A directory stays locked without its lock file."""
-    with Cluster(size=1) as cluster:
+    with any_cluster(size=1) as cluster:
         data = cluster.start().leader().data
         (data / "LOCK").unlink()
         command = [binary("kvd"), "recover", "--yes", "--data-dir", data]
@@ -140,7 +142,7 @@ def old_copy_wins():
         expect_equal(recovered_value(intact.data, "latest"), b"19", "the recovered value")
 
 
-CHECKS = [clone, sharded_clone, late_move, move_with_old_list, deleted_lock_file]
+CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list, deleted_lock_file]
 CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
 
 

@@ -12,6 +12,7 @@ or the dashboard asks for exists, every option that a file sets is one of kvd's,
 # seconds = 20
 # cores = 0.5
 # settings = ["io-threads"]
+# no_sharded_setting = "the scripts in deploy start its members"
 
 import json
 import os

@@ -10,6 +10,7 @@ strace kills `kvd recover` and the migration at each of their renames and syncs.
 # needs = ["binaries", "fixed-ports"]
 # seconds = 20
 # settings = ["io-threads"]
+# no_sharded_setting = "it recovers members in place, which a sharded node cannot do"
 
 import itertools
 import json

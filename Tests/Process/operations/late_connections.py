@@ -9,6 +9,7 @@ The member is paused while the connections and SIGTERM arrive, so that it handle
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 10
+# settings = ["sharded"]
 
 import signal
 import socket
@@ -16,7 +17,8 @@ from collections import Counter
 from contextlib import ExitStack
 
 import _harness  # noqa: F401
-from cluster import IO_THREADS, Cluster, Member, expect, free_ports
+from cluster import IO_THREADS, Member, expect, free_ports
+from proxied import any_cluster
 from script import run, say
 
 ROUNDS = 30
@@ -56,7 +58,7 @@ def stop_while_clients_connect(member: Member) -> list[str]:
 
 def body(_: object) -> None:
     outcomes: Counter[str] = Counter()
-    with Cluster(1) as cluster:
+    with any_cluster(1) as cluster:
         member = cluster.members[0]
         member.http_port = free_ports(1)[0]
         member.environment[IO_THREADS] = "3"

@@ -15,6 +15,7 @@ and every member restarted in turn. An INCR of a key that one client has for its
 # timed = true
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--moves 15"
+# no_sharded_setting = "it uses Sentinel, and removes members without draining them"
 
 import statistics
 import threading

@@ -11,6 +11,7 @@ Exit codes: 1 failure (a port that is taken), 2 bad configuration, 3 data direct
 # seconds = 10
 # timed = true
 # settings = ["io-threads"]
+# no_sharded_setting = "it checks starts that kvd refuses before it serves any group"
 
 import contextlib
 import select

@@ -12,7 +12,7 @@ ends go on at the next one; an INCR that was not answered then may or may not ha
 # needs = ["binaries"]
 # seconds = 20
 # timed = true
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 2 --moves 8"
 
 import random
@@ -21,8 +21,9 @@ import subprocess
 import _harness  # noqa: F401
 import load
 
-from cluster import Cluster, binary, expect, wait_until
+from cluster import binary, expect, wait_until
 from counting import Counting, wait_counting
+from proxied import any_cluster
 from script import plural, run, say, spread
 
 
@@ -78,7 +79,7 @@ def move(cluster, clients):
 def body(options):
     ledger = load.Ledger()
     clients = [Counting(f"{number}", False) for number in range(options.clients)]
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         moves = [move(cluster, clients) for _ in range(options.moves)]
         of_leaders, of_followers = [], []

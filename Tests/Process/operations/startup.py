@@ -10,7 +10,10 @@ loads. Without a majority it logs whom it waits for, answers INFO and gives a st
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 10
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
+# expected_failure.reason = "A sharded node that restarts without a majority refuses a stale backup"
+# expected_failure.output = "cannot use the directory at .*: LOADING"
+# expected_failure.setting = "sharded"
 
 import json
 import subprocess
@@ -18,7 +21,8 @@ import subprocess
 import _harness  # noqa: F401
 import environment
 import wire
-from cluster import Cluster, binary, expect, free_ports, wait_until
+from cluster import binary, expect, free_ports, wait_until
+from proxied import any_cluster
 from script import run, say
 
 SECRET = "a secret of enough bytes"
@@ -73,7 +77,7 @@ def check_secret_files():
         lambda text: f"{text}\n".encode(),
         lambda text: f"{text}\r\n".encode("utf-16"),
     ]
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
 
         def start(member):
             member.environment = {"KVD_LOG_FORMAT": "json"}
@@ -116,7 +120,7 @@ def check_progress(member):
 
 
 def check_without_majority():
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         for member in cluster.members:
             member.environment = {"KVD_LOG_FORMAT": "json"}
         cluster.start(30)
@@ -156,7 +160,7 @@ def check_without_majority():
         code, output = attempt(cluster.members, "get", "k1")
         blamed = f"127.0.0.1:{first.client_port}" in output or "CLUSTERDOWN" in output
         expect(code != 0 and blamed and "cannot connect" not in output, f"no majority: {output}")
-        with Cluster(size=1) as restored:
+        with any_cluster(size=1) as restored:
             kvcli("snapshot", "restore", backup, "--data-dir", restored.members[0].data)
             keys = reply(restored.start(30).members[0], ["DBSIZE"])
             expect(keys == 100, f"the stale backup has {keys} of 100 keys")

@@ -15,6 +15,7 @@ To add those of a release:
 # seconds = 30
 # cores = 0.5
 # settings = ["io-threads"]
+# no_sharded_setting = "every run opens both sharded and unsharded fixtures"
 
 import argparse
 import shutil

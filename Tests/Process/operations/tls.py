@@ -16,6 +16,7 @@ with and without TLS to clients: at least 0.7 times as many.
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--repeats 1"
+# no_sharded_setting = "the harness cannot yet ask a sharded cluster for its groups over TLS"
 
 import os
 import re

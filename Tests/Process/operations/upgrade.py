@@ -16,6 +16,7 @@ has it, and then works by itself.
 # settings = ["io-threads"]
 # arguments.nightly = "--commit e80da516 --commit 762ec3ee"
 # arguments.release = "--commit e80da516 --commit 762ec3ee"
+# no_sharded_setting = "sharded_upgrade.py upgrades a sharded cluster"
 #
 # [variant.cold]
 # arguments.nightly = "--commit e80da516 --commit 762ec3ee --cold"

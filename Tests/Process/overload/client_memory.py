@@ -12,8 +12,11 @@ at the median.
 # needs = ["binaries"]
 # seconds = 15
 # timed = true
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
 # arguments.nightly = "--seconds 12"
+# expected_failure.reason = "With large values on the proxy port, a node exceeds its memory budget for clients"
+# expected_failure.output = "failed: [0-9]+ MiB are more than 320"
+# expected_failure.setting = "sharded"
 
 import multiprocessing
 import os
@@ -25,7 +28,8 @@ import time
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect
+from cluster import expect
+from proxied import any_cluster
 from script import run, say
 
 BUDGET = 256 << 20
@@ -180,7 +184,7 @@ def watch(member, seconds):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         leader = cluster.leader()
         receiver, sender = multiprocessing.Pipe(duplex=False)

@@ -12,7 +12,10 @@ memory stays level, a snapshot is written meanwhile, and a restart needs no more
 # needs = ["binaries"]
 # seconds = 45
 # timed = true
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
+# expected_failure.reason = "A command on large values in several groups gets TOOLARGE"
+# expected_failure.output = "bit operation: the reply is .*TOOLARGE"
+# expected_failure.setting = "sharded"
 
 import re
 import time
@@ -20,8 +23,9 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
 from ping_watcher import Watcher
+from proxied import any_cluster
 from script import run, say
 
 BATCH = 1000
@@ -96,7 +100,7 @@ CASES = [
 
 def check_waits(options):
     late = []
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         leader = cluster.leader()
         writer = Watcher(cluster.followers()[0], "INCR", "bystander", pause=0.005)
@@ -126,7 +130,7 @@ def peak_megabytes(member):
 
 
 def check_memory(options):
-    with Cluster(size=1) as cluster:
+    with any_cluster(size=1) as cluster:
         cluster.start()
         member = cluster.leader()
         # About 23 MB with the index. Fewer and longer members take less time in a debug build.

@@ -6,11 +6,12 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect
+from cluster import expect
+from proxied import any_cluster
 from script import run, say
 
 LIMIT = 2 << 20
@@ -30,7 +31,7 @@ def pipeline(member, commands):
 
 
 def main(_):
-    with Cluster(3) as cluster:
+    with any_cluster(3) as cluster:
         for member in cluster.members:
             member.environment["KVD_MAX_MEMORY"] = str(LIMIT)
             member.environment["KVD_MAX_MEMORY_POLICY"] = "volatile-lru"

@@ -16,6 +16,7 @@ taken again at once, and every acknowledged one is there.
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--seconds 18"
+# no_sharded_setting = "it builds the peer messages of only one group"
 
 import random
 import socket

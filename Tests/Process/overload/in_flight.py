@@ -15,6 +15,7 @@ on their way, and are counted so against `client-memory`. The process' memory st
 # seconds = 15
 # timed = true
 # settings = ["io-threads"]
+# no_sharded_setting = "its bounds are those of one group's gateway"
 
 import threading
 import time

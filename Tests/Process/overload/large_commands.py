@@ -12,15 +12,19 @@ longest of these is looked at. No command may cost the leader its office, and al
 # needs = ["binaries"]
 # seconds = 60
 # timed = true
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
 # arguments.nightly = "--rounds 3 --keys 1000000"
+# expected_failure.reason = "A command with very many keys in several groups gets TOOLARGE"
+# expected_failure.output = "DEL of .* keys: .*TOOLARGE"
+# expected_failure.setting = "sharded"
 
 import statistics
 import time
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect
+from cluster import expect
+from proxied import any_cluster
 from script import run, say, spread
 from ping_watcher import Watcher
 
@@ -56,7 +60,7 @@ def body(options):
         ("MGET", some, wire.encode("MGET", *(f"key:{n}" for n in range(some))), wanted),
         ("FLUSHALL", everything - many + some, wire.encode("FLUSHALL"), "OK"),
     ]
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         leader = cluster.leader()
         term = leader.info()["raft_term"]
@@ -77,6 +81,8 @@ def body(options):
                     # What a command leaves to be done comes after it.
                     time.sleep(0.5)
                     pings[name].append(pinger.longest())
+                    if isinstance(reply, wire.ReplyError):
+                        expect(False, f"{name} of {count:,} keys: {reply}")
                     expect(reply == expected, f"{name} of {count:,} keys: another answer than expected")
         for name, count, *_ in steps:
             say(f"{name} of {count:,} keys in {spread(times[name])}; longest PING {spread(pings[name])}")

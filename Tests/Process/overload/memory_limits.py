@@ -7,11 +7,12 @@
 # needs = ["binaries"]
 # seconds = 5
 # cores = 0.5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import any_cluster
 from script import run, say
 
 MIB = 1 << 20
@@ -33,7 +34,7 @@ def is_refused(member, size):
 
 
 def main(_):
-    with Cluster(3) as cluster:
+    with any_cluster(3) as cluster:
         small, large, unlimited = cluster.members
         small.environment["KVD_MAX_MEMORY"] = str(MIB)
         large.environment["KVD_MAX_MEMORY"] = str(8 * MIB)

@@ -14,6 +14,7 @@ killed with all of this in their logs. The step limit is set to 100 million; `lo
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--rounds 1"
+# no_sharded_setting = "its scripts use undeclared keys, which a sharded cluster refuses"
 
 import time
 

@@ -11,6 +11,7 @@ checks that a data directory opens after a script has made that older kvd crash 
 # needs = ["binaries", "micromamba"]
 # seconds = 5
 # arguments.release = "--build-old"
+# settings = ["sharded"]
 
 from contextlib import suppress
 
@@ -18,6 +19,7 @@ import _harness  # noqa: F401
 import wire
 from cluster import Cluster, binary, expect
 from conda_tools import tool
+from proxied import IS_SHARDED, any_cluster, save_snapshots
 from redis_server import Redis
 from releases import older_program
 from script import run, say
@@ -146,7 +148,7 @@ def check_recovery(old, command):
 
 
 def body(options):
-    with Cluster(1) as cluster, Redis(cluster.folder, program=tool("redis-server")) as server:
+    with any_cluster(1) as cluster, Redis(cluster.folder, program=tool("redis-server")) as server:
         cluster.start(60)
         member = cluster.members[0]
         with member.connect(300) as kvd, wire.Wire(server.client_port, 60) as redis:
@@ -155,6 +157,8 @@ def body(options):
                 ours, theirs = reply(kvd, *command), reply(redis, *command)
                 expect(type(ours) is type(theirs), f"kvd replies {ours!r}, and Redis {theirs!r}")
             kvd.call("KV.SNAPSHOT")
+        if IS_SHARDED:
+            save_snapshots(cluster)
         member.kill()
         cluster.start(120)
     if options.build_old:

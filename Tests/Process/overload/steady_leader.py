@@ -11,6 +11,7 @@ Both clusters run at the same time, so they get the same share of the machine.
 # seconds = 620
 # timeout = 3600
 # cores = 2
+# no_sharded_setting = "it counts leader changes, which a sharded cluster also makes for balance"
 
 import subprocess
 import time

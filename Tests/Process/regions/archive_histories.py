@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 150
 # cores = 1
+# settings = ["sharded"]
 
 import argparse
 import random
@@ -15,6 +16,7 @@ import shutil
 import _harness  # noqa: F401
 from archives import Archive, eventually, metric, now
 from cluster import expect
+from proxied import group_count
 from regions import Region
 from script import run
 from sharded import add_check_names, expect_equal, run_checks, select_checks
@@ -168,66 +170,64 @@ def two_clusters() -> None:
 
 def restored_cluster() -> None:
     """A restored cluster begins its own history under the same URL."""
-    for groups in (1, 2):
-        with Archive() as archive, archive.cluster(1, groups) as old, archive.cluster() as new:
-            wanted = fill(old.start(), "old") | {b"new": b"1"}
-            archive.catch_up(old)
-            old.end()
-            archive.ask("restore", "--data-dir", new.members[0].data)
-            new.start().call("SET", "new", 1)
-            archive.catch_up(new)
-            archive.ask("verify")
-            archive.expect_restore(wanted, "--cluster", new.region()["cluster"])
+    groups = group_count(2)
+    with Archive() as archive, archive.cluster(1, groups) as old, archive.cluster() as new:
+        wanted = fill(old.start(), "old") | {b"new": b"1"}
+        archive.catch_up(old)
+        old.end()
+        archive.ask("restore", "--data-dir", new.members[0].data)
+        new.start().call("SET", "new", 1)
+        archive.catch_up(new)
+        archive.ask("verify")
+        archive.expect_restore(wanted, "--cluster", new.region()["cluster"])
 
 
 def copied_directories() -> None:
     """A cluster on a copy of the data adds nothing, even after it has compacted its log."""
-    for groups in (1, 2):
-        with (
-            Archive() as archive,
-            archive.cluster(1, groups) as original,
-            archive.cluster(snapshot_log="1mb") as copy,
-        ):
-            archive.catch_up(original.start())
-            original.end()
-            shutil.copytree(original.members[0].data, copy.members[0].data)
-            wanted = fill(original.start(), "original")
-            archive.catch_up(original)
-            original.end()
-            objects = set(archive.root.rglob("*"))
-            for _ in range(2):
-                fill(copy.start(), "copy")
-                eventually(
-                    "a refusal", lambda: "with the same id" in copy.members[0].log.read_text()
-                )
-                compact(copy)
-                copy.end()
-            expect_equal(set(archive.root.rglob("*")) - objects, set(), "the copy's objects")
-            archive.catch_up(original.start())
-            archive.expect_restore(wanted)
+    groups = group_count(2)
+    with (
+        Archive() as archive,
+        archive.cluster(1, groups) as original,
+        archive.cluster(snapshot_log="1mb") as copy,
+    ):
+        archive.catch_up(original.start())
+        original.end()
+        shutil.copytree(original.members[0].data, copy.members[0].data)
+        wanted = fill(original.start(), "original")
+        archive.catch_up(original)
+        original.end()
+        objects = set(archive.root.rglob("*"))
+        for _ in range(2):
+            fill(copy.start(), "copy")
+            eventually("a refusal", lambda: "with the same id" in copy.members[0].log.read_text())
+            compact(copy)
+            copy.end()
+        expect_equal(set(archive.root.rglob("*")) - objects, set(), "the copy's objects")
+        archive.catch_up(original.start())
+        archive.expect_restore(wanted)
 
 
 def switch() -> None:
     """The old primary's history ends with its last write, and the standby's begins."""
-    for groups in (1, 2):
-        with (
-            Archive() as archive,
-            archive.cluster(1, groups) as primary,
-            archive.cluster(standby_of=primary.addresses[0]) as standby,
-        ):
-            archive.catch_up(primary.start())
-            standby.start().wait_for(primary)
-            old = fill(primary, "old")
-            primary.yield_to(standby)
-            new = fill(standby, "new")
-            archive.catch_up(standby)
-            primary.wait_for(standby)
-            archive.catch_up(standby)
-            histories = sorted((row["epoch"], row["ended"]) for row in archive.ask("list"))
-            expect_equal(histories, [(1, True), (2, False)], "the histories")
-            archive.ask("verify")
-            archive.expect_restore(old, "--epoch", 1)
-            archive.expect_restore(new, "--epoch", 2)
+    groups = group_count(2)
+    with (
+        Archive() as archive,
+        archive.cluster(1, groups) as primary,
+        archive.cluster(standby_of=primary.addresses[0]) as standby,
+    ):
+        archive.catch_up(primary.start())
+        standby.start().wait_for(primary)
+        old = fill(primary, "old")
+        primary.yield_to(standby)
+        new = fill(standby, "new")
+        archive.catch_up(standby)
+        primary.wait_for(standby)
+        archive.catch_up(standby)
+        histories = sorted((row["epoch"], row["ended"]) for row in archive.ask("list"))
+        expect_equal(histories, [(1, True), (2, False)], "the histories")
+        archive.ask("verify")
+        archive.expect_restore(old, "--epoch", 1)
+        archive.expect_restore(new, "--epoch", 2)
 
 
 def cold_values_and_indexes() -> None:
@@ -238,37 +238,35 @@ def cold_values_and_indexes() -> None:
         "archive_retention": "10m",
         "archive_snapshot_interval": "3s",
     }
-    for groups in (1, 2):
-        with Archive() as archive, archive.cluster(1, groups, **settings) as cluster:
-            archive.catch_up(cluster.start())
-            cluster.call("FT.CREATE", "people", "ON", "HASH", "SCHEMA", "age", "NUMERIC")
-            values = [random.Random(number).randbytes(100_000) for number in range(60)]
+    groups = group_count(2)
+    with Archive() as archive, archive.cluster(1, groups, **settings) as cluster:
+        archive.catch_up(cluster.start())
+        cluster.call("FT.CREATE", "people", "ON", "HASH", "SCHEMA", "age", "NUMERIC")
+        values = [random.Random(number).randbytes(100_000) for number in range(60)]
+        for number, value in enumerate(values):
+            cluster.call("HSET", f"person:{number}", "age", number, "photo", value)
+        eventually(
+            "a snapshot with values",
+            lambda: any(p.stat().st_size > 1 << 20 for p in archive.root.glob("*/1/*/snapshots/*")),
+        )
+        cluster.call("HINCRBY", "person:7", "age", 100)
+        archive.catch_up(cluster)
+        cluster.end()
+        with archive.restored("--resident-memory", "1mb", size=2) as restored:
+            found = restored.call("FT.SEARCH", "people", "@age:[100 200]", "NOCONTENT")
+            expect_equal(found, [1, b"person:7"], "the search")
             for number, value in enumerate(values):
-                cluster.call("HSET", f"person:{number}", "age", number, "photo", value)
-            eventually(
-                "a snapshot with values",
-                lambda: any(
-                    p.stat().st_size > 1 << 20 for p in archive.root.glob("*/1/*/snapshots/*")
-                ),
-            )
-            cluster.call("HINCRBY", "person:7", "age", 100)
-            archive.catch_up(cluster)
-            cluster.end()
-            with archive.restored("--resident-memory", "1mb", size=2) as restored:
-                found = restored.call("FT.SEARCH", "people", "@age:[100 200]", "NOCONTENT")
-                expect_equal(found, [1, b"person:7"], "the search")
-                for number, value in enumerate(values):
-                    expect(
-                        restored.call("HGET", f"person:{number}", "photo") == value,
-                        "a value differs",
-                    )
-            usual = archive.ask("restore", "--output", archive.folder / "usual")
-            for path in archive.root.glob("*/1/*/snapshots/*"):
-                if not path.name.startswith("000000000000-"):
-                    path.unlink()
-            replayed = archive.ask("restore", "--output", archive.folder / "replayed")
-            expect("earlier snapshot" in str(replayed["warnings"]), str(replayed))
-            expect_equal(replayed["hash"], usual["hash"], "the hash from the first snapshots")
+                expect(
+                    restored.call("HGET", f"person:{number}", "photo") == value,
+                    "a value differs",
+                )
+        usual = archive.ask("restore", "--output", archive.folder / "usual")
+        for path in archive.root.glob("*/1/*/snapshots/*"):
+            if not path.name.startswith("000000000000-"):
+                path.unlink()
+        replayed = archive.ask("restore", "--output", archive.folder / "replayed")
+        expect("earlier snapshot" in str(replayed["warnings"]), str(replayed))
+        expect_equal(replayed["hash"], usual["hash"], "the hash from the first snapshots")
 
 
 def body(options: argparse.Namespace) -> None:

@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 100
 # cores = 1
+# settings = ["sharded"]
 
 import argparse
 import shutil
@@ -14,6 +15,7 @@ import shutil
 import _harness  # noqa: F401
 from archives import Archive, eventually, metric
 from cluster import expect
+from proxied import IS_SHARDED, group_count
 from script import run
 from sharded import TIMEOUT, add_check_names, expect_equal, run_checks, select_checks
 from sharded_recovery import repair
@@ -22,18 +24,18 @@ from sharded_recovery import repair
 def emptied_store() -> None:
     """If the objects of a running cluster are deleted, it archives new snapshots."""
     settings = {"archive_retention": "6s", "archive_verify_interval": "off"}
-    for groups, folders in ((1, 1), (2, 3)):
-        with Archive() as archive, archive.cluster(1, groups, **settings) as cluster:
-            cluster.start().call("SET", "key", 1)
-            archive.catch_up(cluster)
-            uploads = cluster.count_in_logs("uploaded a snapshot") + folders
-            (archive.root / cluster.region()["cluster"]).rename(archive.folder / "deleted")
-            eventually(
-                "new snapshots",
-                lambda wanted=uploads: cluster.count_in_logs("uploaded a snapshot") >= wanted,
-            )
-            archive.catch_up(cluster)
-            archive.expect_restore({b"key": b"1"})
+    groups, folders = (2, 3) if IS_SHARDED else (1, 1)
+    with Archive() as archive, archive.cluster(1, groups, **settings) as cluster:
+        cluster.start().call("SET", "key", 1)
+        archive.catch_up(cluster)
+        uploads = cluster.count_in_logs("uploaded a snapshot") + folders
+        (archive.root / cluster.region()["cluster"]).rename(archive.folder / "deleted")
+        eventually(
+            "new snapshots",
+            lambda wanted=uploads: cluster.count_in_logs("uploaded a snapshot") >= wanted,
+        )
+        archive.catch_up(cluster)
+        archive.expect_restore({b"key": b"1"})
 
 
 def leader_with_another_store() -> None:
@@ -116,7 +118,7 @@ def old_epochs() -> None:
     """After a switch there and back, a cluster deletes its expired epoch, and no other."""
     with (
         Archive() as archive,
-        archive.cluster(archive_retention="4s") as first,
+        archive.cluster(1, group_count(2), archive_retention="4s") as first,
         archive.cluster(standby_of=first.addresses[0]) as second,
     ):
         first.start().call("SET", "key", 1)

@@ -7,6 +7,7 @@
 # needs = ["binaries", "micromamba"]
 # seconds = 120
 # cores = 1
+# settings = ["sharded"]
 
 import argparse
 import json
@@ -16,13 +17,16 @@ import threading
 import _harness  # noqa: F401
 from archives import MinioArchive, eventually, fetch, metric, now
 from cluster import expect
+from proxied import group_count
 from regions import Transfers
 from script import run, say
 from sharded import TIMEOUT, add_check_names, expect_equal, run_checks, select_checks, slot_of
 from store_proxy import proxied
 
 
-def mistaken_flush(groups: int) -> None:
+def mistaken_flush() -> None:
+    """The data is restored to just before the flush, and to times with transfers and moves."""
+    groups = group_count()
     with (
         MinioArchive() as archive,
         archive.cluster(
@@ -84,16 +88,6 @@ def mistaken_flush(groups: int) -> None:
                 expect(least < count < most, f"{count} transfers, not from {least} to {most}")
 
 
-def unsharded() -> None:
-    """One group is restored to just before the flush, and to times under load."""
-    mistaken_flush(1)
-
-
-def sharded() -> None:
-    """So are three groups, with transfers between them and moving slots."""
-    mistaken_flush(3)
-
-
 def wrong_settings() -> None:
     """A wrong secret or bucket is named, and kvd keeps serving."""
     with MinioArchive() as archive:
@@ -117,7 +111,7 @@ def wrong_settings() -> None:
 
 def tls() -> None:
     """kvd and kvcli reach the store over TLS, and kvcli refuses an unknown CA."""
-    with MinioArchive(uses_tls=True) as archive, archive.cluster() as cluster:
+    with MinioArchive(uses_tls=True) as archive, archive.cluster(1, group_count()) as cluster:
         wanted = {b"key:%d" % number: b"x" * (500_000 + number) for number in range(20)}
         cluster.start()
         for key, value in wanted.items():
@@ -180,7 +174,7 @@ def concurrent_reads() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    checks = [unsharded, sharded, wrong_settings, tls, slow_snapshot, concurrent_reads]
+    checks = [mistaken_flush, wrong_settings, tls, slow_snapshot, concurrent_reads]
     run_checks(select_checks(checks, options.names))
 
 

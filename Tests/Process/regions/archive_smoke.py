@@ -7,12 +7,14 @@
 # needs = ["binaries"]
 # seconds = 5
 # cores = 1
+# settings = ["sharded"]
 
 import argparse
 
 import _harness  # noqa: F401
 from archives import Archive
 from cluster import expect
+from proxied import IS_SHARDED, group_count
 from script import run
 from sharded import expect_equal, pipeline
 
@@ -26,7 +28,7 @@ REFUSALS = {
     "--to-time 2999-01-01T00:00:00+01:00": "the archive ends before that time",
     "--to-time 2027-02-29T00:00:00Z": "invalid --to-time",
     "--to-time 2027-02-28T00:00:00": "with its zone",
-    "--before 0:999999.0": "outside the archive",
+    "--before 0:999999.0": "no command at 0:999999.0" if IS_SHARDED else "outside the archive",
     "--before 7:1.0": "no command at 7:1.0",
     "--before 12": "invalid --before",
     "--epoch 2": "no such history",
@@ -35,7 +37,7 @@ REFUSALS = {
 
 
 def body(_: argparse.Namespace) -> None:
-    with Archive() as archive, archive.cluster(election_timeout=100) as cluster:
+    with Archive() as archive, archive.cluster(1, group_count(), election_timeout=100) as cluster:
         member = cluster.members[0]
         for option, text in INVALID_OPTIONS.items():
             member.start([*member.arguments(), *option.split()])
@@ -49,7 +51,8 @@ def body(_: argparse.Namespace) -> None:
         archive.catch_up(cluster)
         archive.ask("verify")
         found = archive.ask("list", "--key", "inner", "--from", moment)
-        expect_equal([row["command"] for row in found], ["FLUSHALL", "INCR inner"], "the search")
+        flushes = ["FLUSHALL"] * group_count()
+        expect_equal([row["command"] for row in found], [*flushes, "INCR inner"], "the search")
         archive.expect_restore({b"first": b"1", b"before": b"2"}, "--before", found[0]["position"])
         archive.expect_restore({b"first": b"1"}, "--to-time", moment)
         archive.expect_restore({b"after": b"3", b"inner": b"1"}, size=2)

@@ -7,13 +7,14 @@
 # needs = ["binaries"]
 # seconds = 100
 # cores = 1
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import argparse
 import random
 
 import _harness  # noqa: F401
 from cluster import expect, wait_until
+from proxied import group_count
 from regions import Region, Transfers, pair
 from script import run, say
 from sharded import (
@@ -158,10 +159,10 @@ CHECKS = [evictions_and_caches, there_and_back, lost_primary, growth, promotion_
 
 
 def body(options: argparse.Namespace) -> None:
+    groups = group_count()
     for check in select_checks(CHECKS, options.names):
-        for groups in (1, 3):
-            check(groups)
-            say(f"ok: {check.__name__}, groups={groups}")
+        check(groups)
+        say(f"ok: {check.__name__}, groups={groups}")
 
 
 if __name__ == "__main__":

@@ -7,19 +7,21 @@
 # needs = ["binaries"]
 # seconds = 8
 # cores = 1
+# settings = ["sharded"]
 
 import argparse
 import json
 
 import _harness  # noqa: F401
 from cluster import expect
+from proxied import group_count
 from rejoins import Report, small_pair, split
 from script import run
 from sharded import expect_equal
 
 
 def body(_: argparse.Namespace) -> None:
-    with small_pair(1) as (first, second):
+    with small_pair(group_count()) as (first, second):
         first.call("SET", "key", "shipped")
         second.wait_for(first)
         status = json.loads(second.kvcli("-w", "json", "region", "status"))

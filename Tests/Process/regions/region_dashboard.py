@@ -6,6 +6,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 10
+# settings = ["sharded"]
 
 import argparse
 import shutil
@@ -17,6 +18,7 @@ from cluster import expect
 from dashboard_page import add_options
 from playwright.sync_api import expect as see
 from playwright.sync_api import sync_playwright
+from proxied import group_count
 from regions import Region, standby_of
 from script import run
 from sharded import with_http
@@ -27,7 +29,7 @@ def body(options: argparse.Namespace) -> None:
     see.set_options(timeout=30_000)
     with (
         Archive() as archive,
-        archive.cluster() as primary,
+        archive.cluster(1, group_count()) as primary,
         with_http(standby_of(primary.addresses, 1)) as standby,
         sync_playwright() as playwright,
     ):

@@ -7,7 +7,10 @@
 # needs = ["binaries"]
 # seconds = 30
 # cores = 0.5
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
+# expected_failure.reason = "A superseded sharded primary accepts KV.WATCH"
+# expected_failure.output = "KV.WATCH.*expected an error with 'READONLY', found 'OK'"
+# expected_failure.setting = "sharded"
 
 import argparse
 import shutil
@@ -16,6 +19,7 @@ import subprocess
 import _harness  # noqa: F401
 import wire
 from cluster import Failure, binary, clean_environment, expect, wait_until
+from proxied import IS_SHARDED, group_count
 from regions import Region, pair, standby_of
 from rejoins import Report, send
 from script import run, say
@@ -125,19 +129,20 @@ def expired_hash(old: Region, new: Region) -> None:
 
 
 CHECKS = [
-    two_promotions,
     restored_standby,
-    recovered_old_primary,
+    # A sharded node cannot start on its directory after kvd recover.
+    *([] if IS_SHARDED else [recovered_old_primary]),
     empty_primary,
     rolled_back_primary,
     two_standbys,
     expired_hash,
+    two_promotions,
 ]
 
 
 def body(options: argparse.Namespace) -> None:
     for check in select_checks(CHECKS, options.names):
-        with pair(1, (1, 1), election_timeout=300) as (primary, standby):
+        with pair(group_count(), (1, 1), election_timeout=300) as (primary, standby):
             primary.call("SET", "key", "shipped")
             standby.wait_for(primary)
             check(primary, standby)

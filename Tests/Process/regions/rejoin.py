@@ -7,7 +7,7 @@
 # needs = ["binaries"]
 # seconds = 100
 # cores = 1
-# settings = ["cold"]
+# settings = ["cold", "sharded"]
 
 import argparse
 import itertools
@@ -20,6 +20,7 @@ from pathlib import Path
 import _harness  # noqa: F401
 import wire
 from cluster import expect, free_ports, wait_until
+from proxied import group_count
 from redis_server import Redis
 from regions import Region
 from rejoins import Report, send, small_pair, split
@@ -337,10 +338,10 @@ CHECKS = [
 
 
 def body(options: argparse.Namespace) -> None:
+    groups = group_count()
     for check in select_checks(CHECKS, options.names):
-        for groups in (1, 3):
-            check(groups)
-            say(f"ok: {check.__name__}, groups={groups}")
+        check(groups)
+        say(f"ok: {check.__name__}, groups={groups}")
 
 
 if __name__ == "__main__":

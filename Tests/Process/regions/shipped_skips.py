@@ -7,6 +7,7 @@
 # needs = ["debug-binaries"]
 # seconds = 10
 # cores = 1
+# no_sharded_setting = "it needs SAVE, and three keys in one log"
 
 import argparse
 from contextlib import suppress

@@ -7,7 +7,7 @@
 # needs = ["binaries"]
 # seconds = 120
 # cores = 1
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import argparse
 import shutil
@@ -15,6 +15,7 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 from cluster import expect, wait_until
+from proxied import group_count
 from regions import Region, Transfers, pair, standby_of
 from script import run, say
 from sharded import (
@@ -187,10 +188,10 @@ CHECKS = [
 
 
 def body(options: argparse.Namespace) -> None:
+    groups = group_count()
     for check in select_checks(CHECKS, options.names):
-        for groups in (1, 3):
-            check(groups)
-            say(f"ok: {check.__name__}, groups={groups}")
+        check(groups)
+        say(f"ok: {check.__name__}, groups={groups}")
 
 
 if __name__ == "__main__":

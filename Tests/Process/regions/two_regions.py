@@ -7,6 +7,7 @@
 # needs = ["binaries", "root"]
 # seconds = 90
 # cores = 1
+# settings = ["sharded"]
 
 import argparse
 import json
@@ -14,6 +15,7 @@ import json
 import _harness  # noqa: F401
 from cluster import expect
 from distant_regions import LongLink, SecureRegion, distant_pair
+from proxied import group_count
 from regions import Transfers
 from rejoins import Report, send
 from script import run, say
@@ -70,14 +72,14 @@ def promote_and_rejoin(old: SecureRegion, new: SecureRegion, link: LongLink) -> 
 
 
 def body(_: argparse.Namespace) -> None:
-    for groups in (1, 3):
-        with distant_pair(groups) as (first, second, link):
-            round_trip = min(link.measure_round_trip() for _ in range(3))
-            expect(round_trip >= 0.08, "the link delays packets")
-            switch(first, second)
-            partition(second, first, link)
-            promote_and_rejoin(second, first, link)
-        say(f"ok: groups={groups}, round trip {round_trip * 1000:.0f} ms")
+    groups = group_count()
+    with distant_pair(groups) as (first, second, link):
+        round_trip = min(link.measure_round_trip() for _ in range(3))
+        expect(round_trip >= 0.08, "the link delays packets")
+        switch(first, second)
+        partition(second, first, link)
+        promote_and_rejoin(second, first, link)
+    say(f"ok: groups={groups}, round trip {round_trip * 1000:.0f} ms")
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ the members take snapshots and reload their settings, and each one is stopped an
 # seconds = 500
 # timeout = 3600
 # cores = 2
+# no_sharded_setting = "not adapted yet: its mixed load is written for one group"
 
 import argparse
 import os

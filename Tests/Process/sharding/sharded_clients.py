@@ -271,12 +271,20 @@ def sharded_pub_sub(cluster: Sharded) -> None:
 
 def selected_group(cluster: Sharded) -> None:
     """KV.GROUP SELECT directs KV.HASH to a data group until RESET."""
-    index, directory = cluster.wait_equal()
-    with cluster.members[0].connect() as connection:
+    node = cluster.members[0]
+    with node.connect() as connection:
+
+        def has_directory_hash() -> bool:
+            # The directory may still be logging that earlier subscribers have left.
+            while True:
+                before, found = node.hash(), connection.call("KV.HASH")[1].decode()
+                if node.hash() == before:
+                    return found == before[1]
+
         connection.call("KV.GROUP", "SELECT", 1)
-        expect(connection.call("KV.HASH")[1] != directory.encode(), "KV.HASH is the directory's")
+        expect(not has_directory_hash(), "KV.HASH is the directory's")
         connection.call("RESET")
-        expect_equal(connection.call("KV.HASH")[1], directory.encode(), f"KV.HASH at {index}")
+        expect(has_directory_hash(), "KV.HASH is not the directory's after RESET")
 
 
 def users(cluster: Sharded) -> None:

@@ -16,13 +16,14 @@ go on counting as if nothing had been, by the median of the clocks.
 # needs = ["binaries"]
 # seconds = 65
 # cores = 0.5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import time
 
 import _harness  # noqa: F401
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
 from limits import Limited
+from proxied import any_cluster
 from script import plural, run, say
 from wall_clock import HOUR, WallClock
 
@@ -95,7 +96,7 @@ def stop_all(cluster, clocks, limited, seconds):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         clocks = {member: WallClock(member) for member in cluster.members}
         cluster.start()
         limited = Limited(cluster)

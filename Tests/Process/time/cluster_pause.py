@@ -13,13 +13,14 @@ live as long as they had been given, and no longer.
 # needs = ["binaries"]
 # seconds = 80
 # cores = 0.5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import time
 
 import _harness  # noqa: F401
-from cluster import Cluster, expect
+from cluster import expect
 from limits import EARLY, Limited
+from proxied import any_cluster
 from script import plural, run, say
 
 # What cluster time may be off by after a stop: what the last leader's words needed, what wall clocks
@@ -95,7 +96,7 @@ def pause(cluster, limited, what, how, seconds):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         limited = Limited(cluster)
         pause(cluster, limited, "stopped", stop_processes, options.seconds)

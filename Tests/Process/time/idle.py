@@ -13,14 +13,15 @@ stands still again.
 # needs = ["binaries"]
 # seconds = 35
 # timed = true
-# settings = ["io-threads"]
+# settings = ["io-threads", "sharded"]
 
 import threading
 import time
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import IS_SHARDED, any_cluster, raft_values
 from script import plural, run, say
 
 # Keys that one entry purges, docs/concepts/time-and-expiry.md.
@@ -30,6 +31,10 @@ LONGEST_WRITE = 1.0
 
 
 def last_indexes(cluster):
+    if IS_SHARDED:
+        # The sum over the directory and the groups, whose metrics are up to half a second old.
+        time.sleep(1)
+        return [int(m.info()["raft_last_index"]) + sum(raft_values(m, "last_index")) for m in cluster.members]
     return [int(member.info()["raft_last_index"]) for member in cluster.members]
 
 
@@ -83,16 +88,25 @@ class Writer:
         expect(not self.failure, self.failure)
 
 
-def expired(member):
-    """How many keys have been purged on it since it was started."""
-    return int(member.info("stats")["expired_keys"])
+def expired(cluster, leader):
+    """How many keys have been purged since the start. A sharded node counts the groups that it leads."""
+    return sum(int(m.info("stats")["expired_keys"]) for m in (cluster.members if IS_SHARDED else [leader]))
+
+
+def cluster_time(member):
+    """In milliseconds. INFO has the time of the last entry, which on a sharded node is that of the idle directory."""
+    if not IS_SHARDED:
+        return int(member.info()["raft_cluster_time"])
+    with member.connect() as connection:
+        seconds, microseconds = map(int, connection.call("TIME"))
+    return seconds * 1000 + microseconds // 1000
 
 
 def check_mass_expiry(cluster, count):
     leader = cluster.leader()
     with wire.Wire(leader.client_port) as connection:
         others = connection.call("DBSIZE") + len(cluster.members)
-    moment = int(leader.info()["raft_cluster_time"]) + 1000 * max(8, count // 10000)
+    moment = cluster_time(leader) + 1000 * max(8, count // 10000)
     fill(leader, "mass", count, "PXAT", moment)
 
     def keys():
@@ -100,9 +114,9 @@ def check_mass_expiry(cluster, count):
             return connection.call("DBSIZE")
 
     def now():
-        return int(leader.info()["raft_cluster_time"])
+        return cluster_time(leader)
 
-    before = expired(leader)
+    before = expired(cluster, leader)
     expect(now() < moment - 500, "the machine is too slow: the keys are due already")
     wait_until("the keys are nearly due", lambda: now() >= moment - 400, 60)
     there = keys()
@@ -110,7 +124,7 @@ def check_mass_expiry(cluster, count):
     writers = [Writer(member) for member in cluster.members]
     wait_until("all keys are gone", lambda: keys() <= others, 20)
     seen = now() - moment
-    wait_until("all keys are purged", lambda: expired(leader) >= before + count, 20)
+    wait_until("all keys are purged", lambda: expired(cluster, leader) >= before + count, 20)
     purged = now() - moment
     for writer in writers:
         writer.stop()
@@ -133,7 +147,7 @@ def check_purge_entries(cluster, count):
             return connection.call("EXISTS", *(f"quiet:{i}" for i in range(0, count, 97)))
 
     wait_until("all keys are gone", lambda: keys() == 0, 60, interval=0.1)
-    wait_until("the purges are in the log", lambda: expired(leader) >= count, 20)
+    wait_until("the purges are in the log", lambda: expired(cluster, leader) >= count, 20)
     cluster.wait_caught_up()
     entries = last_indexes(cluster)[0] - before[0]
     expect(
@@ -143,7 +157,7 @@ def check_purge_entries(cluster, count):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         check_rest(cluster, "no keys", options.seconds)
         fill(cluster.leader(), "plain", 1000)

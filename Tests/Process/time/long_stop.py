@@ -11,7 +11,7 @@ clocks that all differ do, and so does an explicit --clock-jump-limit.
 # needs = ["binaries"]
 # seconds = 5
 # cores = 0.5
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 
 import subprocess
 import time
@@ -19,6 +19,7 @@ import time
 import _harness  # noqa: F401
 import wire
 from cluster import Cluster, binary, expect, wait_until
+from proxied import any_cluster
 from script import run, say
 from wall_clock import WallClock
 
@@ -67,7 +68,7 @@ def kvcli(*arguments: str) -> None:
 
 
 def body(_: object) -> None:
-    with Cluster() as cluster, Cluster() as restored:
+    with any_cluster() as cluster, any_cluster() as restored:
         start(cluster, [0, 0, 0])
         call(cluster, "SET", "session", "x", "EX", "3600")
         backup = str(cluster.folder / "backup")

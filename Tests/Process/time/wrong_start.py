@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 60
 # cores = 1.0
+# settings = ["sharded"]
 
 import time
 
@@ -14,7 +15,7 @@ import _harness  # noqa: F401
 from cluster import Cluster, expect, wait_until
 from halts import kvcli
 from mishaps import attempt, await_log, call
-from proxied import Proxied
+from proxied import IS_SHARDED, any_cluster
 from script import run
 from sharded import add_check_names, expect_equal, run_checks, select_checks
 from wall_clock import HOUR, WallClock
@@ -61,9 +62,9 @@ def behind():
         await_hours(cluster, 5)
 
 
-def behind_with_lock(given=None):
+def behind_with_lock():
     """If a key would expire early, time moves only by the command that the alarm names."""
-    with given or Cluster() as cluster:
+    with any_cluster() as cluster:
         start_behind(cluster, "SET", "lock", 1, "EX", 600)
         member = cluster.members[2]
         await_log(member, "kvcli clock")
@@ -75,14 +76,9 @@ def behind_with_lock(given=None):
         expect_equal(call(member, "EXISTS", "lock"), 0, "the lock after the correction")
 
 
-def behind_sharded():
-    """The command corrects all groups."""
-    behind_with_lock(Proxied())
-
-
-def ahead(given=None):
+def ahead():
     """Time goes back by itself, TTLs keep their length, and no acknowledged key is dropped."""
-    with given or Cluster() as cluster:
+    with any_cluster() as cluster:
         clocks = clocks_of(cluster)
         set_hours(clocks, 1000, 1000, 1000)
         call(cluster.start().leader(), "SET", "session", 1, "EX", 600)
@@ -100,12 +96,8 @@ def ahead(given=None):
             cluster.start(30)
 
 
-def ahead_sharded():
-    """So it does in all groups."""
-    ahead(Proxied())
-
-
-CHECKS = [behind, behind_with_lock, behind_sharded, ahead, ahead_sharded]
+# In a sharded cluster, time moves forward only by the command.
+CHECKS = [behind_with_lock, ahead] if IS_SHARDED else [behind, behind_with_lock, ahead]
 
 
 def body(options):
