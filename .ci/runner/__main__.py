@@ -2,6 +2,7 @@
 """Runs the tests of a tier. See docs/internals/test-tiers.md."""
 
 import argparse
+import itertools
 import os
 import random
 import re
@@ -35,7 +36,8 @@ def parse_options() -> argparse.Namespace:
     add("names", nargs="*", metavar="NAME", help="tests or topics (default: the whole tier)")
     add("--without", action="append", default=[], metavar="NAME", help="leave out a test or topic")
     add("--part", type=parse_part, default=(1, 1), metavar="K/N", help="run one of N parts")
-    add("--resume", action="store_true", help="run only what has not passed on this commit")
+    add("--resume", action="store_true", help="run only what has not passed with these inputs")
+    add("--carry", action="append", default=[], metavar="NAME", help="accept its earlier passes")
     add("--status", action="store_true", help="show the saved results, and run nothing")
     add("--list", action="store_true", help="list the tests, and run nothing")
     add("--seed", type=int, default=random.randrange(1, 10**9), help="default: a fresh one")
@@ -47,30 +49,32 @@ def parse_options() -> argparse.Namespace:
 
 
 def unfinished(jobs: list[Job], store: Store) -> list[Job]:
-    """The jobs that have not passed. One that has failed keeps its seed."""
-    standing = ((job, store.standing(job)) for job in jobs)
-    return [
-        replace(job, seed=result.seed) if result else job
-        for job, result in standing
-        if not (result and result.outcome.is_accepted)
-    ]
+    """The jobs that have not passed. One that has failed keeps its seed, also after a fix."""
+    pending = []
+    for job in jobs:
+        standing = store.standing(job)
+        if not (standing and standing.outcome.is_accepted):
+            last = standing or store.latest(job)
+            has_failed = last and last.outcome.is_failure
+            pending.append(replace(job, seed=last.seed) if last and has_failed else job)
+    return pending
 
 
 def run(
     jobs: list[Job], subject: Subject, store: Store, options: argparse.Namespace
 ) -> dict[str, Result]:
     results: dict[str, Result] = {}
-    is_saving = True
+    numbers = itertools.count(1)
 
     def finished(job: Job, result: Result) -> None:
-        nonlocal is_saving
-        if is_saving and subject.has_changed():
-            is_saving = False
-            report.say("The sources or binaries have changed, so no more results are saved.")
-        if is_saving:
+        if subject.has_changed(job):
+            report.say(f"The inputs of {job.name} have changed, so its result is not saved.")
+            if result.outcome.is_failure:
+                results[job.name] = result
+        else:
             store.save(job, result)
-        results[job.name] = result
-        report.row(job, result, f"{len(results)}/{len(jobs)}")
+            results[job.name] = result
+        report.row(job, result, f"{next(numbers)}/{len(jobs)}")
         if options.verbose or job.test.topic == "benchmarks":
             report.log(job, store)
         elif result.outcome.is_failure:
@@ -91,16 +95,23 @@ def run(
 def main(options: argparse.Namespace) -> int:
     if options.status and options.tier == "change":
         raise UsageError("the change tier has no status: the result of `swift test` is not saved")
+    if options.carry and not options.resume:
+        raise UsageError("--carry needs --resume")
     root = Path.cwd()
-    tests = plan.select(discover(root), options.tier, options.names, options.without)
+    declared = discover(root)
+    tests = plan.select(declared, options.tier, options.names, options.without)
     jobs = plan.part(plan.jobs(tests, options.tier, options.seed, os.environ), *options.part)
     if not jobs:
         raise UsageError("no test is selected")
     if options.list:
         report.listing(jobs)
         return 0
-    subject = Subject(root, options.tier)
-    store = Store(root / (os.getenv("CI_RESULTS") or ".test-results") / subject.name / options.tier)
+    subject = Subject(root, options.tier, declared)
+    store = Store(root / (os.getenv("CI_RESULTS") or ".test-results") / options.tier, subject.key)
+    carried = [test for word in options.carry for test in plan.matching(declared, word)]
+    for job in jobs:
+        if job.test in carried:
+            store.carry(job)
     report.say(f"{options.tier} tier on {subject.name}")
     pending = [] if options.status else unfinished(jobs, store) if options.resume else jobs
     fresh = run(pending, subject, store, options) if pending else {}
@@ -115,7 +126,7 @@ def main(options: argparse.Namespace) -> int:
     outcomes = [result.outcome for _, result in results if result]
     if any(outcome.is_failure for outcome in outcomes):
         verdict, code = "FAILED", 1
-    elif len(outcomes) < len(jobs) or subject.has_changed():
+    elif len(outcomes) < len(jobs) or subject.has_changed(*jobs):
         verdict, code = "INCOMPLETE", 1
     elif not all(outcome.is_accepted for outcome in outcomes):
         verdict, code = "INCOMPLETE", int(options.strict or options.status)

@@ -15,6 +15,8 @@ from needs import NEEDS
 
 #: Each tier includes those before it. A manual test runs only on request.
 TIERS = ("change", "nightly", "release", "manual")
+#: `.ci/soak` runs the tests that have arguments for it.
+SOAK = "soak"
 SETTINGS = ("io-threads", "cold", "sharded")
 SCRIPTS = (
     "Tests/Process/*.py",
@@ -38,6 +40,7 @@ _TYPES: dict[str, type | tuple[type, ...]] = {
     "cores": (int, float),
     "timed": bool,
     "settings": list,
+    "no_sharded_setting": str,
     "arguments": dict,
     "expected_failure": dict,
     "replaces": list,
@@ -66,14 +69,19 @@ class Test:
     #: True if the test measures time, and so must run alone.
     timed: bool = False
     settings: list[str] = field(default_factory=list)
+    #: Why a process test does not have the setting `sharded`.
+    no_sharded_setting: str = ""
     #: The arguments for each tier.
     arguments: dict[str, str] = field(default_factory=dict)
     #: A known fault: its `reason`, and a regular expression for the `output` that shows it.
+    #: With a `setting`, the fault appears only if that is on.
     expected_failure: dict[str, str] = field(default_factory=dict)
     #: The names of deleted tests that this one covers.
     replaces: list[str] = field(default_factory=list)
 
     def belongs_to(self, tier: str) -> bool:
+        if tier == SOAK:
+            return SOAK in self.arguments
         return TIERS.index(self.tier) <= TIERS.index(tier) <= TIERS.index(self.last_tier)
 
 
@@ -123,15 +131,17 @@ def _test(name: str, command: list[str], fields: dict[str, Any]) -> Test:
         if not isinstance(value, _TYPES[key]):
             raise UsageError(f"{key} = {value!r} has the wrong type")
     test = Test(name, command, **fields)
-    _require_known("tier", [test.tier, test.last_tier, *test.arguments], TIERS)
+    _require_known("tier", [test.tier, test.last_tier, *test.arguments.keys() - {SOAK}], TIERS)
     _require_known("need", test.needs, NEEDS)
     _require_known("setting", test.settings, SETTINGS)
     if not test.belongs_to(test.tier):
         raise UsageError(f"{name} would never run: its last_tier is before its tier")
     if known := test.expected_failure:
-        if set(known) != {"reason", "output"} or not all(known.values()):
+        if set(known) - {"setting"} != {"reason", "output"} or not all(known.values()):
             raise UsageError("expected_failure needs a reason and an output")
         re.compile(known["output"])
+        if "setting" in known:
+            _require_known("setting", [known["setting"]], test.settings)
     return test
 
 

@@ -47,6 +47,12 @@ class Job:
                 variables |= VARIABLES[setting]
         return variables
 
+    @property
+    def expected_failure(self) -> dict[str, str]:
+        setting = self.test.expected_failure.get("setting")
+        applies = not setting or VARIABLES[setting].items() <= self.settings.items()
+        return self.test.expected_failure if applies else {}
+
     def command(self, binaries: Path | None, output: Path) -> list[str]:
         words = self.test.command + shlex.split(self.test.arguments.get(self.tier, ""))
         for name, value in {"seed": self.seed, "binaries": binaries, "output": output}.items():
@@ -65,18 +71,18 @@ def select(
     """The tests that `words` name, or else the whole tier."""
     chosen = set() if words else {test.name for test in tests if test.belongs_to(tier)}
     for word in words:
-        matches = _matching(tests, word)
+        matches = matching(tests, word)
         # The release tier runs manual tests on request.
         tiers = [tier, "manual"] if tier == "release" else [tier]
         names = {test.name for test in matches if any(map(test.belongs_to, tiers))}
         if not names:
             raise UsageError(f"{word} is in the {matches[0].tier} tier, not in the {tier} tier")
         chosen |= names
-    chosen -= {test.name for word in without for test in _matching(tests, word)}
+    chosen -= {test.name for word in without for test in matching(tests, word)}
     return [test for test in tests if test.name in chosen]
 
 
-def _matching(tests: Sequence[Test], word: str) -> list[Test]:
+def matching(tests: Sequence[Test], word: str) -> list[Test]:
     """A script's name includes its variants, unless it ends with a colon."""
 
     def names(test: Test) -> list[str]:

@@ -55,6 +55,10 @@ def summary(results: Sequence[tuple[Job, Result | None]], store: Store) -> None:
             print(f"{_INDENT}reproduce: {_reproduction(failed)}")
         elif failures:
             say(f"earlier attempts that failed: {failures}", _INDENT)
+    carried = [(job, result.commit) for job, result in results if result and result.is_carried]
+    for origin in sorted({(job.test.topic, commit) for job, commit in carried}):
+        names = (job.name for job, commit in carried if (job.test.topic, commit) == origin)
+        say(f"{origin[0]} carried over from {origin[1]}: {' '.join(names)}")
     if absent := [job.name for job, result in results if result is None]:
         say(f"not run: {' '.join(absent)}")
     counts = Counter(result.outcome if result else "not run" for _, result in results)

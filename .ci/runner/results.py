@@ -3,11 +3,12 @@
 
 import json
 import re
-from dataclasses import asdict, dataclass
+import time
+from collections.abc import Callable
+from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 
-from declarations import Test
 from plan import Job
 from supervisor import TIMED_OUT
 
@@ -37,18 +38,23 @@ class Result:
     seed: int
     seconds: float = 0
     cpu_seconds: float = 0
+    #: The name of the subject that the job has run on.
+    commit: str = ""
+    finished: float = field(default_factory=time.time)
+    #: True if it counts on request, although the binaries or inputs have changed since.
+    is_carried: bool = False
 
 
-def classify(test: Test, code: int, output: str) -> tuple[Outcome, str]:
+def classify(job: Job, code: int, output: str) -> tuple[Outcome, str]:
     """The outcome of a test that has exited, and the reason for it."""
 
     def line_after(prefix: str) -> str:
         found = re.search(f"^{prefix}: (.+)", output, re.MULTILINE)
         return found[1] if found else ""
 
-    known = test.expected_failure
+    known = job.expected_failure
     if code == TIMED_OUT:
-        return Outcome.FAIL, f"not finished within {test.timeout} s"
+        return Outcome.FAIL, f"not finished within {job.test.timeout} s"
     if code:
         if known and re.search(known["output"], output, re.MULTILINE):
             return Outcome.XFAIL, known["reason"]
@@ -63,10 +69,11 @@ def classify(test: Test, code: int, output: str) -> tuple[Outcome, str]:
 
 
 class Store:
-    """The results of one tier for one subject."""
+    """The results of one tier. Each job has a folder for each key of its binaries and inputs."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, folder: Path, key: Callable[[Job], str]) -> None:
+        self._folder = folder
+        self._key = key
 
     def log(self, job: Job) -> Path:
         return self._path(job, f".{job.seed}.log")
@@ -88,6 +95,19 @@ class Store:
         candidates = [result for result in ran if result.outcome.is_failure] or ran or attempts
         return candidates[-1] if candidates else None
 
+    def latest(self, job: Job) -> Result | None:
+        """The result that counts for the key on which the job has run last."""
+        name = self._path(job, ".json").name
+        keys = (path.parent.name for path in self._folder.glob(f"*/{name}"))
+        stores = sorted(map(self._at, keys), key=lambda store: store.attempts(job)[-1].finished)
+        results = (store.standing(job) for store in reversed(stores))
+        return next((found for found in results if found and found.outcome != Outcome.SKIP), None)
+
+    def carry(self, job: Job) -> None:
+        """Takes over the latest result if it is a pass, and the job has not run on this key."""
+        if not self.attempts(job) and (result := self.latest(job)) and result.outcome.is_accepted:
+            self.save(job, replace(result, is_carried=True))
+
     def keep_failure(self, job: Job) -> None:
         """Renames the log and reports of a failed attempt that a new one would overwrite."""
         attempts = [result for result in self.attempts(job) if result.seed == job.seed]
@@ -100,9 +120,13 @@ class Store:
 
     def save(self, job: Job, result: Result) -> None:
         partial = self._path(job, ".partial")
+        partial.parent.mkdir(parents=True, exist_ok=True)
         partial.write_text(json.dumps([asdict(row) for row in [*self.attempts(job), result]]))
         partial.replace(self._path(job, ".json"))
 
+    def _at(self, key: str) -> "Store":
+        return Store(self._folder, lambda _: key)
+
     def _path(self, job: Job, suffix: str) -> Path:
         # GitHub's artifacts cannot have a colon in a file name.
-        return self.folder / (job.name.replace(":", "-") + suffix)
+        return self._folder / self._key(job) / (job.name.replace(":", "-") + suffix)

@@ -44,12 +44,12 @@ class Scheduler:
         self._running: dict[int, _Running] = {}
 
     def run(self, jobs: Sequence[Job], finished: Callable[[Job, Result], None]) -> None:
-        self._store.folder.mkdir(parents=True, exist_ok=True)
         waiting = []
         # Long jobs start first, so that short ones fill the gaps at the end.
         for job in sorted(jobs, key=lambda job: (job.test.timed, -job.seconds)):
             if lacking := needs.missing(job.test.needs):
-                finished(job, Result(Outcome.SKIP, f"needs {', '.join(lacking)}", job.seed))
+                reason = f"needs {', '.join(lacking)}"
+                finished(job, Result(Outcome.SKIP, reason, job.seed, commit=self._subject.name))
             else:
                 waiting.append(job)
         try:
@@ -68,6 +68,7 @@ class Scheduler:
 
     def _start(self, job: Job) -> None:
         binaries, output = self._subject.binaries(job.test), self._store.output(job)
+        output.parent.mkdir(parents=True, exist_ok=True)
         self._store.keep_failure(job)
         shutil.rmtree(output, ignore_errors=True)
         settings = {name for variables in VARIABLES.values() for name in variables}
@@ -96,6 +97,7 @@ class Scheduler:
         running = self._running.pop(pid)
         job = running.job
         code = running.process.returncode = os.waitstatus_to_exitcode(status)
-        outcome, detail = classify(job.test, code, self._store.log(job).read_text(errors="replace"))
+        outcome, detail = classify(job, code, self._store.log(job).read_text(errors="replace"))
         seconds, cpu = time.monotonic() - running.started, usage.ru_utime + usage.ru_stime
-        return job, Result(outcome, detail, job.seed, round(seconds, 1), round(cpu, 1))
+        times = round(seconds, 1), round(cpu, 1)
+        return job, Result(outcome, detail, job.seed, *times, self._subject.name)

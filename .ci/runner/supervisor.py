@@ -27,6 +27,10 @@ def supervise(seconds: float, command: list[str]) -> int:
     for option, value in ((_PR_SET_CHILD_SUBREAPER, 1), (_PR_SET_PDEATHSIG, signal.SIGTERM)):
         if ctypes.CDLL(None, use_errno=True).prctl(option, int(value), 0, 0, 0):
             raise OSError(ctypes.get_errno(), "prctl failed")
+    # Linux may share the processors among sessions first, whatever the priorities within them.
+    if priority := os.nice(0):
+        with suppress(OSError):
+            Path("/proc/self/autogroup").write_text(str(priority))
     # Background shells and nohup ignore signals that tests send to their servers.
     defaults = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGPIPE)
     test = os.posix_spawnp(command[0], command, os.environ, setsigmask=(), setsigdef=defaults)

@@ -112,4 +112,12 @@ class PlanTests(unittest.TestCase):
             (known, 0, "", "XPASS"),
             (known, 0, "skipped: no root", "SKIP"),
         ):
-            self.assertEqual(classify(test, code, output)[0], outcome, output)
+            job = plan.Job(test, "nightly", 1)
+            self.assertEqual(classify(job, code, output)[0], outcome, output)
+
+    def test_a_failure_of_one_setting_is_expected_only_with_it(self) -> None:
+        fault = {"reason": "a bug", "output": "stale", "setting": "sharded"}
+        test = declared(settings=["sharded"], expected_failure=fault)
+        jobs = [plan.Job(test, "nightly", seed) for seed in range(20)]
+        found = {(bool(job.settings), classify(job, 1, "stale")[0]) for job in jobs}
+        self.assertEqual(found, {(True, "XFAIL"), (False, "FAIL")})

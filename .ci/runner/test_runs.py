@@ -41,8 +41,9 @@ class RunTests(unittest.TestCase):
     def expect(
         self, arguments: str, code: int, text: str = "", tier: str = "nightly", **variables: str
     ) -> str:
+        command = [RUNNER[0], f"{RUNNER[1]}/soak.py"] if tier == "soak" else [*RUNNER, tier]
         done = subprocess.run(
-            [*RUNNER, tier, *arguments.split()],
+            [*command, *arguments.split()],
             cwd=self.root,
             env=self.variables | variables,
             stdout=subprocess.PIPE,
@@ -67,7 +68,7 @@ class RunTests(unittest.TestCase):
         (self.scripts / "a.py").write_text("print()")
         self.expect("", 2, "disks/a.py: no '# [test]' declaration")
 
-    def test_parts_and_resumed_runs_add_up_for_one_commit(self) -> None:
+    def test_parts_and_resumed_runs_add_up(self) -> None:
         for name in "ab":
             self.add(name, f"open('../ran', 'a').write('{name}')")
         self.expect("--part 1/2", 0, "PASSED: a selection")
@@ -76,7 +77,57 @@ class RunTests(unittest.TestCase):
         self.expect("--status", 0, "2 PASS")
         self.assertEqual((self.outside / "ran").read_text(), "ab")
         self.add("c")
-        self.expect("--status", 1, "not run: a b c")
+        self.expect("--status", 1, "not run: c")
+
+    def write(self, name: str, text: str) -> None:
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def test_an_edit_reruns_only_the_tests_that_it_can_affect(self) -> None:
+        self.add("a")
+        self.add("b", 'import a\nPAGE = "docs/b.md"')
+        self.add("c", needs=["build-folder"])
+        self.add("d", topic="'documentation'")
+        for name, text, outdated in (
+            ("docs/page.md", "new", "d"),
+            ("docs/b.md", "new", "b d"),
+            ("Tests/KVTests/New.swift", "new", "c"),
+            ("Tests/Process/disks/a.py", (self.scripts / "a.py").read_text() + "\n", "a b"),
+            ("Sources/kvd/main.swift", "new", "a b c d"),
+        ):
+            self.expect("--resume", 0)
+            self.write(name, text)
+            self.expect("--status", 1, f"not run: {outdated}\n")
+
+    def test_passes_are_carried_over_with_their_commit_and_failures_run_again(self) -> None:
+        self.add("a")
+        self.add("b", "sys.exit(os.environ['KVD_TESTS_SEED'] == '7')")
+        self.add("c", topic="'time'")
+        commit = self.expect("--seed 7", 1).split()[3]
+        self.write("Sources/kvd/main.swift", "no fix")
+        self.assertIn("b --seed 7", self.expect("--resume --carry disks", 1, "2 to run"))
+        self.expect("--status", 1, f"disks carried over from {commit}: a\n")
+
+    def test_a_soak_adds_up_its_counts_and_keeps_its_failures(self) -> None:
+        code = "print('seeds=5', 'priority', os.nice(0))\nsys.exit(os.getenv('FAULT'))"
+        self.add("a", code, arguments="{soak = ''}")
+        self.add("b", "sys.exit(1)")
+        self.expect("run --seed 1", 1, "run a: --seed 1", tier="soak", FAULT="a rare fault")
+        self.expect("run --seed 2", 1, "seeds=10", tier="soak")
+        (log,) = self.root.glob(".test-results/soak/logs/*/*.log")
+        self.assertEqual(log.read_text(), "seeds=5 priority 19\na rare fault\n")
+        self.expect("run a: --seed 1", 0, "0 open failures", tier="soak")
+
+    def test_a_soak_runs_in_the_background_until_it_is_stopped(self) -> None:
+        os.mkfifo(pipe := self.outside / "pipe")
+        code = f"{START_SERVER}open('{pipe}', 'w').write(str(server.pid))\nsignal.pause()"
+        self.add("a", code, arguments="{soak = ''}", timeout=300)
+        self.expect("start", 0, tier="soak")
+        server = pipe.read_text()
+        self.expect("start", 2, "in progress", tier="soak")
+        self.expect("stop", 0, "0 rounds", tier="soak")
+        self.assertFalse(Path("/proc", server).exists())
+        self.expect("status", 0, "Not running", tier="soak")
 
     def test_a_dirty_tree_does_not_count_for_the_commit(self) -> None:
         self.add("a")
@@ -99,7 +150,7 @@ class RunTests(unittest.TestCase):
 
     def test_nothing_is_saved_after_the_tree_changes(self) -> None:
         self.add("a", "open('new', 'w')")
-        self.assertIn("INCOMPLETE", self.expect("", 1, "no more results are saved"))
+        self.assertIn("INCOMPLETE", self.expect("", 1, "its result is not saved"))
         (self.root / "new").unlink()
         self.expect("--status", 1, "not run: a")
 
@@ -116,7 +167,7 @@ class RunTests(unittest.TestCase):
         self.add("a", code, arguments="{nightly = '{output}'}")
         self.expect("--seed 7", 1, FAULT="a rare fault")
         self.expect("--resume", 0)
-        (folder,) = self.root.glob(".test-results/*/nightly")
+        (folder,) = self.root.glob(".test-results/nightly/*")
         self.assertIn("a rare fault", (folder / "a.7.failed-1.log").read_text())
         self.assertTrue((folder / "a.7.failed-1").is_dir())
 

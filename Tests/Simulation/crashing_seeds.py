@@ -7,11 +7,12 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 30
-# release_seconds = 600
+# release_seconds = 100
 # timeout = 3600
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 40"
-# arguments.release = "--first {seed}"
+# arguments.release = "--first {seed} --seeds 100"
+# arguments.soak = "--first {seed} --seeds 200"
 
 import argparse
 

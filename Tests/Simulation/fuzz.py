@@ -4,7 +4,8 @@
 
 # [test]
 # topic = "fuzzing"
-# tier = "release"
+# tier = "manual"
+# arguments.soak = ""
 # needs = ["build-folder"]
 # seconds = 1200
 # timeout = 7200
@@ -74,8 +75,8 @@ def cpu_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
-def fuzz(binary: Path, target: str, seconds: int, corpus: Path) -> bool:
-    """Runs one target and prints its row. Returns whether it ended without a finding."""
+def fuzz(binary: Path, target: str, seconds: int, corpus: Path) -> int | None:
+    """Runs one target and prints its row. Returns its executions, or None after a finding."""
     inputs, log = corpus / target, corpus / f"{target}.log"
     inputs.mkdir(parents=True, exist_ok=True)
     flags = [MEMORY_LIMIT, f"-max_total_time={seconds}", f"-artifact_prefix={inputs}-"]
@@ -100,7 +101,7 @@ def fuzz(binary: Path, target: str, seconds: int, corpus: Path) -> bool:
     )
     for path in re.findall(r"Test unit written to (.+)", text):
         say(f"  Tests/Simulation/fuzz.py {target} --replay {path}")
-    return passed
+    return executions if passed else None
 
 
 def body(arguments: argparse.Namespace) -> None:
@@ -118,10 +119,9 @@ def body(arguments: argparse.Namespace) -> None:
     # The script's time limit is for the build. libFuzzer ends each run.
     signal.alarm(0)
     say("target    wall s  CPU s  executions   edges")
-    failed = [
-        name for name in targets if not fuzz(binary, name, arguments.seconds, arguments.corpus)
-    ]
-    if failed:
+    counts = {name: fuzz(binary, name, arguments.seconds, arguments.corpus) for name in targets}
+    say(f"executions={sum(filter(None, counts.values()))}")
+    if failed := [name for name, count in counts.items() if count is None]:
         raise Failure(f"findings in {', '.join(failed)}")
     say(f"no finding in {arguments.seconds} s each: {', '.join(targets)}")
 

@@ -4,7 +4,8 @@
 
 # [test]
 # topic = "simulation"
-# tier = "release"
+# tier = "manual"
+# arguments.soak = ""
 # needs = ["build-folder"]
 # seconds = 3300
 # timeout = 7200

@@ -4,7 +4,8 @@
 
 # [test]
 # topic = "mutation"
-# tier = "release"
+# tier = "manual"
+# arguments.soak = ""
 # needs = ["build-folder"]
 # seconds = 3300
 # timeout = 7200

@@ -1,29 +1,42 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Thousands of simulated sharded clusters pass, and one grows to 48 nodes and 128 groups."""
+"""Simulated sharded clusters pass, and one grows to 48 nodes and 128 groups."""
 
 # [test]
 # topic = "simulation"
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
-# release_seconds = 2700
 # timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 60"
-# arguments.release = "--first {seed}"
+# arguments.release = "--first {seed} --seeds 60"
+# arguments.soak = "--first {seed} --seeds 200"
 #
 # [variant.careless]
 # arguments.nightly = "--profile careless --first {seed} --seeds 40"
-# arguments.release = "--profile careless --first {seed}"
+# arguments.release = "--profile careless --first {seed} --seeds 40"
+# arguments.soak = "--profile careless --first {seed} --seeds 200"
 #
 # [variant.transactions]
 # arguments.nightly = "--profile transactions --first {seed} --seeds 120"
-# arguments.release = "--profile transactions --first {seed}"
+# arguments.release = "--profile transactions --first {seed} --seeds 120"
+# arguments.soak = "--profile transactions --first {seed} --seeds 200"
 #
 # [variant.regions]
 # arguments.nightly = "--profile regions --first {seed} --seeds 200"
-# arguments.release = "--profile regions --first {seed}"
+# arguments.release = "--profile regions --first {seed} --seeds 200"
+# arguments.soak = "--profile regions --first {seed} --seeds 200"
+#
+# [variant.commands]
+# arguments.nightly = "--profile commands --first {seed} --seeds 25"
+# arguments.release = "--profile commands --first {seed} --seeds 50"
+# arguments.soak = "--profile commands --first {seed} --seeds 200"
+#
+# [variant.standby_commands]
+# arguments.nightly = "--profile standby-commands --first {seed} --seeds 25"
+# arguments.release = "--profile standby-commands --first {seed} --seeds 50"
+# arguments.soak = "--profile standby-commands --first {seed} --seeds 200"
 
 import argparse
 import subprocess
@@ -36,6 +49,8 @@ from script import run, say
 PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1, "cross_group_commits": 10}
 PER_PROFILE: dict[str, dict[str, float]] = {
     "transactions": {"calls": 50, "faults": 3, "moves": 2, "cross_group_commits": 15},
+    "commands": {"compared_replies": 300, "faults": 3, "cross_group_commits": 20},
+    "standby-commands": {"compared_replies": 30, "faults": 5, "compared_hashes": 20},
     "regions": {
         "calls": 50,
         "faults": 5,

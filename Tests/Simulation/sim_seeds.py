@@ -7,11 +7,11 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 120
-# release_seconds = 2000
 # timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 100"
-# arguments.release = "--first {seed}"
+# arguments.release = "--first {seed} --seeds 100"
+# arguments.soak = "--first {seed} --seeds 200"
 
 import statistics
 

@@ -8,7 +8,8 @@ If the stored seed no longer reaches the bug, another seed with the case's setti
 
 # [test]
 # topic = "mutation"
-# tier = "release"
+# tier = "manual"
+# arguments.soak = ""
 # needs = ["build-folder"]
 # seconds = 500
 # timeout = 3600

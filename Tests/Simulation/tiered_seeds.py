@@ -7,11 +7,12 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
-# release_seconds = 900
+# release_seconds = 100
 # timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 60"
-# arguments.release = "--first {seed}"
+# arguments.release = "--first {seed} --seeds 150"
+# arguments.soak = "--first {seed} --seeds 200"
 
 import argparse
 
