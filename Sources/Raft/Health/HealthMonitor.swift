@@ -15,6 +15,8 @@ struct HealthMonitor: Sendable {
     private(set) var symptom: (cause: DegradedMember.Cause, since: MonotonicTime)?
     /// True if this member is degraded, and the others can do without it.
     private(set) var yields: Bool = false
+    /// A leader whose messages this follower drops. Its queued heartbeats would prevent an election long after it has resigned.
+    private(set) var ignored: (leader: MemberID, term: Term)?
 
     private var clock: HealthClock
     private var peers: [PeerHealth] = []
@@ -50,7 +52,7 @@ struct HealthMonitor: Sendable {
     }
 
     mutating func greeted(by id: MemberID, at now: MonotonicTime) {
-        if let index = position(of: id), peers[index].takesReports { peers[index].lastSign = now }
+        if let index = position(of: id), peers[index].takesReports { peers[index].greet(at: now) }
     }
 
     mutating func receive(_ message: HealthMessage, from id: MemberID, at now: MonotonicTime) {
@@ -120,15 +122,27 @@ struct HealthMonitor: Sendable {
             note(.applying)
         } else if let since = diskStalledSince, clock.running - since > clock.limit {
             note(.disk)
-        } else if map.isCutOff,
-            cause == .network || map.hasHealthyMajority(where: { $0 == .verified })
+        } else if map.isCutOff(core.id),
+            cause == .network
+                || map.hasHealthyMajority(without: core.id, where: { $0 == .verified })
         {
             note(.network)
         } else {
             symptom = nil
         }
-        yields = cause != nil && map.hasHealthyMajority { $0.isWorking }
+        yields = cause != nil && map.hasHealthyMajority(without: core.id) { $0.isWorking }
+        judgeLeader(core, map)
         summarize(map)
+    }
+
+    private mutating func judgeLeader(_ core: RaftCore, _ map: LinkMap) {
+        let former: (leader: MemberID, term: Term)? = ignored.take()
+        guard let leader = former?.term == core.term ? former?.leader : core.leader,
+            let index = position(of: leader), peers[index].isDelayed, cause == nil,
+            map.isCutOff(leader),
+            map.hasHealthyMajority(without: leader, where: { $0 == .verified })
+        else { return }
+        ignored = (leader, core.term)
     }
 
     private mutating func note(_ found: DegradedMember.Cause) {

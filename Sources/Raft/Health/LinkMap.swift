@@ -6,21 +6,22 @@ struct LinkMap {
     let peers: [PeerHealth]
     let configuration: Configuration
 
-    /// True if blocked links keep this member from a majority.
-    var isCutOff: Bool {
+    /// Whether blocked links keep a member from a majority.
+    func isCutOff(_ member: MemberID) -> Bool {
         func isBlocked(_ id: MemberID) -> Bool {
-            state(from: id, to: own) == .blocked || state(from: own, to: id) == .blocked
+            state(from: id, to: member) == .blocked || state(from: member, to: id) == .blocked
         }
-        return peers.contains { isBlocked($0.id) }
+        return peers.contains { isBlocked($0.id == member ? own : $0.id) }
             && !configuration.quorumSatisfies { id in
-                id == own || !isBlocked(id) && state(from: id, to: own) != .silent
+                id == member || !isBlocked(id) && state(from: id, to: member) != .silent
             }
     }
 
     /// Whether another voter could lead a majority of members that are not degraded, over links that meet a condition.
-    func hasHealthyMajority(where isUsable: (LinkState) -> Bool) -> Bool {
-        let healthy: [MemberID] = peers.filter { $0.report != nil && $0.report?.cause == nil }.map(
-            \.id)
+    func hasHealthyMajority(without member: MemberID, where isUsable: (LinkState) -> Bool) -> Bool {
+        var healthy: [MemberID] =
+            [own] + peers.filter { $0.report != nil && $0.report?.cause == nil }.map(\.id)
+        healthy.removeAll { $0 == member }
         return healthy.contains { leader in
             configuration.mayKeepLeading(leader)
                 && configuration.quorumSatisfies { id in

@@ -20,6 +20,10 @@ struct PeerHealth: Sendable {
     private var roundTrip: Interval = .seconds(0)
     /// The number of consecutive reports with a long round trip, and when the first arrived.
     private var slowReports: (count: Int, since: MonotonicTime) = (0, .zero)
+    /// Since when frames have kept arriving without a timely report among them; nil before the first report.
+    private var awaitsReportSince: MonotonicTime?
+    /// True if even short messages spend too long in queues, as of the last check.
+    private(set) var isDelayed: Bool = false
     /// An entry that this leader has sent, and that the peer has not received.
     private var undelivered: (index: LogIndex, since: MonotonicTime)?
 
@@ -31,7 +35,10 @@ struct PeerHealth: Sendable {
     }
 
     /// True if a round trip has been too long lately.
-    var isSlow: Bool { slowReports.count > 0 }
+    var isSlow: Bool { slowReports.count > 0 || isDelayed }
+
+    /// A peer that greets sends no reports.
+    mutating func greet(at now: MonotonicTime) { (lastSign, awaitsReportSince) = (now, nil) }
 
     mutating func receive(_ new: HealthReport, at now: MonotonicTime, _ clock: HealthClock) {
         if report?.awaitsProbe == true, !new.awaitsProbe {
@@ -43,11 +50,13 @@ struct PeerHealth: Sendable {
         roundTrip = new.echo == .zero ? .seconds(0) : now - new.echo
         if slowReports.count == 0 { slowReports.since = clock.running }
         slowReports.count = roundTrip > clock.limit ? slowReports.count + 1 : 0
+        if roundTrip <= clock.limit { awaitsReportSince = clock.running }
     }
 
     /// Forgets what may not hold for the peer's next process.
     mutating func disconnect() {
         (takesReports, lastSign, report, slowReports.count) = (false, nil, nil, 0)
+        awaitsReportSince = nil
     }
 
     /// Updates ``link``.
@@ -57,16 +66,26 @@ struct PeerHealth: Sendable {
             (report, incoming, slowReports.count) = (nil, ProbeReceiver(), 0)
         }
         incoming.check(clock)
+        checkDelay(clock)
         let new: LinkState = currentLink(clock)
         return exchange(&link, with: new) != new
     }
 
+    private mutating func checkDelay(_ clock: HealthClock) {
+        // A peer that sends nothing may be paused.
+        if awaitsReportSince != nil, clock.now - (lastFrame ?? .zero) > clock.quick * 2 {
+            awaitsReportSince = clock.running
+        }
+        isDelayed =
+            slowReports.count > 2 && clock.now - reportArrival <= clock.limit * 2
+            && clock.running - slowReports.since > clock.limit
+            || clock.running - (awaitsReportSince ?? clock.running) > clock.limit * 2
+    }
+
     private func currentLink(_ clock: HealthClock) -> LinkState {
         guard let lastFrame, clock.now - lastFrame <= clock.limit * 3 else { return .silent }
+        if isDelayed { return .blocked }
         guard let lastSign, clock.now - lastSign <= clock.limit * 2 else { return .unknown }
-        if slowReports.count > 2, clock.running - slowReports.since > clock.limit {
-            return .blocked
-        }
         let probed: LinkState = incoming.state(clock)
         return probed == .verified && roundTrip > clock.quick ? .open : probed
     }

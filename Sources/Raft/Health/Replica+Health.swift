@@ -26,6 +26,27 @@ extension Replica {
         }
     }
 
+    /// Whether to drop a message of the ``HealthMonitor/ignored`` leader: one that would restart the election timer in its term.
+    @inline(never)
+    mutating func ignores(_ message: WireMessage) -> Bool {
+        guard health.ignored?.term == core.term else { return false }
+        if case .message(.heartbeat(let heartbeat)) = message { return heartbeat.term == core.term }
+        if case .message(.commitNotice(let notice)) = message { return notice.term == core.term }
+        if case .entries(let append, _) = message { return append.term == core.term }
+        return false
+    }
+
+    /// - Throws: If a leader sends entries that differ from committed ones.
+    @inline(never)
+    mutating func checkCommittedEntries(in message: WireMessage) throws(DecodingFailure) {
+        guard case .entries(let append, let entries) = message,
+            let lost = core.lostEntry(by: append, entries)
+        else { return }
+        health.lostEntry = min(lost, health.lostEntry ?? lost)
+        throw DecodingFailure(
+            "entry \(lost) to match the local log, where it is committed", at: FrameHeader.length)
+    }
+
     /// Reports that applying waits for the disk, until the next slice.
     package mutating func awaitValues(at now: Moment) {
         if isApplying { health.applying.beginWait(at: now.monotonic) }

@@ -231,16 +231,21 @@ extension Member {
             if !isReady { foreignMembers.accepted(by: peer) }
             if takesPart { replica?.connected(peer, channel, at: now) }
         case .disconnected(let peer): if takesPart { replica?.disconnected(peer, at: now) }
-        case .refused(let peer, let refusal):
-            let advice: String = refusal.isMisplaced ? ". " + CopyGuard.advice(for: location) : ""
-            actions.append(.tell(.refused(peer, refusal.text + advice)))
-            if let peer, case .foreignCluster(let cluster) = refusal.cause {
-                perform(bootstrap { $0.called(by: peer, of: cluster) }, at: now)
-            }
-            take(refusal.cause, of: peer)
+        case .refused(let peer, let refusal): take(refusal, of: peer, at: now)
         }
     }
 
+    @inline(never)
+    private mutating func take(_ refusal: TransportRefusal, of peer: MemberID?, at now: Moment) {
+        let advice: String = refusal.isMisplaced ? ". " + CopyGuard.advice(for: location) : ""
+        actions.append(.tell(.refused(peer, refusal.text + advice)))
+        if let peer, case .foreignCluster(let cluster) = refusal.cause {
+            perform(bootstrap { $0.called(by: peer, of: cluster) }, at: now)
+        }
+        take(refusal.cause, of: peer)
+    }
+
+    @inline(__always)
     private mutating func receive(_ frame: Frame, at now: Moment) {
         do throws(DecodingFailure) {
             switch phase {

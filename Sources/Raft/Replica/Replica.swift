@@ -203,14 +203,7 @@ extension Replica {
         let (header, message) = try WireMessage.decode(frame.head, frame.tail)
         guard header.group == group else { return }
         let event = message.event(from: frame.peer)
-        if core.matched < core.commitIndex, case .entries(let append, let entries) = message,
-            let lost = core.lostEntry(by: append, entries)
-        {
-            health.lostEntry = min(lost, health.lostEntry ?? lost)
-            throw DecodingFailure(
-                "entry \(lost) to match the local log, where it is committed",
-                at: FrameHeader.length)
-        }
+        if core.matched < core.commitIndex { try checkCommittedEntries(in: message) }
         if let event, let expected = core.objection(to: event) {
             throw DecodingFailure(expected, at: FrameHeader.length)
         }
@@ -220,6 +213,7 @@ extension Replica {
             keeping: options.core.electionTimeoutMaximum)
         hear(header, from: frame.peer)
         health.heard(frame, takesReports: header.takesHealthReports, at: now.monotonic)
+        if health.ignored?.leader == frame.peer, ignores(message) { return }
         // There may be room for one answer only. Where a leader is known the other one would be a refusal.
         let isDismissedFirst = core.leader != nil
         if isDismissedFirst, case .message(.preVoteRequest) = message {

@@ -16,6 +16,8 @@ final class RuleChecker {
     private(set) var originIndex = LogIndex.zero
     /// The incarnation in which the member was last asked to shut down.
     private var stoppedLife: Int?
+    /// A follower may drop the heartbeats of a throttled leader. One binds it if it restarts its timer or replies.
+    private var unansweredHeartbeat: (leader: MemberID, term: Term, time: MonotonicTime)?
 
     init(_ id: MemberID, options: CoreOptions, docket: Docket) {
         (self.id, self.options, self.docket) = (id, options, docket)
@@ -27,6 +29,7 @@ final class RuleChecker {
     func began(_ member: SimulatedMember, at origin: Origin, _ now: MonotonicTime) {
         originIndex = origin.last.index
         snapshots.beganServing()
+        unansweredHeartbeat = nil
         elections = ElectionChecker(id, options: options, at: now, docket: docket)
         reads = ReadIndexChecker(id, docket: docket)
         guard stoppedLife == member.life else { return }
@@ -37,7 +40,10 @@ final class RuleChecker {
 
     func askedToStop(_ member: SimulatedMember) { stoppedLife = member.life }
 
-    func disconnected(from peer: MemberID) { elections.disconnected(from: peer) }
+    func disconnected(from peer: MemberID) {
+        unansweredHeartbeat = nil
+        elections.disconnected(from: peer)
+    }
 
     /// Hands a frame to the member, and checks how the member reacts.
     func deliver(_ frame: Frame, to member: SimulatedMember, at moment: Moment) {
@@ -53,9 +59,11 @@ final class RuleChecker {
         else { return deliver() }
         let (peer, now) = (frame.peer, moment.monotonic)
         if case .message(.heartbeat(let heartbeat)) = message {
+            let timer: MonotonicTime? = member.replica?.core.deadline
             deliver()
             guard member.standing?.term == heartbeat.term else { return }
-            elections.acceptedHeartbeat(from: peer, in: heartbeat.term, at: now)
+            unansweredHeartbeat = (peer, heartbeat.term, now)
+            if member.replica?.core.deadline != timer { acceptHeartbeat() }
         } else if case .message(.heartbeatReply(let reply)) = message {
             reads.received(reply, from: peer)
             deliver()
@@ -73,6 +81,11 @@ final class RuleChecker {
         } else {
             deliver()
         }
+    }
+
+    private func acceptHeartbeat() {
+        guard let (leader, term, time) = unansweredHeartbeat.take() else { return }
+        elections.acceptedHeartbeat(from: leader, in: term, at: time)
     }
 
     /// Whether a frame is worth decoding.
@@ -97,7 +110,9 @@ final class RuleChecker {
         case .preVoteReply(let reply): if reply.isGranted { elections.grantedPreVote(to: peer) }
         case .preVoteRequest:
             if let core = member.replica?.core { elections.startedPreVote(core, at: now) }
-        case .voteRefused, .appendRejected, .heartbeatReply, .commitNotice, .readIndexRequest,
+        case .heartbeatReply(let reply):
+            if reply.round > 0, unansweredHeartbeat?.term == reply.term { acceptHeartbeat() }
+        case .voteRefused, .appendRejected, .commitNotice, .readIndexRequest,
             .transferRequest, .timeoutNow:
             break
         }

@@ -15,4 +15,9 @@ import Testing
     func `a group does not evict for the limit of a replica that has missed a move`(seed: String) {
         #expect(ShardedRun.main(["replay", seed, "--profile", "careless"]) == 0)
     }
+
+    @Test(.long, arguments: ["1", "935012", "935024", "935066"])
+    func `the queued heartbeats of a throttled leader do not prevent an election`(seed: String) {
+        #expect(ShardedRun.main(["replay", seed]) == 0)
+    }
 }
