@@ -26,6 +26,7 @@ package final class BackEnd {
     private let exports: Exports
     private let runner: RequestRunner
     private var notices: NoticeReceiver
+    private lazy var eventListeners: EventListeners = EventListeners(self)
     let admission: WriteAdmission
     let locks: LockQueue
     /// Set if the back end can serve slots of a sharded cluster.
@@ -234,9 +235,7 @@ package final class BackEnd {
     private func restartEvents(from store: borrowing KVStore) {
         while store.news.takeChanges() != nil {}
         store.news.isWatched = true
-        store.news.hasEventListeners = { [weak self] in
-            self?.pubSub.wantsKeyEvents == true || self?.service?.relaysKeyEvents == true
-        }
+        store.news.hasEventListeners = { [weak eventListeners] in eventListeners?.exist == true }
         store.report(activeVersion: member.view.machineVersion)
         pubSub.publish([])
         watchers.restartHistory()

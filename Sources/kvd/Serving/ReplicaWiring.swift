@@ -32,8 +32,9 @@ final class ReplicaWiring: @unchecked Sendable {
         in process: Process
     ) {
         (self.node, self.backEnd, self.group, self.process) = (node, backEnd, group, process)
-        node.watch { [weak self] store, context in
-            self?.backEnd.applied(store, at: context.appliedIndex)
+        // A weak reference would slow every entry. The node releases its watchers when it stops.
+        node.watch { [self] store, context in
+            self.backEnd.applied(store, at: context.appliedIndex)
         }
         node.observeContainment { [weak self] in self?.observe($0) }
         node.observeHealth { [weak self] in self?.observe($0) }
