@@ -13,7 +13,8 @@ let common: [SwiftSetting] =
         .enableUpcomingFeature("InternalImportsByDefault"),
         .enableUpcomingFeature("MemberImportVisibility"),
         // Enough for backtraces and profiles. Full debug information takes a fifth of the code generation time.
-        .unsafeFlags(["-gline-tables-only"], .when(configuration: .release)),
+        // SwiftPM appends `-g`, which would override the flag in the driver.
+        .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)),
         // Every batch parses its whole module again, so fewer and larger batches halve the time of a debug build.
         .unsafeFlags(["-driver-batch-size-limit", "100"], .when(configuration: .debug)),
     ] + (isCI ? [.treatAllWarnings(as: .error)] : [])
