@@ -38,6 +38,7 @@ package struct CommandSpec: Sendable {
     var recordsOwnChangesFrom: StoreFeature?
     /// Whether the command pauses between its arguments, although it cannot be split into smaller commands.
     var pausesBetweenArguments: Bool = false
+    var hasCostlyLookups: Bool = false
     package private(set) var keySpecs: [KeySpec] {
         didSet { hasOnlyFirstKey = keySpecs.areOnlyFirstKey }
     }
@@ -290,6 +291,9 @@ extension CommandSpec {
     func notifying(variants: [EventVariant: [String]]) -> CommandSpec {
         changing { $0.events.variants = variants }
     }
+
+    /// For a command whose elements cost a script more steps: see ``ScriptCosts/surcharge(_:)``.
+    var withCostlyLookups: CommandSpec { changing { $0.hasCostlyLookups = true } }
 
     /// For a command that replaces a key's value whatever its type.
     var overwriting: CommandSpec { changing { $0.events.replacement = .overwrites } }

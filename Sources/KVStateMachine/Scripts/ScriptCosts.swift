@@ -11,6 +11,8 @@ struct ScriptCosts {
     /// For one step of a command that runs in slices.
     let longRead: Int
     let longWrite: Int
+    /// In addition, for each element that a command looks up by its position or combines with those of other sorted sets.
+    fileprivate let lookup: Int
     /// For an element that a command passes in a search.
     let element: Int
     /// For an element of a reply.
@@ -22,16 +24,21 @@ struct ScriptCosts {
     /// Before ``StoreFeature/scriptSettings``.
     static var original: ScriptCosts {
         ScriptCosts(
-            call: 300, argumentBlock: 8, writeShare: 100, longRead: 10, longWrite: 300, element: 8,
+            call: 300, argumentBlock: 8, writeShare: 100, longRead: 10, longWrite: 300, lookup: 0,
+            element: 8,
             item: 100, replyBytesPerStep: 4, maximumItems: 1 << 18)
     }
 
     /// `Benchmarks/script_speed.py` compares these with the time that the commands take.
     static var measured: ScriptCosts {
         ScriptCosts(
-            call: 100, argumentBlock: 1, writeShare: 15, longRead: 10, longWrite: 160, element: 8,
+            call: 100, argumentBlock: 1, writeShare: 15, longRead: 10, longWrite: 160, lookup: 100,
+            element: 8,
             item: 40, replyBytesPerStep: 32, maximumItems: .max)
     }
+
+    /// What a command costs in addition, once, and for each element that it returns or stores.
+    func surcharge(_ command: CommandID) -> Int { command.spec.hasCostlyLookups ? lookup : 0 }
 
     func write(_ command: CommandID) -> Int { command.spec.group.writeSteps * writeShare / 100 }
 }

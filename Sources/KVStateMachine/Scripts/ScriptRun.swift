@@ -20,6 +20,8 @@ struct ScriptRun: StoreWork {
     /// Checked for every command. Looking at the work itself would copy it.
     private var hasWork: Bool = false
     private var isReading = false
+    /// See ``ScriptCosts/surcharge(_:)``.
+    private var surcharge: Int = 0
     /// The command that the script has called, while it waits for its values.
     private var waiting: KVCommand?
     /// Set in a transaction across groups.
@@ -80,7 +82,7 @@ struct ScriptRun: StoreWork {
                 steps -= max(Self.stepsOfPart - left, store.lookups.takeHandledSteps())
                 machine.lua.charge(
                     (Self.stepsOfPart - left)
-                        * (isReading ? costs.longRead : costs.longWrite))
+                        * (isReading ? costs.longRead : costs.longWrite + surcharge))
                 if let reply { answer(reply, store.semantics) } else { self.work = work }
                 continue
             }
@@ -91,6 +93,7 @@ struct ScriptRun: StoreWork {
             }
             switch machine.lua.run(steps: min(steps, 1 << 32) * Self.stepsOfMicrosecond) {
             case .call(let words):
+                surcharge = 0
                 do throws(KVError) {
                     if let reply = try call(words, on: &store) { answer(reply, store.semantics) }
                 } catch {
@@ -138,7 +141,8 @@ struct ScriptRun: StoreWork {
         if case .integer(let number) = reply { return machine.lua.answer(.integer(number)) }
         if case .error(let error) = reply, error.isOwnLimit { machine.lua.noteLimit(error.text) }
         let count = reply.itemCount
-        machine.lua.charge(count * costs.item + reply.valueBytes / costs.replyBytesPerStep)
+        machine.lua.charge(
+            count * (costs.item + surcharge) + reply.valueBytes / costs.replyBytesPerStep)
         let given = semantics.worded(
             count > costs.maximumItems ? .error(isReading ? .replyTooLarge : .replyGone) : reply)
         machine.lua.answer(LuaReply(given, isRESP3: machine.lua.protocolVersion == 3, semantics))
@@ -253,6 +257,8 @@ struct ScriptRun: StoreWork {
                 command.kind == .read ? ScriptCosts.original.call : command.spec.group.writeSteps
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
+        surcharge = costs.surcharge(command)
+        if surcharge > 0 { machine.lua.charge(surcharge) }
         command.database = database
         var encoded: KVCommand = try KVCommand(command, words, version: store.version)
         if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }

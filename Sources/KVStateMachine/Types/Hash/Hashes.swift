@@ -126,7 +126,7 @@ enum HashCommands: CommandFamily {
             complexity: "O(N) where N is the number of fields asked for.", from: .collections,
             check: RandomOptions.check
         ) { keyspace, call throws(KVError) in try RandomElements.choose(&call, .hash, in: keyspace)
-        }.withTips(.varies),
+        }.withTips(.varies).withCostlyLookups,
     ]
 
     /// For a command whose answer has an element for each argument behind the key.

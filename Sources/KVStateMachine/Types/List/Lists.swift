@@ -55,7 +55,7 @@ enum ListCommands: CommandFamily {
             let elements = try keyspace.elements(of: key, .list)
             guard let place = elements.place(index) else { return .reply(.null) }
             return .value(elements.element(at: place).name)
-        },
+        }.withCostlyLookups,
         .write(
             69, "lset", 4, .denyoom, .list, since: "1.0.0",
             "Replace the element at an index of a list", syntax: "key index element",

@@ -72,7 +72,7 @@ enum SetCommands: CommandFamily {
             complexity: "O(N) where N is the number of members asked for.", from: .collections,
             check: RandomOptions.check
         ) { keyspace, call throws(KVError) in try RandomElements.choose(&call, .set, in: keyspace) }
-        .withTips(.varies),
+        .withTips(.varies).withCostlyLookups,
         .write(
             88, "smove", 4, .fast, .set, since: "1.0.0", "Move a member to another set",
             syntax: "source destination member",

@@ -96,7 +96,7 @@ enum SortedSetOperationCommands: CommandFamily {
                 operation, options.keys, weights: options.weights, options.aggregate, for: call,
                 in: keyspace)
             return StoredCombination(target: target, combination: combination)
-        }
+        }.withCostlyLookups
     }
 
     private static func combine(

@@ -87,7 +87,7 @@ enum SortedSetCommands: CommandFamily {
             check: RandomOptions.check
         ) { keyspace, call throws(KVError) in
             try RandomElements.choose(&call, .sortedSet, in: keyspace)
-        }.withTips(.varies),
+        }.withTips(.varies).withCostlyLookups,
     ]
 
     private static func rank(
