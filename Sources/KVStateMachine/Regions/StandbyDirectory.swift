@@ -111,7 +111,7 @@ final class StandbyDirectory: Codable {
             .leader, .replicaVotes,
             .nodeOffline, .prepareCopy:
             true
-        case .enable, .groupRemoved, .startMove, .finishMove, .pause, .repair: false
+        case .enable, .groupRemoved, .startMove, .finishMove, .pause, .pauseFor, .repair: false
         }
     }
 }

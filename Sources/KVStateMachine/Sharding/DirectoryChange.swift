@@ -31,6 +31,9 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
     case repair(RepairPlan)
     /// For a standby: creates the groups into which it is about to copy those of its primary.
     case prepareCopy([GroupNumber])
+    /// A pause that counts from its entry. A node's estimate of cluster time can be far ahead, after it has followed a
+    /// leader with a wrong clock whose entries were never committed.
+    case pauseFor(milliseconds: UInt32)
 
     /// The first machine version that has the change.
     var version: MachineVersion {
@@ -40,6 +43,7 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
             StoreFeature.sharding.version
         case .replicaVotes, .nodeOffline, .repair: StoreFeature.selfHealing.version
         case .prepareCopy: StoreFeature.regions.version
+        case .pauseFor: StoreFeature.release4Commands.version
         }
     }
 }
@@ -74,6 +78,7 @@ package struct ClusterPlan: Codable, Equatable, Sendable {
 extension ClusterMap {
     /// Applies a change at a cluster time, which becomes the start time of the groups that it creates.
     mutating func apply(_ change: DirectoryChange, at now: Int64) -> Bool {
+        if case .pauseFor(let time) = change { return apply(.pause(until: now &+ Int64(time))) }
         let last: GroupNumber = lastGroup
         guard apply(change) else { return false }
         let isPlan: Bool = if case .plan = change { true } else { false }
@@ -87,7 +92,7 @@ extension ClusterMap {
     /// - Returns: False if the change does not apply. The map is then unchanged.
     package mutating func apply(_ change: DirectoryChange) -> Bool {
         switch change {
-        case .enable, .prepareCopy: return false
+        case .enable, .prepareCopy, .pauseFor: return false
         case .restore(let id): return restore(in: id)
         case .node(let id, let zone):
             var node: Node = node(id) ?? Node(id: id, zone: zone)

@@ -59,7 +59,7 @@ enum ShardedLog: String, CaseIterable {
         ).map(RepairPlan.Part.init)
         let changes: [DirectoryChange] = [
             .replicaVotes(group: 1, member: nodeID(2), term: 2, plan: map.planNumber),
-            .nodeOffline(nodeID(1), true),
+            .nodeOffline(nodeID(1), true), .pause(until: 9), .pauseFor(milliseconds: 0),
             .repair(RepairPlan(for: map.groups[0], in: map, on: [nodeID(2)], parts: parts)),
         ]
         for change in changes { try directory.require(KVCommand(change)) }

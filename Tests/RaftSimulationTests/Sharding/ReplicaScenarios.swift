@@ -221,6 +221,26 @@ struct ReplicaScenarios {
         try script.run { cluster.groups.slots[script.source]?.barrier == nil }
     }
 
+    @Test("a pause of moves counts from its log entry, and not from the time on the client's node")
+    func pauseInLogTime() throws {
+        var (settings, profile) = (ClusterSettings(), SimulationProfile())
+        (settings.groupCount, profile.network.delay) = (
+            2, Delay(.milliseconds(5), .milliseconds(6))
+        )
+        let cluster = ShardedCluster(settings, profile)
+        cluster.directory.start()
+        try #require(SettlementChecker(cluster: cluster).settle())
+        var length: Int64?
+        cluster.onCommit = { _, store in
+            guard length == nil, let end = store.clusterMap?.pausedUntil, end > 0 else { return }
+            length = end - store.clusterTime.milliseconds
+        }
+        cluster.callUntilServed(
+            [["KV.GROUP", "PAUSE", "1000"]],
+            through: cluster.nodeIDs.first { $0 != cluster.directory.leader })
+        #expect(length == 1000)
+    }
+
     @Test("a dead node's replicas are rebuilt, two at a time")
     func boundedHealing() throws {
         var (settings, profile) = (ClusterSettings(), SimulationProfile())

@@ -66,9 +66,11 @@ final class GroupAdmin {
         case .pause(let milliseconds):
             refresh { admin, _ in
                 guard admin.map != nil else { return ticket.refuse(Self.notSharded) }
-                admin.propose(
-                    .pause(until: admin.member.clusterTime + milliseconds), answering: .ok, ticket
-                ) {}
+                let change: DirectoryChange =
+                    admin.member.view.supports(StoreFeature.release4Commands.version)
+                    ? .pauseFor(milliseconds: UInt32(clamping: milliseconds))
+                    : .pause(until: admin.member.clusterTime + milliseconds)
+                admin.propose(change, answering: .ok, ticket) {}
             }
         case .change(let change, let options): measure(for: change, options, ticket)
         case .publish(let scope, let reply):

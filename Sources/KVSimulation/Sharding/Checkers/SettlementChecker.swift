@@ -14,9 +14,8 @@ struct SettlementChecker {
     /// Runs the cluster until it has settled, and reports a violation if it does not.
     @discardableResult
     func settle(within time: Interval = .seconds(60)) -> Bool {
-        for step in 0...time.nanoseconds / 100_000_000 where !cluster.scheduler.isOver {
+        for _ in 0...time.nanoseconds / 100_000_000 where !cluster.scheduler.isOver {
             guard unfinishedWork != nil else { return true }
-            if step == 100 { endFrozenPause() }
             cluster.scheduler.run(for: .milliseconds(100))
         }
         guard !cluster.scheduler.isOver else { return false }
@@ -24,15 +23,6 @@ struct SettlementChecker {
             "a healed cluster settles", found: unfinishedWork ?? "",
             expected: "the plan is carried out within \(time.nanoseconds / 1_000_000) ms")
         return false
-    }
-
-    /// Ends a pause of moves that cannot expire, because cluster time stands still until the wall clocks have caught up.
-    private func endFrozenPause() {
-        guard let end = cluster.groups.map?.pausedUntil,
-            let leader = cluster.leader(of: .directory),
-            leader.calls.clusterTime.milliseconds < end
-        else { return }
-        cluster.callUntilServed([["KV.GROUP", "PAUSE", "0"]], through: leader.nodeID)
     }
 
     /// Runs a read on the committed state of the group that owns its key, which is the command's first argument.

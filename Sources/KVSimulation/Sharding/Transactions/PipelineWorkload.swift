@@ -57,8 +57,13 @@ final class PipelineWorkload: FeatureClient {
     }
 
     private func check(_ sequence: [Effect]) {
-        guard isOrderPromised else { return }
-        sequences.append(sequence)
+        if isOrderPromised {
+            sequences.append(sequence)
+        } else {
+            for key in Set(sequence.compactMap(\.first?.key)).sorted() {
+                sequences.append(sequence.filter { $0.first?.key == key })
+            }
+        }
         var rest: [[Effect]] = sequences
         func mayBeNext(_ effect: Effect) -> Bool {
             effect.allSatisfy { own in
