@@ -17,6 +17,7 @@ final class RegionRun {
     /// Each forced promotion begins a new period.
     private var periods: [RegionClients] = []
     private var random: SplitMix64
+    private var table: CommandTableClient?
 
     init(on hosts: SimulatedCluster<KVStore>, _ schedule: [DatedFault]) {
         (scheduler, profile) = (hosts.scheduler, hosts.profile)
@@ -54,6 +55,7 @@ final class RegionRun {
         start()
         run(for: profile.duration) { false }
         scheduler.log("all faults end")
+        table?.isActive = false
         for fault in faults where !scheduler.isOver { fault.end() }
         settle()
         for (index, period) in periods.enumerated() { period.check(after: periods[..<index]) }
@@ -80,6 +82,14 @@ final class RegionRun {
         }
         beginPeriod(on: regions[0])
         periods[0].use(regions)
+        if profile.has(.commandTable) {
+            table = CommandTableClient(first, random: random.split("table"))
+            // A forced promotion may lose writes, so the comparison ends there.
+            table?.clusters = { [unowned self] in
+                periods[0].regions.count == 2 && periods.count == 1 ? regions.map(\.cluster) : []
+            }
+            table?.start()
+        }
         for fault in faults { fault.start(for: profile.duration) }
         admin.start(for: profile.duration)
     }
@@ -141,7 +151,10 @@ final class RegionRun {
         run(for: .seconds(1)) { false }
         guard SettlementChecker(cluster: primary.cluster).settle(within: profile.settlingTime)
         else { return }
+        let isCompared: Bool = table?.clusters().isEmpty == false
+        table?.clusters = { isCompared ? [primary.cluster] : [] }
         periods.last?.finish(on: primary)
+        if isCompared { table?.finish(hasAllEvents: false) }
         for fault in faults { fault.link.latency = 20 }
 
         let ends: [(group: GroupNumber, index: Int)] = Region.groupsWithData(
@@ -179,6 +192,7 @@ final class RegionRun {
             ("unfit_standbys", admin.isStandbyUnfit ? 1 : 0),
         ]
         result.totals += result.points
+        table?.report(in: &result)
         return result
     }
 }

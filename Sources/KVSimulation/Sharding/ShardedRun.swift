@@ -34,6 +34,9 @@ package final class ShardedRun {
     private let lateSteps: LateSteps
     private let volumes: VolumeMistakes
     private var random: SplitMix64
+    private lazy var table: CommandTableClient? =
+        profile.has(.commandTable)
+        ? CommandTableClient(cluster, random: random.split("table")) : nil
     private lazy var clients: [FeatureClient] =
         Feature.allCases.filter(profile.has).compactMap(makeClient)
         + (profile.has(.backups)
@@ -88,7 +91,9 @@ package final class ShardedRun {
             if profile.has(.eviction) { liftMemoryLimit() }
             for client in clients { client.finish() }
             workloads.finish()
-            if profile.has(.smallDisks) {
+            if let table {
+                table.finish(hasAllEvents: isCalm)
+            } else if profile.has(.smallDisks) {
                 FullDiskDrill(cluster: cluster).run()
             } else if profile.has(.selfHealing) {
                 DeadNodeDrill(cluster: cluster).run(killing: [random.one(of: cluster.nodeIDs)])
@@ -121,14 +126,28 @@ package final class ShardedRun {
             for client in clients { client.observe(store, of: group) }
         }
         for client in clients { client.start() }
+        table?.start()
+        if table != nil, profile.versions.count > 1 { planRollingUpgrade() }
         admin.start()
         if profile.has(.unmountedVolumes) { volumes.start() }
+    }
+
+    private func planRollingUpgrade() {
+        cluster.directory.plan(
+            cluster.directory.hosts.map { host in
+                DatedFault(
+                    at: .milliseconds(500 + random.next(below: 2500)),
+                    .upgrade(
+                        .member(host.id), by: Int64(profile.versions.count),
+                        downFor: .milliseconds(20)))
+            })
     }
 
     private func heal() {
         cluster.scheduler.log("all faults end")
         (admin.isActive, lateSteps.isActive, aimedFaults.isActive) = (false, false, false)
         for client in clients { client.isActive = false }
+        table?.isActive = false
         volumes.end()
         cluster.directory.endFaults()
         workloads.stop()
@@ -167,6 +186,7 @@ package final class ShardedRun {
         result.points +=
             [("moveAborted", groups.abortedCount)]
             + marks.map { ("\($0)", report.marks[$0.rawValue]) }
+        table?.report(in: &result)
         return result
     }
 }

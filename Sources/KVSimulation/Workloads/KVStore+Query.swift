@@ -41,7 +41,8 @@ extension Value {
                 Value(KVReply.variant(of: items, grouping, isRESP3: false) ?? .array(items))
             case .error(let error): .error(String(decoding: error.text, as: UTF8.self))
             case .null, .noArray, .unmet: .null
-            case .ok, .type, .double, .published, .boolean: .simpleString("\(reply)")
+            case .type(let type): .simpleString(type.name)
+            case .ok, .double, .published, .boolean: .simpleString("\(reply)")
             }
     }
 }

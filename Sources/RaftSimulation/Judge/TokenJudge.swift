@@ -24,6 +24,8 @@ struct TokenJudge {
         let begin: ClusterTime
         /// By the table's own count.
         let byteCount: Int
+        /// False if the reply was too long to keep.
+        let isKept: Bool
     }
 
     /// For how long no token makes room for another, in milliseconds.
@@ -101,8 +103,10 @@ struct TokenJudge {
         _ record: Record, _ known: Use?, _ now: ClusterTime
     ) -> RecordOutcome {
         if let known {
-            return known.command == record.command
-                ? .repeated(known.index) : .refused(.rejected(.tokenMismatch))
+            guard known.command == record.command else {
+                return .refused(.rejected(.tokenMismatch))
+            }
+            return known.isKept ? .repeated(known.index) : .refused(.executed(at: known.index))
         }
         // How long the reply will be is not known yet.
         let needed = Self.byteCount(of: CommandToken.lengths.upperBound, SessionModel.replyBytes)
@@ -123,7 +127,8 @@ struct TokenJudge {
         let reply = record.size <= SessionModel.replyBytes ? record.size : 0
         let use = Use(
             command: record.command, digest: record.digest, index: entry.index, begin: entry.time,
-            byteCount: Self.byteCount(of: token.count, reply))
+            byteCount: Self.byteCount(of: token.count, reply),
+            isKept: record.size <= SessionModel.replyBytes)
         uses[token] = use
         ends.insert((token, end), at: ends.lastIndex { $0.end <= end }.map { $0 + 1 } ?? 0)
         byteCount += use.byteCount

@@ -9,7 +9,7 @@ internal import RaftSimulation
 final class ClientConnection {
     let node: MemberID
     private(set) var isOpen: Bool = true
-    /// Called for each event of `KV.WATCH` and each invalidation, and when the connection has ended.
+    /// Called for each event of `KV.WATCH`, each invalidation and each message for a pattern, and when the connection has ended.
     var onEvent: ((Value) -> Void)?
     var onClose: (() -> Void)?
 
@@ -90,7 +90,7 @@ final class ClientConnection {
     }
 
     private func receive(_ value: Value) {
-        if let onEvent, ["change", "invalidate"].contains(value[position: 0].text) {
+        if let onEvent, ["change", "invalidate", "pmessage"].contains(value[position: 0].text) {
             return onEvent(value)
         }
         guard let count = pending?.count else {

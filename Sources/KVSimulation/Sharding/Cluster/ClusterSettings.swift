@@ -50,6 +50,9 @@ struct ClusterSettings {
             settings.moves.byteCount = max(settings.moves.byteCount, 20_000)
             settings.moves.chunkBytes = max(settings.moves.chunkBytes, 2000)
         }
+        if profile.has(.commandTable) {
+            settings.moves.chunkBytes = max(settings.moves.chunkBytes, 2000)
+        }
         if profile.has(.selfHealing) {
             settings.replaceAfter = .milliseconds(random.one(of: [300, 1000, 2000]))
             settings.rebalancesAutomatically = random.isOne(in: 3)

@@ -31,6 +31,8 @@ enum Hazard: String, CaseIterable {
     case selfHealing = "self-healing"
     /// Another cluster follows this one, and an operator changes their roles.
     case secondRegion = "second region"
+    /// A client sends commands of the whole command table.
+    case commandTable = "command table"
 }
 
 extension NamedProfile {
@@ -61,7 +63,17 @@ extension NamedProfile {
         let regions: NamedProfile = NamedProfile(
             "regions", summary: "a primary and a standby, with switches and promotions"
         ) { .region(seed: $0) }
-        return [sharded, features, careless, transactions, regions]
+        let commands: NamedProfile = NamedProfile(
+            "commands", summary: "every command, compared with a store without faults"
+        ) { .commands(seed: $0) }
+        let standbyCommands: NamedProfile = NamedProfile(
+            "standby-commands", summary: "like regions, with every command"
+        ) { seed in
+            var profile: SimulationProfile = .region(seed: seed)
+            profile.add(.commandTable)
+            return profile
+        }
+        return [sharded, features, careless, transactions, regions, commands, standbyCommands]
     }
 }
 
@@ -124,6 +136,25 @@ extension SimulationProfile {
         // Only the newest machine version ships its log.
         profile.versions.count = SimulationProfile().versions.count
         profile.faults.rates.removeAll { $0.kind == .upgrade }
+        return profile
+    }
+
+    /// Like `transactions`, but most calls come from a ``CommandTableClient``.
+    fileprivate static func commands(seed: UInt64) -> SimulationProfile {
+        var random: SplitMix64 = SplitMix64(seed: seed).split("commands")
+        let drawn: SimulationProfile = .nodes(
+            seed: seed, isSharded: random.isOne(in: 3) ? nil : true)
+        var profile: SimulationProfile = drawn
+        profile.focusOnTransactions(random.split("focus"))
+        profile.features.removeAll(where: [Feature.coldValues, .eviction].map(\.rawValue).contains)
+        if drawn.has(.coldValues) { profile.features.append(Feature.coldValues.rawValue) }
+        (profile.valueFiles, profile.faults, profile.versions) = (
+            drawn.valueFiles, drawn.faults, drawn.versions
+        )
+        // The run has one rolling upgrade instead, so that it ends at the version of the reference store.
+        profile.faults.rates.removeAll { $0.kind == .upgrade }
+        (profile.duration, profile.clients.count) = (.seconds(8), 2)
+        profile.add(.commandTable)
         return profile
     }
 

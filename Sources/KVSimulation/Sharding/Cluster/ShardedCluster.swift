@@ -92,6 +92,17 @@ final class ShardedCluster {
         }
     }
 
+    /// False while a node may refuse or execute commands by the rules of an earlier machine version.
+    var isUpgraded: Bool {
+        directory.profile.versions.count <= 1
+            || nodeIDs.allSatisfy(acceptsAnyKeys)
+                && ([.directory] + (groups.map?.groups.map(\.id) ?? [])).flatMap(replicas)
+                    .allSatisfy {
+                        $0.appliedIndex == .zero
+                            || $0.status.machineVersion == KVStore.machineVersions.upperBound
+                    }
+    }
+
     private func startProcess(on id: MemberID) -> DirectoryServer? {
         guard let process = host(id)?.process else { return nil }
         let node: NodeProcess = NodeProcess(

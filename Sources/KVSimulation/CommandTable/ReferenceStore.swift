@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import RESP
+internal import Raft
+internal import RaftSimulation
+
+/// One unsharded member without faults, in a virtual time of its own.
+final class ReferenceStore {
+    private let cluster: ShardedCluster
+    private let connection: ClientConnection
+
+    init() {
+        var profile: SimulationProfile = SimulationProfile()
+        (profile.members, profile.member.applySteps) = (1, 1 << 20)
+        cluster = ShardedCluster(ClusterSettings(), profile)
+        cluster.directory.start()
+        cluster.callUntilServed([["SET", "started", "1"]])
+        connection = ClientConnection(to: cluster.nodeIDs[0], kind: .proxy, in: cluster)
+    }
+
+    var failure: SimulationFailure? { cluster.directory.failure }
+
+    @discardableResult
+    func call(_ commands: [[String]]) -> [Value] { cluster.call(commands, on: connection) }
+
+    /// Reads the state directly, which costs less than a call.
+    func query(_ command: [String]) -> Value { SettlementChecker(cluster: cluster).query(command) }
+
+    func type(of key: String) -> String { query(["TYPE", key]).outline }
+
+    /// - Returns: The subscriber's connection.
+    func subscribe(_ commands: [[String]], _ receive: @escaping (Value) -> Void) -> ClientConnection
+    {
+        let subscriber: ClientConnection = ClientConnection(
+            to: connection.node, kind: .proxy, in: cluster)
+        subscriber.onEvent = receive
+        cluster.call(commands, on: subscriber)
+        return subscriber
+    }
+
+    /// Lets the last messages arrive.
+    func drain() { cluster.scheduler.run(for: .milliseconds(100)) }
+}
