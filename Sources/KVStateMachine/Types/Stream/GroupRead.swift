@@ -157,7 +157,10 @@ struct GroupRead: LongWork {
     }
 
     private var newClaim: IdleEntryClaim? {
-        minimumIdle.map { IdleEntryClaim(minimumIdle: $0, count: count) }
+        minimumIdle.map {
+            IdleEntryClaim(
+                minimumIdle: $0 == 0 && semantics.has(.release4Replies) ? nil : $0, count: count)
+        }
     }
 
     /// Continues with the `CLAIM` option, which does not apply to a read of the consumer's own pending entries.

@@ -5,7 +5,8 @@
 /// All entries are selected before any is transferred. A transferred entry moves within the idle index, and could otherwise be
 /// found a second time.
 struct IdleEntryClaim {
-    private let minimumIdle: Int64
+    /// nil to claim all entries, also those that a group with a later time has delivered.
+    private let minimumIdle: Int64?
     private let count: Int
     /// The number of pending entries that this command has added to a new idle index.
     private var indexed: Int = 0
@@ -14,7 +15,7 @@ struct IdleEntryClaim {
     /// One for each entry that has been transferred.
     private(set) var replies: [KVReply] = []
 
-    init(minimumIdle: Int64, count: Int) {
+    init(minimumIdle: Int64?, count: Int) {
         self.minimumIdle = minimumIdle
         self.count = count
     }
@@ -61,7 +62,8 @@ struct IdleEntryClaim {
             else { preconditionFailure("the selected entry \(id) is no longer pending") }
             steps -= 1 + Semantics.current.steps(forBytes: entry.bytes.count)
             replies.append(
-                KVReply(entry.entry).withClaimFields(idle: now - old.reportedTime, count: old.count)
+                KVReply(entry.entry).withClaimFields(
+                    idle: max(0, now - old.reportedTime), count: old.count)
             )
             tree.setDelivery(
                 of: id, to: group, Delivery(consumer: consumer, time: now, count: old.count.oneMore)
@@ -78,7 +80,7 @@ struct IdleEntryClaim {
         while selected.count < count {
             guard steps > 0 else { return false }
             let idle: Range<Int> = tree.elements.idleEntries(
-                of: group, deliveredThrough: now - minimumIdle)
+                of: group, deliveredThrough: minimumIdle.map { now - $0 } ?? .max)
             guard let place = idle.dropFirst(selected.count).first else { return true }
             steps -= 1
             let id: EntryID = tree.elements.element(at: place).entryID
