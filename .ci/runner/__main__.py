@@ -67,10 +67,8 @@ def run(
     numbers = itertools.count(1)
 
     def finished(job: Job, result: Result) -> None:
-        if subject.has_changed(job):
+        if subject.has_changed(job) and not result.outcome.is_failure:
             report.say(f"The inputs of {job.name} have changed, so its result is not saved.")
-            if result.outcome.is_failure:
-                results[job.name] = result
         else:
             store.save(job, result)
             results[job.name] = result
@@ -111,7 +109,7 @@ def main(options: argparse.Namespace) -> int:
     carried = [test for word in options.carry for test in plan.matching(declared, word)]
     for job in jobs:
         if job.test in carried:
-            store.carry(job)
+            store.carry(job, subject.script(job))
     report.say(f"{options.tier} tier on {subject.name}")
     pending = [] if options.status else unfinished(jobs, store) if options.resume else jobs
     fresh = run(pending, subject, store, options) if pending else {}

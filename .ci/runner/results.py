@@ -40,6 +40,8 @@ class Result:
     cpu_seconds: float = 0
     #: The name of the subject that the job has run on.
     commit: str = ""
+    #: A digest of the test's declaration and script.
+    script: str = ""
     finished: float = field(default_factory=time.time)
     #: True if it counts on request, although the binaries or inputs have changed since.
     is_carried: bool = False
@@ -68,6 +70,19 @@ def classify(job: Job, code: int, output: str) -> tuple[Outcome, str]:
     return Outcome.PASS, ""
 
 
+def _read(path: Path) -> list[Result]:
+    rows = json.loads(path.read_text()) if path.exists() else []
+    return [Result(**row | {"outcome": Outcome(row["outcome"])}) for row in rows]
+
+
+def _standing(attempts: list[Result]) -> Result | None:
+    """The result that counts. A failure stands until the job passes with the same seed."""
+    by_seed = {result.seed: result for result in attempts if result.outcome != Outcome.SKIP}
+    ran = sorted(by_seed.values(), key=lambda result: result.finished)
+    candidates = [result for result in ran if result.outcome.is_failure] or ran or attempts
+    return candidates[-1] if candidates else None
+
+
 class Store:
     """The results of one tier. Each job has a folder for each key of its binaries and inputs."""
 
@@ -83,29 +98,21 @@ class Store:
         return self._path(job, f".{job.seed}")
 
     def attempts(self, job: Job) -> list[Result]:
-        path = self._path(job, ".json")
-        rows = json.loads(path.read_text()) if path.exists() else []
-        return [Result(**row | {"outcome": Outcome(row["outcome"])}) for row in rows]
+        return _read(self._path(job, ".json"))
 
     def standing(self, job: Job) -> Result | None:
-        """The result that counts. A failure stands until the job passes with the same seed."""
-        attempts = self.attempts(job)
-        by_seed = {result.seed: result for result in attempts if result.outcome != Outcome.SKIP}
-        ran = list(by_seed.values())
-        candidates = [result for result in ran if result.outcome.is_failure] or ran or attempts
-        return candidates[-1] if candidates else None
+        return _standing(self.attempts(job))
 
     def latest(self, job: Job) -> Result | None:
-        """The result that counts for the key on which the job has run last."""
-        name = self._path(job, ".json").name
-        keys = (path.parent.name for path in self._folder.glob(f"*/{name}"))
-        stores = sorted(map(self._at, keys), key=lambda store: store.attempts(job)[-1].finished)
-        results = (store.standing(job) for store in reversed(stores))
-        return next((found for found in results if found and found.outcome != Outcome.SKIP), None)
+        """The result that counts among the attempts on all keys."""
+        paths = self._folder.glob(f"*/{self._path(job, '.json').name}")
+        attempts = (result for path in paths for result in _read(path))
+        return _standing(sorted(attempts, key=lambda result: result.finished))
 
-    def carry(self, job: Job) -> None:
-        """Takes over the latest result if it is a pass, and the job has not run on this key."""
-        if not self.attempts(job) and (result := self.latest(job)) and result.outcome.is_accepted:
+    def carry(self, job: Job, script: str) -> None:
+        """Takes over the latest pass of the same script, if the job has not run on this key."""
+        result = None if self.attempts(job) else self.latest(job)
+        if result and result.outcome.is_accepted and result.script == script:
             self.save(job, replace(result, is_carried=True))
 
     def keep_failure(self, job: Job) -> None:
@@ -123,9 +130,6 @@ class Store:
         partial.parent.mkdir(parents=True, exist_ok=True)
         partial.write_text(json.dumps([asdict(row) for row in [*self.attempts(job), result]]))
         partial.replace(self._path(job, ".json"))
-
-    def _at(self, key: str) -> "Store":
-        return Store(self._folder, lambda _: key)
 
     def _path(self, job: Job, suffix: str) -> Path:
         # GitHub's artifacts cannot have a colon in a file name.

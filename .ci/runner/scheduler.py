@@ -100,4 +100,5 @@ class Scheduler:
         outcome, detail = classify(job, code, self._store.log(job).read_text(errors="replace"))
         seconds, cpu = time.monotonic() - running.started, usage.ru_utime + usage.ru_stime
         times = round(seconds, 1), round(cpu, 1)
-        return job, Result(outcome, detail, job.seed, *times, self._subject.name)
+        origin = self._subject.name, self._subject.script(job)
+        return job, Result(outcome, detail, job.seed, *times, *origin)

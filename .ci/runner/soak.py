@@ -58,7 +58,9 @@ class Ledger:
         entry = Round(job.name, result.commit, job.seed, result.outcome, counts, str(log))
         with self._path.open("a") as file:
             file.write(json.dumps(asdict(entry)) + "\n")
-        if not result.outcome.is_failure:
+        if result.outcome.is_failure:
+            store.save(job, result)
+        else:
             log.unlink(missing_ok=True)
             shutil.rmtree(store.output(job), ignore_errors=True)
 
@@ -89,8 +91,12 @@ def show(ledger: Ledger) -> int:
         print(f"FAIL  {entry.name} on {entry.commit}\n      log: {entry.log}")
         name = entry.name if ":" in entry.name else f"{entry.name}:"
         print(f"      reproduce: .ci/soak run {name} --seed {entry.seed}")
-    report.say(f"{len(rounds)} rounds, {len(ledger.failures())} open failures")
-    return int(bool(ledger.failures()))
+    last = {entry.name: entry.outcome for entry in rounds}
+    if skipped := [name for name, outcome in last.items() if outcome == Outcome.SKIP]:
+        report.say(f"skipped: {' '.join(skipped)}")
+    failed = sum(Outcome(entry.outcome).is_failure for entry in rounds)
+    report.say(f"{len(rounds)} rounds, {failed} failed, {len(ledger.failures())} open failures")
+    return int(bool(ledger.failures()) or not ledger.totals())
 
 
 def copy_of_head(folder: Path) -> Path:
@@ -150,7 +156,7 @@ def detach(log: Path) -> None:
 
 
 def main(options: argparse.Namespace, folder: Path, lock: IO[str]) -> int:
-    process = running_process(lock)
+    process, error = running_process(lock), folder / "error"
     if options.action == "status":
         report.say(f"Running as process {process}." if process else "Not running.")
     elif options.action == "stop":
@@ -164,10 +170,18 @@ def main(options: argparse.Namespace, folder: Path, lock: IO[str]) -> int:
         tests = plan.select(discover(tree), SOAK, options.names, options.without)
         if options.action == "start":
             detach(folder / "soak.log")
-        with suppress(KeyboardInterrupt):
+        error.unlink(missing_ok=True)
+        try:
             print(os.getpid(), file=lock, flush=True)
             soak(tree, tests, options)
-    return show(Ledger(folder))
+        except KeyboardInterrupt:
+            pass
+        except (UsageError, subprocess.CalledProcessError) as cause:
+            error.write_text(f"The last run could not start: {cause}")
+    if error.exists():
+        report.say(error.read_text())
+    code = show(Ledger(folder)) or error.exists()
+    return 0 if options.action == "stop" else int(code)
 
 
 def parse_options() -> argparse.Namespace:

@@ -46,6 +46,9 @@ class Subject:
             self._keys[job.name] = _digest([self._origin, *files])
         return self._keys[job.name]
 
+    def script(self, job: Job) -> str:
+        return _digest([repr(job.test).encode(), self._files.get(job.test.command[-1], b"")])
+
     def build(self, tests: Iterable[Test]) -> None:
         """Builds the binaries that the tests need, unless the environment names others."""
         needed = {self._kind(test) for test in tests} - self._folders.keys()

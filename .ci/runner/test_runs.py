@@ -108,6 +108,16 @@ class RunTests(unittest.TestCase):
         self.assertIn("b --seed 7", self.expect("--resume --carry disks", 1, "2 to run"))
         self.expect("--status", 1, f"disks carried over from {commit}: a\n")
 
+    def test_a_pass_is_not_carried_past_a_failure_or_a_change_of_its_script(self) -> None:
+        self.add("a", "sys.exit(os.environ['KVD_TESTS_SEED'] == '7')")
+        self.add("b")
+        self.expect("--seed 7", 1)
+        self.write("Sources/kvd/main.swift", "another version")
+        self.expect("--seed 8", 0)
+        self.write("Sources/kvd/main.swift", "no fix")
+        self.add("b", "sys.exit(1)")
+        self.expect("--resume --carry disks", 1, "2 FAIL")
+
     def test_a_soak_adds_up_its_counts_and_keeps_its_failures(self) -> None:
         code = "print('seeds=5', 'priority', os.nice(0))\nsys.exit(os.getenv('FAULT'))"
         self.add("a", code, arguments="{soak = ''}")
@@ -116,7 +126,9 @@ class RunTests(unittest.TestCase):
         self.expect("run --seed 2", 1, "seeds=10", tier="soak")
         (log,) = self.root.glob(".test-results/soak/logs/*/*.log")
         self.assertEqual(log.read_text(), "seeds=5 priority 19\na rare fault\n")
-        self.expect("run a: --seed 1", 0, "0 open failures", tier="soak")
+        self.expect("run a: --seed 1", 0, "1 failed, 0 open failures", tier="soak")
+        self.assertIn("a rare fault", log.with_name("a.1.failed-1.log").read_text())
+        self.expect("run", 1, "could not start", tier="soak", KVD_BIN="missing")
 
     def test_a_soak_runs_in_the_background_until_it_is_stopped(self) -> None:
         os.mkfifo(pipe := self.outside / "pipe")
@@ -127,7 +139,7 @@ class RunTests(unittest.TestCase):
         self.expect("start", 2, "in progress", tier="soak")
         self.expect("stop", 0, "0 rounds", tier="soak")
         self.assertFalse(Path("/proc", server).exists())
-        self.expect("status", 0, "Not running", tier="soak")
+        self.expect("status", 1, "Not running", tier="soak")
 
     def test_a_dirty_tree_does_not_count_for_the_commit(self) -> None:
         self.add("a")

@@ -19,3 +19,12 @@ jobs:
     with:
       command: .ci/full --part ${{ matrix.part }}/4
       results: release-${{ matrix.part }}
+  long:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2]
+    uses: ./.github/workflows/tier.yml
+    with:
+      command: .ci/full fuzz mutants stored_cases long_tests fault_test:long --part ${{ matrix.part }}/2
+      results: long-${{ matrix.part }}

@@ -18,6 +18,8 @@ struct CommandStep {
         case same
         /// The same, and every machine version has to agree with it.
         case sameInAllVersions
+        /// The same, and no fault excuses a difference.
+        case sameWithoutFaults
         /// Nothing, and the reply does not matter.
         case nothing
         /// Nothing, because the script ends at a limit and is undone.

@@ -57,6 +57,11 @@ final class CommandTableClient {
     /// - Parameter hasAllEvents: True if nothing has happened that may lose an event.
     func finish(hasAllEvents: Bool) {
         isActive = false
+        guard scheduler.run(for: .seconds(20), until: { isUpgraded }) else {
+            return violations.report(
+                "a healed cluster completes its upgrade", found: "an earlier machine version",
+                expected: "the newest")
+        }
         guard complete([]), complete(planner.finalSteps()) else { return }
         scheduler.run(for: .milliseconds(200))
         events.check(isComplete: hasAllEvents, violations)
@@ -144,7 +149,8 @@ final class CommandTableClient {
             && (step.reference != .sameInAllVersions || results.contains { $0.errorCode != nil })
         if step.keys.isEmpty, mayDiffer { reference.call(step.pipeline(events.step)) }
         guard step.reference != .nothing else { return }
-        guard !mayDiffer, !step.isUnpredictable, !results.contains(where: \.isCausedByFault),
+        guard !mayDiffer, !step.isUnpredictable,
+            step.reference == .sameWithoutFaults || !results.contains(where: \.isCausedByFault),
             !(isReplyGone && step.reference == .afterExpiry)
         else {
             if step.writes { giveUp(step.keys) }

@@ -5,7 +5,7 @@ internal import RESP
 
 /// How far a reply has to equal that of the reference store. It mostly follows from the command's tips.
 enum ReplyRule {
-    case exact, anyOrder
+    case exact, anyOrder, pairsInAnyOrder
     /// Times may differ a little.
     case clock
     /// Numbers may differ, such as idle times.
@@ -36,8 +36,22 @@ enum ReplyRule {
         {
             self = .sameErrors
         } else {
-            self = id.spec.tips.contains(.unordered) ? .anyOrder : .exact
+            self =
+                id.name == "hgetall"
+                ? .pairsInAnyOrder : id.spec.tips.contains(.unordered) ? .anyOrder : .exact
         }
+    }
+
+    /// A day, for the faults of clocks. A number's size tells whether it is a time, and in which unit.
+    private static func tolerance(for number: Int64) -> Int64 {
+        number > 1_000_000_000_000 ? 86_400_000 : number > 1_000_000_000 ? 86_400 : 0
+    }
+
+    private static func pairs(_ reply: Value) -> [String] {
+        let texts: [String] = reply.texts
+        return stride(from: 0, to: texts.count, by: 2).map {
+            texts[$0...].prefix(2).joined(separator: "=")
+        }.sorted()
     }
 
     func accepts(_ found: Value, _ expected: Value) -> Bool {
@@ -46,6 +60,9 @@ enum ReplyRule {
         case .anyOrder:
             return found == expected
                 || found.elements != nil && found.texts.sorted() == expected.texts.sorted()
+        case .pairsInAnyOrder:
+            return found == expected
+                || found.elements != nil && Self.pairs(found) == Self.pairs(expected)
         case .sameErrors: return found.errorCode == expected.errorCode
         case .unchecked: return true
         case .clock, .anyNumbers:
@@ -55,7 +72,7 @@ enum ReplyRule {
             guard let left = found.integer, let right = expected.integer else {
                 return found == expected
             }
-            return self == .anyNumbers || abs(left - right) <= abs(right) / 10_000
+            return self == .anyNumbers || abs(left - right) <= Self.tolerance(for: right)
         }
     }
 }

@@ -56,6 +56,12 @@ struct StepPlanner {
         drawer.pool.all.map { inspection(of: [$0]) }
             + (0..<(hasIndexes ? 6 : 0)).map { _ in search() }
             + [CommandStep(commands: [["KEYS", KeyPool.prefix + "*"]])]
+            + drawer.pool.all.prefix(4).map {
+                CommandStep(
+                    commands: [["TYPE", $0]],
+                    form: .script(["EVALSHA_RO", scriptHash], declaresAllKeys: true),
+                    reference: .sameWithoutFaults)
+            }
     }
 
     /// Gives up a key whose value is unknown.

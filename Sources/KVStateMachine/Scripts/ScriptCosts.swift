@@ -11,7 +11,7 @@ struct ScriptCosts {
     /// For one step of a command that runs in slices.
     let longRead: Int
     let longWrite: Int
-    /// In addition, for each element that a command looks up by its position or combines with those of other sorted sets.
+    /// In addition, for each element that a command looks up by its position or combines with those of other sets.
     fileprivate let lookup: Int
     /// For an element that a command passes in a search.
     let element: Int
@@ -37,7 +37,7 @@ struct ScriptCosts {
             item: 40, replyBytesPerStep: 32, maximumItems: .max)
     }
 
-    /// What a command costs in addition, once, and for each element that it returns or stores.
+    /// What a command costs in addition, once, and for each element that it returns or stores. One that it only reads costs half.
     func surcharge(_ command: CommandID) -> Int { command.spec.hasCostlyLookups ? lookup : 0 }
 
     func write(_ command: CommandID) -> Int { command.spec.group.writeSteps * writeShare / 100 }

@@ -82,7 +82,8 @@ struct ScriptRun: StoreWork {
                 steps -= max(Self.stepsOfPart - left, store.lookups.takeHandledSteps())
                 machine.lua.charge(
                     (Self.stepsOfPart - left)
-                        * (isReading ? costs.longRead : costs.longWrite + surcharge))
+                        * (isReading ? costs.longRead + surcharge / 2 : costs.longWrite + surcharge)
+                )
                 if let reply { answer(reply, store.semantics) } else { self.work = work }
                 continue
             }

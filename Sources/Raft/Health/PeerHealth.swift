@@ -24,6 +24,7 @@ struct PeerHealth: Sendable {
     private var awaitsReportSince: MonotonicTime?
     /// True if even short messages spend too long in queues, as of the last check.
     private(set) var isDelayed: Bool = false
+    private var isReportOverdue: Bool = false
     /// An entry that this leader has sent, and that the peer has not received.
     private var undelivered: (index: LogIndex, since: MonotonicTime)?
 
@@ -35,7 +36,7 @@ struct PeerHealth: Sendable {
     }
 
     /// True if a round trip has been too long lately.
-    var isSlow: Bool { slowReports.count > 0 || isDelayed }
+    var isSlow: Bool { slowReports.count > 0 || isReportOverdue }
 
     /// A peer that greets sends no reports.
     mutating func greet(at now: MonotonicTime) { (lastSign, awaitsReportSince) = (now, nil) }
@@ -76,10 +77,12 @@ struct PeerHealth: Sendable {
         if awaitsReportSince != nil, clock.now - (lastFrame ?? .zero) > clock.quick * 2 {
             awaitsReportSince = clock.running
         }
+        isReportOverdue = clock.running - (awaitsReportSince ?? clock.running) > clock.limit * 2
+        // A peer with a longer election timeout also reports rarely, but with short round trips.
         isDelayed =
             slowReports.count > 2 && clock.now - reportArrival <= clock.limit * 2
             && clock.running - slowReports.since > clock.limit
-            || clock.running - (awaitsReportSince ?? clock.running) > clock.limit * 2
+            || isReportOverdue && roundTrip > clock.quick
     }
 
     private func currentLink(_ clock: HealthClock) -> LinkState {

@@ -30,9 +30,13 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # arguments.release = "--groups 4 --cold --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.cross_group]
-# arguments.soak = "--groups 4 --cross-group --seed {seed} --minutes 30 --report {output}"
 # arguments.nightly = "--groups 4 --cross-group --seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--groups 4 --cross-group --seed {seed} --minutes 3 --report {output}"
+#
+# [variant.long]
+# tier = "manual"
+# release_seconds = 1900
+# arguments.release = "--groups 4 --cross-group --seed {seed} --minutes 30 --report {output}"
 
 import argparse
 import json

@@ -114,7 +114,22 @@ def missing_link():
         wait_until("the link is back", lambda: all_report(""), 60, 0.1)
 
 
-CHECKS = [slow_reads, missing_link, wrong_mtu, throttled]
+def longer_timeout():
+    """An idle leader with a longer election timeout reports rarely, and is not degraded."""
+    with Cluster() as cluster:
+        member = cluster.members[0]
+        member.environment["KVD_ELECTION_TIMEOUT"] = "1300"
+        kvcli(cluster.start().leader(), "move-leader", str(member.id))
+        end = int(member.info("server")["uptime_in_seconds"]) + 12
+
+        def has_reported_often():
+            expect("degraded" not in member.log.read_text(), "the leader counts as degraded")
+            return int(member.info("server")["uptime_in_seconds"]) >= end
+
+        wait_until("several reports", has_reported_often, 60, 0.2)
+
+
+CHECKS = [slow_reads, missing_link, longer_timeout, wrong_mtu, throttled]
 
 
 def body(options):

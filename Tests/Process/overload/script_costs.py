@@ -103,6 +103,8 @@ SCRIPTS = [
     "for i = 1, 1e4 do redis.call('ZADD', 'z', i, i) end while true do redis.call('ZUNIONSTORE', 'y', 2, 'z', 'z') end",
     "for i = 1, 1e4 do redis.call('ZADD', 'z', i, i) end while true do redis.call('ZRANGEBYSCORE', 'z', 5000, 5100) end",
     "for i = 1, 1e4 do redis.call('ZADD', 'z', 0, i) end while true do redis.call('ZLEXCOUNT', 'z', '-', '+') end",
+    "for i = 1, 1e4 do redis.call('ZADD', 'z', i, i) redis.call('ZADD', 'y', i, i) end while true do redis.call('ZDIFF', 2, 'z', 'y') end",
+    "for i = 1, 1e4 do redis.call('SADD', 's', i) redis.call('SADD', 't', i) end while true do redis.call('SDIFF', 's', 't') end",
     "local n = 0 while true do n = n + 1 redis.call('PFADD', 'p', n) redis.call('PFCOUNT', 'p') end",
     "for i = 1, 1e3 do redis.call('GEOADD', 'g', i / 100, i / 100, i) end while true do redis.call('GEOSEARCH', 'g', 'FROMLONLAT', 5, 5, 'BYRADIUS', 9000, 'km') end",
     "while true do redis.call('XADD', 'x', '*', 'f', 'v') end",

@@ -5,13 +5,15 @@ internal import Raft
 enum SetOperationCommands: CommandFamily {
     static let all: [CommandSpec] = [
         combine(90, "sinter", "Get the intersection of sets", .intersection).loading(.combination)
+            .withCostlyLookups
             .withTips(.unordered),
-        combine(91, "sunion", "Get the union of sets", .union).loading(.combination).withTips(
-            .unordered),
+        combine(91, "sunion", "Get the union of sets", .union).loading(.combination)
+            .withCostlyLookups.withTips(
+                .unordered),
         combine(
             92, "sdiff", "Get the difference between the first set and the others",
             .difference
-        ).loading(.combination).withTips(.unordered),
+        ).loading(.combination).withCostlyLookups.withTips(.unordered),
         store(93, "sinterstore", "Store the intersection of sets", .intersection)
             .using(.at(1, .overwrite), .from(2, .read))
             .overwriting.notifying(onRemoval: .del)
@@ -41,7 +43,7 @@ enum SetOperationCommands: CommandFamily {
             let (keys, limit) = (try call.countedKeys(), try call.countLimit())
             return try combine(.intersection, sets: keys, for: call, in: keyspace)
                 .count(upTo: limit, in: keyspace)
-        }.using(KeySpec(.counted(1), .read)).loading(.combination),
+        }.using(KeySpec(.counted(1), .read)).loading(.combination).withCostlyLookups,
     ]
 
     private static let cost: StaticString = "O(N) where N is the number of members of all sets."

@@ -39,19 +39,19 @@ enum SortedSetOperationCommands: CommandFamily {
                 key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] \
                 [WITHSCORES]
                 """, .union
-        ).using(KeySpec(.counted(1), .read)).loading(.combination),
+        ).using(KeySpec(.counted(1), .read)).loading(.combination).withCostlyLookups,
         combine(
             144, "zinter", "Get the intersection of sorted sets",
             syntax: """
                 key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] \
                 [WITHSCORES]
                 """, .intersection
-        ).using(KeySpec(.counted(1), .read)).loading(.combination),
+        ).using(KeySpec(.counted(1), .read)).loading(.combination).withCostlyLookups,
         combine(
             145, "zdiff", "Get the difference between the first sorted set and the others",
             syntax: "key-count key [key ...] [WITHSCORES]",
             .difference
-        ).using(KeySpec(.counted(1), .read)).loading(.combination),
+        ).using(KeySpec(.counted(1), .read)).loading(.combination).withCostlyLookups,
         .read(
             146, "zintercard", -3, [], .sortedSet, since: "7.0.0",
             "Count the members of the intersection of sorted sets",
@@ -68,7 +68,7 @@ enum SortedSetOperationCommands: CommandFamily {
             let weights = Array(repeating: 1.0, count: keys.count)
             return try combine(.intersection, keys, weights: weights, .sum, for: call, in: keyspace)
                 .count(upTo: limit, in: keyspace)
-        }.using(KeySpec(.counted(1), .read)).loading(.combination),
+        }.using(KeySpec(.counted(1), .read)).loading(.combination).withCostlyLookups,
     ]
 
     private static let cost: StaticString =
