@@ -28,6 +28,10 @@ struct SickHostDrill {
             $0.leader != nil && $0.checks.logs.decides(healthy(in: $0, without: host).map(\.id))
         }
         guard !groups.isEmpty else { return }
+        // A tiny queue is a fault of every member: it drops each health report that follows a heartbeat.
+        let queueBytes: Int = exchange(
+            &world.network.profile.controlQueueBytes, with: NetworkProfile().controlQueueBytes)
+        defer { world.network.profile.controlQueueBytes = queueBytes }
         let end: MonotonicTime = world.primary.now + timeout * 24
         world.scheduler.log("host \(host.id) falls sick: \(sickness)")
         switch sickness {

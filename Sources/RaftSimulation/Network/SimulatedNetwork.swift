@@ -27,7 +27,7 @@ final class SimulatedNetwork {
     }
 
     let ids: [MemberID]
-    let profile: NetworkProfile
+    var profile: NetworkProfile
     /// What members know each other by, if they do.
     let secret: ClusterSecret?
     /// By sender, then receiver.
