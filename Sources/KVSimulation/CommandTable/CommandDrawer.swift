@@ -20,10 +20,15 @@ struct CommandDrawer {
         "return redis.call('RESTORE', KEYS[1], 0, redis.call('DUMP', KEYS[2]) or '', 'REPLACE')"
     }
 
+    /// Creates the index that drawn commands change.
+    static let scratchIndex: [[String]] = [
+        ["FT.CREATE", "scratch", "SCHEMA", "n", "TAG"], ["FT.ALIASADD", "a", "scratch"],
+    ]
+
     var random: SplitMix64
     var pool: KeyPool = KeyPool()
     private let hasDatabases: Bool
-    /// Half of the commands are of these groups, so that each run goes deep in a few types.
+    /// The commands of these groups are drawn more often, so that each run goes deep in a few types.
     private let favorites: [CommandSpec.Group]
     private var timeCount: Int = 0
 
@@ -37,7 +42,10 @@ struct CommandDrawer {
     mutating func draw(where isWanted: (CommandID) -> Bool) -> [String] {
         while true {
             let (id, form): (CommandID, CommandForm) = random.one(of: Self.forms)
-            guard isWanted(id), favorites.contains(id.spec.group) || random.isOne(in: 3) else {
+            guard isWanted(id),
+                favorites.contains(id.spec.group) || id.spec.keySpecs.count != 1
+                    || random.isOne(in: 3)
+            else {
                 continue
             }
             if id.name == "restore" {
@@ -71,7 +79,7 @@ struct CommandDrawer {
     ) -> Bool {
         for part in parts {
             switch part {
-            case .word("..."): if random.isOne(in: 3) { return expand(parts, of: id, into: &words) }
+            case .word("..."): if random.isOne(in: 2) { return expand(parts, of: id, into: &words) }
             case .word(let names):
                 let name: String = String(random.one(of: names.split(separator: "|")))
                 if name == "DD" || name == "database" && !hasDatabases { return false }
@@ -110,6 +118,8 @@ struct CommandDrawer {
         case "field", "member", "pivot": return SampleData.name(&random)
         case "value", "element", "message": return SampleData.value(&random)
         case "key-count": return name
+        case "numids", "field-count": return random.one(of: ["1", "1", "2"])
+        case "option": return "SORTABLE"
         case "path": return random.one(of: SampleData.paths)
         case "json": return SampleData.json(&random)
         case "pattern":

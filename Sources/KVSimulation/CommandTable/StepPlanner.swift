@@ -27,7 +27,9 @@ struct StepPlanner {
     mutating func next(isUpgraded: Bool) -> [CommandStep] {
         if isUpgraded, random.isOne(in: hasIndexes ? 10 : 20) {
             guard !exchange(&hasIndexes, with: true) else { return [search()] }
-            return IndexQuery.definitions.map { CommandStep(commands: [$0]) }
+            return (IndexQuery.definitions + CommandDrawer.scratchIndex).map {
+                CommandStep(commands: [$0])
+            }
         }
         var step: CommandStep = draw()
         var before: [CommandStep] = step.keys.flatMap { refill($0) }
