@@ -231,6 +231,7 @@ let package = Package(
             name: "PlatformTests",
             dependencies: [
                 "Certificates", "SwiftRaftHTTPClient", "SwiftRaftObjectStore", "SwiftRaftPlatform",
+                "Fuzzing",
             ],
             swiftSettings: common),
         .testTarget(
@@ -253,7 +254,8 @@ let package = Package(
             name: "LuaTests", dependencies: ["Fuzzing", "SwiftRaftLua", "SwiftRaftPlatform"],
             swiftSettings: common),
         .testTarget(
-            name: "LinearizabilityTests", dependencies: ["Linearizability"], swiftSettings: common),
+            name: "LinearizabilityTests", dependencies: ["Fuzzing", "Linearizability"],
+            swiftSettings: common),
         .testTarget(
             name: "OperatorTests", dependencies: ["KVOperator", "SwiftRaftJSON"],
             swiftSettings: common),

@@ -26,5 +26,5 @@ jobs:
         part: [1, 2]
     uses: ./.github/workflows/tier.yml
     with:
-      command: .ci/full fuzz mutants stored_cases long_tests fault_test:long --part ${{ matrix.part }}/2
+      command: .ci/full fuzz mutants stored_cases long_tests fault_test:long --without unit --part ${{ matrix.part }}/2
       results: long-${{ matrix.part }}

@@ -8,7 +8,20 @@ package func testSize<Size>(quick: Size, full: Size) -> Size {
     Process.environment["KVD_LONG_TESTS"] == "1" ? full : quick
 }
 
+/// True if `KVD_SLOW_TESTS` or `KVD_LONG_TESTS` is 1.
+private var runsSlowTests: Bool {
+    testSize(quick: Process.environment["KVD_SLOW_TESTS"] == "1", full: true)
+}
+
+/// The first case of a parameterized test for `swift test`, and all cases for the nightly tier.
+package func quickSample<Cases: Sequence>(_ cases: Cases) -> [Cases.Element] {
+    runsSlowTests ? Array(cases) : Array(cases.prefix(1))
+}
+
 extension Trait where Self == ConditionTrait {
+    /// Marks a test that takes a second or more. The nightly tier runs it.
+    package static var slow: Self { .enabled(if: runsSlowTests, "set KVD_SLOW_TESTS=1 to run it") }
+
     /// Marks a test that takes many seconds and cannot be scaled down. It runs when `KVD_LONG_TESTS` is 1.
     package static var long: Self {
         .enabled(if: testSize(quick: false, full: true), "set KVD_LONG_TESTS=1 to run it")

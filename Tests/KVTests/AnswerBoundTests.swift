@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftLua
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
 @Suite struct `Short commands with answers of any length` {
     private let kv = StoreBench()
 
-    @Test func `a script's texts count, of whatever kind they are`() throws {
+    @Test(.slow) func `a script's texts count, of whatever kind they are`() throws {
         for item in [
             "ok = s", "err = s", "big_number = s", "verbatim_string = {format = 'txt', string = s}",
         ] {
@@ -25,11 +26,13 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        "string.gsub(s, '^.*', ('%0'):rep(1e5))", "string.gsub(s, '', ('%0'):rep(1e4))",
-        "local t = {} for i = 1, 20 do t[i] = s end redis.log(0, unpack(t))",
-        "local t = {} for i = 1, 1000 do t[i] = s end table.sort(t)",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "string.gsub(s, '^.*', ('%0'):rep(1e5))", "string.gsub(s, '', ('%0'):rep(1e4))",
+            "local t = {} for i = 1, 20 do t[i] = s end redis.log(0, unpack(t))",
+            "local t = {} for i = 1, 1000 do t[i] = s end table.sort(t)",
+        ])
     func `no function of Lua takes more than a script may`(call: String) throws {
         kv.store.scripting.machine = ScriptMachine(LuaLimits(steps: 1_000_000, memory: 1 << 20))
         let reply = try kv.run("EVAL", "local s = ('x'):rep(1e5) \(call)".bytes, "0".bytes)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RESP
 import Testing
 
@@ -7,7 +8,7 @@ import Testing
 @testable import KVStateMachine
 
 @Suite struct `Long answers` {
-    @Test(arguments: [ProtocolVersion.resp2, .resp3])
+    @Test(.slow, arguments: [ProtocolVersion.resp2, .resp3])
     func `written in parts they are what they are written at once`(version: ProtocolVersion) throws
     {
         let kv = StoreBench()

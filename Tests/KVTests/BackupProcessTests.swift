@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
@@ -85,7 +86,7 @@ import Testing
         #expect(newest.status == .exited(0))
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `a save leaves the files of a running save alone, and replaces those of a killed one`(
         isFolder: Bool
     ) async throws {

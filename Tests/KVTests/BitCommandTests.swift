@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -103,7 +104,8 @@ import Testing
     let kv = StoreBench()
 
     /// The figures are those of Redis.
-    @Test func `they estimate how many different elements they have seen, one by one and together`()
+    @Test(.slow)
+    func `they estimate how many different elements they have seen, one by one and together`()
         throws
     {
         for number in 1...1000 { try kv.run("PFADD many e\(number)") }

@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test(arguments: groups, 0...3)
+    @Test(.slow, arguments: groups, 0...3)
     func `boundary arguments have the same effect in memory and in slices on cold values`(
         group: CommandSpec.Group, keys: Int
     ) throws {

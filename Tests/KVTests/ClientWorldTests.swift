@@ -38,14 +38,14 @@ import Testing
         #expect(acknowledged > 10, "seed \(seed): only \(acknowledged) acknowledged")
     }
 
-    @Test(arguments: testSize(quick: 0..<15, full: 0..<60) as Range<UInt64>)
+    @Test(arguments: quickSample(testSize(quick: 0..<15, full: 0..<60) as Range<UInt64>))
     func `with a session every write takes effect at most once`(seed: UInt64) {
         check(seed, .session)
     }
 
-    @Test(arguments: testSize(quick: 0..<15, full: 0..<40) as Range<UInt64>)
+    @Test(arguments: quickSample(testSize(quick: 0..<15, full: 0..<40) as Range<UInt64>))
     func `with tokens every write takes effect at most once`(seed: UInt64) { check(seed, .token) }
 
-    @Test(arguments: testSize(quick: 0..<15, full: 0..<40) as Range<UInt64>)
+    @Test(arguments: quickSample(testSize(quick: 0..<15, full: 0..<40) as Range<UInt64>))
     func `without stamps every write takes effect at most once`(seed: UInt64) { check(seed, .none) }
 }

@@ -169,7 +169,7 @@ extension StoreBench {
         }
     }
 
-    @Test(arguments: [(20, 1), (300, 2), (3000, 3), (20_000, 4)] as [(UInt64, UInt64)])
+    @Test(.slow, arguments: [(20, 1), (300, 2), (3000, 3), (20_000, 4)] as [(UInt64, UInt64)])
     func `random commands answer alike, in parts or not`(names: UInt64, seed: UInt64) throws {
         let run = Run(seed: seed, names: names)
         for step in 0..<testSize(quick: 1500, full: 6000) {
@@ -193,7 +193,7 @@ extension StoreBench {
         run.kv.store._checkInvariants()
     }
 
-    @Test(arguments: testSize(quick: 1...1, full: 1...4) as ClosedRange<UInt64>)
+    @Test(.slow, arguments: testSize(quick: 1...1, full: 1...4) as ClosedRange<UInt64>)
     func `captures in parts are what they were when they began`(seed: UInt64) throws {
         let run = Run(seed: seed, names: 6000)
         for round in 0..<testSize(quick: 3, full: 6) {
@@ -234,7 +234,7 @@ extension StoreBench {
 }
 
 @Suite struct `A list of many short elements` {
-    @Test func `gives them up one by one, at its ends and between, and a copy keeps them`() {
+    @Test(.slow) func `gives them up one by one, at its ends and between, and a copy keeps them`() {
         var random = SplitMix64(seed: 1)
         let tree = PackedTree(.list, in: SlabAllocator())
         // Some have a page of their own.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -39,7 +40,7 @@ extension StoreBench {
         #expect(CommandScenarios.all.filter { CommandScenarios.command(of: $0) == nil } == [])
     }
 
-    @Test(arguments: CommandScenarios.groups)
+    @Test(arguments: quickSample(CommandScenarios.groups))
     func `gives the reply, the state and the events that it gives in one piece`(group: String)
         throws
     {
@@ -64,7 +65,7 @@ extension StoreBench {
         sliced.bench.store._checkInvariants()
     }
 
-    @Test(arguments: CommandScenarios.groups)
+    @Test(arguments: quickSample(CommandScenarios.groups))
     func `reports each key that it changes in any database, once`(group: String) throws {
         let scene = try ScenarioBench(Self.size, stepsAtOnce: 3)
         for (line, id) in CommandScenarios.inGroup(group) where id.kind == .write {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftLua
 import Testing
@@ -50,14 +51,14 @@ private struct Work {
 /// Runs every command on some data and on four times as much, and counts what it does. Only debug builds count.
 @Suite(.enabled(if: WorkProbe.measure { assert(WorkProbe.note()) } > 0))
 struct `The work of every command` {
-    @Test(arguments: CommandScenarios.groups)
+    @Test(.slow, arguments: CommandScenarios.groups)
     func `is sliced and charged when there are many elements`(group: String) throws {
         try Self.compare(
             group, ScenarioBench.Size(count: 100 * ScenarioBench.Size.factor, padding: 60), steps: 4
         )
     }
 
-    @Test(arguments: CommandScenarios.groups)
+    @Test(.slow, arguments: CommandScenarios.groups)
     func `is sliced and charged when the elements are long`(group: String) throws {
         try Self.compare(group, ScenarioBench.Size(count: 20, padding: 8 << 10), steps: 32)
     }

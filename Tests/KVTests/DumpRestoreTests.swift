@@ -166,7 +166,7 @@ private func eight(_ number: UInt64) -> [UInt8] {
         #expect(try bench.get("k") == .text("kept"))
     }
 
-    @Test func `RESTORE stops a short payload that stands for too much data`() throws {
+    @Test(.slow) func `RESTORE stops a short payload that stands for too much data`() throws {
         // Every entry repeats a field name of 2 MiB, which the payload holds once.
         let fields = [[UInt8](repeating: 120, count: 2 << 20), []]
         var node = RDBStreamNodeBuilder(RDBStreamID(milliseconds: 1, sequence: 0), fields: fields)

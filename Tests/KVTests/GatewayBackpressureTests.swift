@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import KVServer
@@ -186,7 +187,7 @@ import Testing
         #expect(client.answer == "+OK|+OK")
     }
 
-    @Test func `one connection has 16,384 commands on their way, and waits with more`() {
+    @Test(.slow) func `one connection has 16,384 commands on their way, and waits with more`() {
         let harness = GatewayHarness()
         let client = harness.connect()
         let total = 40_000
@@ -199,7 +200,7 @@ import Testing
         #expect(answers == (1...total).map { ":\($0)" })
     }
 
-    @Test func `many connections together have more than that on their way`() {
+    @Test(.slow) func `many connections together have more than that on their way`() {
         let harness = GatewayHarness()
         let clients = (0..<64).map { _ in harness.connect() }
         for client in clients { client.send(String(repeating: "INCR n\r\n", count: 1024)) }

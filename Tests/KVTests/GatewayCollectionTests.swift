@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Testing
 
@@ -109,7 +110,7 @@ import Testing
         #expect(!isDone && client.answer.hasPrefix("-CLUSTERDOWN"))
     }
 
-    @Test(arguments: ["SUNION a b", "ZUNION 2 a b", "SINTER a a", "KEYS *"])
+    @Test(.slow, arguments: ["SUNION a b", "ZUNION 2 a b", "SINTER a a", "KEYS *"])
     func `are worked on in several turns, and are the same through the log`(line: String) {
         let harness = GatewayHarness()
         let client = harness.connect()

@@ -113,7 +113,8 @@ import Testing
         #expect(try earlier.told() == ["OK", "set b 1", "set c 1", "set a 2", "set a 3"])
     }
 
-    @Test func `tells all that a very large command has changed, once and in order`() throws {
+    @Test(.slow) func `tells all that a very large command has changed, once and in order`() throws
+    {
         let harness = GatewayHarness()
         let client = harness.connect()
         let watcher = Watcher(harness, "SINCE NOW")
@@ -187,7 +188,7 @@ import Testing
         #expect(!watcher.client.isClosed)
     }
 
-    @Test(arguments: testSize(quick: 0..<4, full: 0..<20) as Range<UInt64>)
+    @Test(arguments: quickSample(testSize(quick: 0..<4, full: 0..<20) as Range<UInt64>))
     func `whatever happens while the keys are shown, the client ends up with what there is`(
         seed: UInt64
     ) throws {

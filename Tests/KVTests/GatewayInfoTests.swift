@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Testing
 
@@ -64,7 +65,7 @@ import Testing
         #expect(client.call(command + words).hasPrefix("-ERR too many arguments for '"))
     }
 
-    @Test func `questions about the member wait until the answers before them were taken`() {
+    @Test(.slow) func `questions about the member wait until the answers before them were taken`() {
         let client = harness.connect()
         client.take(0)
         client.send(String(repeating: "INFO\r\n", count: 2000) + "GET k\r\n")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Testing
 
@@ -138,7 +139,7 @@ import Testing
                 "EXEC") == "+OK|+QUEUED|+QUEUED|*2|*-1|*-1")
     }
 
-    @Test func `very many entries are read in parts`() throws {
+    @Test(.slow) func `very many entries are read in parts`() throws {
         var line = ""
         for id in 1...5000 { line += "XADD a \(id) f v\r\n" }
         third.send(line + "XADD b 1 f v\r\n")

@@ -61,7 +61,7 @@ import Testing
     }
 
     /// Against a look at every member.
-    @Test func `no search leaves out a member that is in the area`() throws {
+    @Test(.slow) func `no search leaves out a member that is in the area`() throws {
         var random = SplitMix64(seed: 7)
         func draw(_ most: Double) -> Double { Double.random(in: -most...most, using: &random) }
         for number in 0..<500 { try kv.run("GEOADD all \(draw(180)) \(draw(85)) \(number)") }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Testing
 
@@ -89,7 +90,9 @@ import Testing
         kv.store._checkInvariants()
     }
 
-    @Test func `a hash of any size has the same hash and bytes, whatever its history`() throws {
+    @Test(.slow) func `a hash of any size has the same hash and bytes, whatever its history`()
+        throws
+    {
         let other = StoreBench()
         kv.countsEntries = false
         other.countsEntries = false
@@ -138,7 +141,7 @@ import Testing
         #expect(try kv.run("HRANDFIELD none 3") == .array([]))
     }
 
-    @Test func `memory comes back with what is removed, bit by bit if it is much`() throws {
+    @Test(.slow) func `memory comes back with what is removed, bit by bit if it is much`() throws {
         let before = kv.store.statistics
         for number in 0..<20_000 { try kv.run("HSET h field\(number) value") }
         #expect(kv.store.statistics.payloadBytes > 20_000 * 15)

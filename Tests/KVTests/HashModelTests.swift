@@ -186,7 +186,7 @@ private final class HashModelRun {
 }
 
 @Suite struct `Hashes with field TTLs against a model` {
-    @Test(arguments: 1...testSize(quick: 2, full: 20))
+    @Test(arguments: quickSample(1...testSize(quick: 2, full: 20)))
     func `give the model's replies in one piece, in slices and after snapshots`(seed: Int) throws {
         let run = HashModelRun(seed: UInt64(seed))
         for _ in 0..<testSize(quick: 500, full: 3000) { try run.step() }

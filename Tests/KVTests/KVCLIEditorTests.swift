@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -169,7 +170,7 @@ private func control(_ letter: Character) -> String {
         #expect(desk.screen.rows == ["> 01234567890123456"])
     }
 
-    @Test func `whatever keys are pressed, the screen shows the line`() {
+    @Test(.slow) func `whatever keys are pressed, the screen shows the line`() {
         var random = SplitMix64(seed: 7)
         let keys =
             ["a", "漢", " ", "\u{7f}", "\u{1b}b", "\u{1b}f", "\u{1b}[200~x\ny\u{1b}[201~"]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Certificates
+import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
@@ -74,7 +75,7 @@ import Testing
         #expect(run.error.contains("certificate has expired"))
     }
 
-    @Test func `SIGHUP adopts a new certificate only if members and clients can use it`()
+    @Test(.slow) func `SIGHUP adopts a new certificate only if members and clients can use it`()
         async throws
     {
         _ = try await run { member, certificates in

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftLua
 import Testing
@@ -132,7 +133,8 @@ extension StoreBench {
         #expect(try kv.eval(text) == .integer(9))
     }
 
-    @Test func `what a script changes is noted up to a bound, and then that all may be different`()
+    @Test(.slow)
+    func `what a script changes is noted up to a bound, and then that all may be different`()
         throws
     {
         kv.store.news.isWatched = true
@@ -209,7 +211,7 @@ extension StoreBench {
         #expect(try kv.run("GET n") == .text("2"))
     }
 
-    @Test(arguments: [1, 10, 300])
+    @Test(.slow, arguments: [1, 10, 300])
     func `in parts a script does what it does in one go, long commands in it included`(
         steps: Int
     ) throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -53,7 +54,9 @@ struct ScriptSettingsTests {
         #expect(try restored.get("k") == .null)
     }
 
-    @Test(arguments: ["LRANGE l 0 -1", "ZRANGE z 0 -1 REV WITHSCORES", "HGETALL h", "XRANGE s - +"])
+    @Test(
+        .slow,
+        arguments: ["LRANGE l 0 -1", "ZRANGE z 0 -1 REV WITHSCORES", "HGETALL h", "XRANGE s - +"])
     func `a long reply reaches a script as it did when it was copied whole`(line: String) throws {
         try kv.script(
             """

@@ -78,7 +78,7 @@ private struct Changes {
 }
 
 @Suite struct `Captures in parts` {
-    @Test(arguments: testSize(quick: 1...3, full: 1...12) as ClosedRange<UInt64>)
+    @Test(arguments: quickSample(testSize(quick: 1...3, full: 1...12) as ClosedRange<UInt64>))
     func `are what the store was when they began, whatever it does meanwhile`(
         seed: UInt64
     ) throws {
@@ -174,7 +174,7 @@ private struct Changes {
         #expect(writer.bytes == kv.captured)
     }
 
-    @Test func `may keep more of a large store, up to a quarter of it`() throws {
+    @Test(.slow) func `may keep more of a large store, up to a quarter of it`() throws {
         let kv = StoreBench()
         let value = [UInt8](repeating: 7, count: KVStore.assuredCaptureBytes / 3 + 1)
         for key in 0..<17 { try kv.run("SET \(key)", value) }

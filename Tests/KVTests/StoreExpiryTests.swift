@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Raft
 import Testing
@@ -210,7 +211,7 @@ import Testing
         #expect(kv.store.answer(try KVCommand("DBSIZE")) == .integer(500))
     }
 
-    @Test func `what is due and not purged is absent for every write`() throws {
+    @Test(.slow) func `what is due and not purged is absent for every write`() throws {
         let writes: [(String, KVReply)] = [
             ("SET k w NX", .ok), ("SET k w XX", .null), ("SET k w GET", .null),
             ("SET k w KEEPTTL", .ok), ("DEL k", .integer(0)), ("INCRBY k 3", .integer(3)),
@@ -258,7 +259,7 @@ import Testing
         kv.store._checkInvariants()
     }
 
-    @Test func `memory comes back when the keys have gone`() throws {
+    @Test(.slow) func `memory comes back when the keys have gone`() throws {
         let kv = try crowd()
         for number in 0..<8000 { try kv.set("more\(number)", "v", "PX 50") }
         let most = kv.store.statistics.allocatedBytes

@@ -241,7 +241,7 @@ extension StoreBench {
 }
 
 @Suite struct `A large collection` {
-    @Test(arguments: collectionTypes)
+    @Test(arguments: quickSample(collectionTypes))
     func `takes little more memory than its elements, as MEMORY USAGE says`(type: KVType) throws {
         let kv = StoreBench()
         let empty = kv.allocatedBytes
@@ -253,7 +253,7 @@ extension StoreBench {
         #expect(try StoreBench(restoring: kv.captured).usage("k") == estimate)
     }
 
-    @Test(arguments: collectionTypes)
+    @Test(arguments: quickSample(collectionTypes))
     func `is restored with full pages`(type: KVType) throws {
         let kv = StoreBench()
         try kv.fill(type, count: type == .stream ? 1500 : 4500)
@@ -354,7 +354,9 @@ extension StoreBench {
         }
     }
 
-    @Test func `acknowledging, claiming and deleting take hardly more work than with few`() throws {
+    @Test(.slow) func `acknowledging, claiming and deleting take hardly more work than with few`()
+        throws
+    {
         let (few, many) = (
             try work(pending: 400), try work(pending: testSize(quick: 5000, full: 100_000))
         )

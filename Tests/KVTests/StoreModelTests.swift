@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Raft
 import Testing
@@ -111,7 +112,7 @@ import Testing
         return nil
     }
 
-    @Test(arguments: [(3, 1), (40, 2), (400, 3), (3000, 4)] as [(UInt64, UInt64)])
+    @Test(.slow, arguments: [(3, 1), (40, 2), (400, 3), (3000, 4)] as [(UInt64, UInt64)])
     func `random commands at random times answer alike`(keys: UInt64, seed: UInt64) throws {
         let kv = StoreBench()
         var model = StoreModel()
@@ -131,7 +132,9 @@ import Testing
         kv.store._checkInvariants()
     }
 
-    @Test func `a store that grows, overflows the purge bound and empties answers alike`() throws {
+    @Test(.slow) func `a store that grows, overflows the purge bound and empties answers alike`()
+        throws
+    {
         let kv = StoreBench()
         var model = StoreModel()
         model.now = kv.now

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -63,7 +64,7 @@ extension StoreBench {
         #expect(parted.begin(try make([("a", 9)], lines), steps: steps) == .unmet)
     }
 
-    @Test(arguments: [1, 3, 20])
+    @Test(.slow, arguments: [1, 3, 20])
     func `elements are popped, and keys set together, as in one go`(steps: Int) throws {
         let parted = StoreBench()
         let whole = StoreBench()
@@ -195,7 +196,7 @@ extension StoreBench {
         #expect(isTheSame)
     }
 
-    @Test func `answers without any bytes take memory, too`() throws {
+    @Test(.slow) func `answers without any bytes take memory, too`() throws {
         let bench = StoreBench()
         try bench.run("SADD s", [])
         let make = `Transactions as commands of the store`.transaction(_:_:)

@@ -35,7 +35,8 @@ import Testing
         #expect(try scan("COUNT 700 LIMIT 3").sorted() == keys.sorted())
     }
 
-    @Test func `misses no key that is there all the while, whatever comes and goes`() throws {
+    @Test(.slow) func `misses no key that is there all the while, whatever comes and goes`() throws
+    {
         for number in 0..<500 { try kv.set("stays:\(number)", "") }
         for number in 0..<500 { try kv.set("goes:\(number)", "") }
         var number = 0

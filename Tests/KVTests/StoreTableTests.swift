@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -86,7 +87,7 @@ enum HashPattern: CaseIterable {
 }
 
 @Suite struct `The table of a shard` {
-    @Test(arguments: HashPattern.allCases)
+    @Test(arguments: quickSample(HashPattern.allCases))
     func `it finds what it holds while it grows and shrinks`(pattern: HashPattern) {
         let table = TableBench()
         var random = SplitMix64(seed: 3)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Raft
 import Testing
@@ -82,7 +83,7 @@ import Testing
         #expect(kv.apply(try Self.transaction(watching: [("old", old)], "GET old")) == .unmet)
     }
 
-    @Test
+    @Test(.slow)
     func `a read beyond the reply limit is refused, and from version 16 on undoes the writes`()
         throws
     {
@@ -105,7 +106,9 @@ import Testing
         #expect(isRight && isRightBesideTheLog)
     }
 
-    @Test(arguments: ["SMEMBERS s", "SRANDMEMBER s 1", "HGETALL h", "HVALS h", "LRANGE l 0 -1"])
+    @Test(
+        .slow,
+        arguments: ["SMEMBERS s", "SRANDMEMBER s 1", "HGETALL h", "HVALS h", "LRANGE l 0 -1"])
     func `elements count towards that as strings do`(line: String) throws {
         let kv = StoreBench()
         let value = [UInt8](repeating: 1, count: 30 << 20)
@@ -128,7 +131,8 @@ import Testing
         }
     }
 
-    @Test func `nor are writes answered with more than that, which take effect nevertheless`()
+    @Test(.slow)
+    func `nor are writes answered with more than that, which take effect nevertheless`()
         throws
     {
         let kv = StoreBench()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Raft
 import Testing
@@ -358,7 +359,7 @@ extension KVReply {
             try kv.ask("XPENDING s g 1-1 1-1 1").elements.first?.elements.last == .integer(last))
     }
 
-    @Test(arguments: [1, 7, 1000])
+    @Test(.slow, arguments: [1, 7, 1000])
     func `long commands do the same in parts`(steps: Int) throws {
         func apply(_ line: String) throws -> KVReply {
             kv.index += 1

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVServer
 import KVStateMachine
 import KVWeb
@@ -118,7 +119,8 @@ final class WebHarness {
         #expect(web.ask("GET /v1/kv/a").hasPrefix("404"))
     }
 
-    @Test func `are answered in order when requests follow each other, however they are cut`() {
+    @Test(.slow)
+    func `are answered in order when requests follow each other, however they are cut`() {
         let text =
             "PUT /v1/kv/a HTTP/1.1\r\nHost: x.localhost\r\nContent-Length: 3\r\n\r\nabc"
             + "GET /v1/kv/a HTTP/1.1\r\nHost: 10.0.0.1\r\n\r\n"

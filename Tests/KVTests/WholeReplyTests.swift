@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
+import Fuzzing
 import Raft
 import Testing
 
@@ -61,7 +62,7 @@ extension KVReply {
         }
     }
 
-    @Test(arguments: [(8, 1000), (9, 1010)] as [(UInt32, Int)])
+    @Test(.slow, arguments: [(8, 1000), (9, 1010)] as [(UInt32, Int)])
     func `stream replies are not cut off at 1,000 entries`(version: UInt32, count: Int) throws {
         kv.version = MachineVersion(version)
         try fillStream(1010)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Linearizability
 import Testing
 
@@ -42,7 +43,7 @@ struct QueueModel: Model {
         #expect(!LinearizabilityChecker(QueueModel()).check(history).isLinearizable)
     }
 
-    @Test func `the search and trying every order agree on queues`() {
+    @Test(.slow) func `the search and trying every order agree on queues`() {
         var verdicts = [false: 0, true: 0]
         for seed in 1...2000 as ClosedRange<UInt64> {
             var dice = Dice(seed: seed)

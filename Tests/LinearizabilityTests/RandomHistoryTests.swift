@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Linearizability
 import Testing
 
@@ -19,7 +20,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [0, 25, 50])
+    @Test(.slow, arguments: [0, 25, 50])
     func `the search and trying every order agree, with an answer changed or not`(
         unknownPercent: Int
     ) {

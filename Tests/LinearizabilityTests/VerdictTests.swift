@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Linearizability
 import Testing
 
@@ -37,7 +38,7 @@ import Testing
         #expect(twoWrong.counterexample?.open.map(\.text) == ["GET -> \"z\""])
     }
 
-    @Test func `a counterexample is short and fits 80 columns`() {
+    @Test(.slow) func `a counterexample is short and fits 80 columns`() {
         var random = RandomHistory(seed: 3)
         random.hasUniqueValues = true
         random.unknownPercent = 10

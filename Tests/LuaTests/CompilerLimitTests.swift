@@ -61,7 +61,7 @@ private func names(_ count: Int) -> String { (1...count).map { "v\($0)" }.joined
         #expect(refusal(text, in: .boundedWork) != nil)
     }
 
-    @Test(arguments: ["()", " and t", " or t"])
+    @Test(.slow, arguments: ["()", " and t", " or t"])
     func `chains in nested parentheses do not overflow the stack`(link: String) {
         let chains = "(" * 30 + "t" + (link * 700 + ")") * 30
         #expect(refusal("if \(chains) then end", in: .original) == nil)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftLua
 import Testing
 
@@ -11,36 +12,41 @@ import Testing
         return describe(ScriptRun(text, limits: limits).reply)
     }
 
-    @Test(arguments: [
-        "while true do end", "while true do pcall(error) end",
-        "local function f() return f() end f()",
-        "repeat until false", "for i = 1, 1e300 do end",
-        "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() return t[1] end) end",
-        "while true do pcall(string.rep, 'x', 1e9) end", "table.insert({}, -1e15, 1)",
-        "return ('a'):rep(1000):find(('a*'):rep(50) .. 'b')",
-        "local co = coroutine.wrap(function() while true do coroutine.yield() end end) while true do co() end",
-        "local t = {} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
-        "return ('x'):rep(1e5):gsub('.', function() while true do end end)",
-        // What a library does in one go counts as well.
-        "return ('a'):rep(20000):find('[' .. ('b'):rep(20000) .. ']')",
-        "local t = {} for i = 1, 1000 do t['k' .. i] = 1 end for i = 1, 2000 do table.maxn(t) end",
-        "local t = {} for i = 1, 1000 do t['k' .. i] = 1 end for i = 1, 999 do t['k' .. i] = nil end for i = 1, 10000 do next(t) end",
-        "local s = (' '):rep(50000) for i = 1, 100 do struct.size(s) end",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "while true do end", "while true do pcall(error) end",
+            "local function f() return f() end f()",
+            "repeat until false", "for i = 1, 1e300 do end",
+            "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() return t[1] end) end",
+            "while true do pcall(string.rep, 'x', 1e9) end", "table.insert({}, -1e15, 1)",
+            "return ('a'):rep(1000):find(('a*'):rep(50) .. 'b')",
+            "local co = coroutine.wrap(function() while true do coroutine.yield() end end) while true do co() end",
+            "local t = {} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
+            "return ('x'):rep(1e5):gsub('.', function() while true do end end)",
+            // What a library does in one go counts as well.
+            "return ('a'):rep(20000):find('[' .. ('b'):rep(20000) .. ']')",
+            "local t = {} for i = 1, 1000 do t['k' .. i] = 1 end for i = 1, 2000 do table.maxn(t) end",
+            "local t = {} for i = 1, 1000 do t['k' .. i] = 1 end for i = 1, 999 do t['k' .. i] = nil end for i = 1, 10000 do next(t) end",
+            "local s = (' '):rep(50000) for i = 1, 100 do struct.size(s) end",
+        ])
     func `a script that does not end is ended, and cannot catch it`(text: String) {
         #expect(end(text).hasPrefix("-ERR Script exceeded its step limit"))
     }
 
-    @Test(arguments: [
-        "local s = 'x' while true do s = s .. s end", "local t = {} for i = 1, 1e9 do t[i] = i end",
-        "local t = {} while true do t = {t} end", "return ('x'):rep(1e10)",
-        "return ('x'):rep(2^52)",
-        "local t = {} for i = 1, 1e9 do t['k' .. i] = {} end",
-        "return ('x'):rep(1e5):gsub('x', ('y'):rep(1e5))",
-        "local t = {} for i = 1, 1e9 do t[i] = function() return i end end",
-        "local s = ('x'):rep(1e5) local t = {} for i = 1, 100 do t[i] = s end return table.concat(t)",
-        "local t = {} for i = 1, 1e9 do t[i] = coroutine.create(function() end) end",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "local s = 'x' while true do s = s .. s end",
+            "local t = {} for i = 1, 1e9 do t[i] = i end",
+            "local t = {} while true do t = {t} end", "return ('x'):rep(1e10)",
+            "return ('x'):rep(2^52)",
+            "local t = {} for i = 1, 1e9 do t['k' .. i] = {} end",
+            "return ('x'):rep(1e5):gsub('x', ('y'):rep(1e5))",
+            "local t = {} for i = 1, 1e9 do t[i] = function() return i end end",
+            "local s = ('x'):rep(1e5) local t = {} for i = 1, 100 do t[i] = s end return table.concat(t)",
+            "local t = {} for i = 1, 1e9 do t[i] = coroutine.create(function() end) end",
+        ])
     func `a script that holds too much is told so`(text: String) {
         #expect(end(text, steps: 10_000_000).hasPrefix("-ERR not enough memory"))
     }

@@ -6,7 +6,8 @@ import Testing
 
 @Suite struct `Steps are charged in proportion to work` {
     #if DEBUG
-        @Test func `every library function touches a bounded number of bytes for each step`() async
+        @Test(.slow) func `every library function touches a bounded number of bytes for each step`()
+            async
         {
             await #expect(processExitsWith: .success) {
                 var survey = WorkSurvey(.boundedCompilation)
@@ -16,7 +17,8 @@ import Testing
             }
         }
 
-        @Test func `every operation touches a bounded number of bytes for each step`() async {
+        @Test(.slow) func `every operation touches a bounded number of bytes for each step`() async
+        {
             await #expect(processExitsWith: .success) {
                 var survey = WorkSurvey(.boundedCompilation)
                 try survey.runOperations()

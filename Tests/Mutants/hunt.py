@@ -169,7 +169,7 @@ def _run_test(tests, name, number, is_long):
             [tests, "--testing-library", "swift-testing", "--filter", re.escape(name)],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600,
             env={**os.environ, "RAFT_MUTANT": str(number), "SWIFT_BACKTRACE": "enable=no",
-                 "KVD_LONG_TESTS": str(int(is_long))})
+                 "KVD_SLOW_TESTS": "1", "KVD_LONG_TESTS": str(int(is_long))})
     except subprocess.TimeoutExpired as expired:
         return f"the test takes more than {expired.timeout:.0f} s"
     if result.returncode == 0 and re.search(r"Test run with [1-9]\d* tests? .* passed", result.stdout):

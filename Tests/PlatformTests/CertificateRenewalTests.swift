@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Certificates
+import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
@@ -51,43 +52,47 @@ import Testing
         #expect(credentials.context === old)
     }
 
-    @Test(arguments: [
-        ("to=2021 issue server ca", "has expired: it was valid until 2021-01-01T00:00:00Z"),
-        ("from=2119 issue server ca", "not yet valid: it is valid from 2119-01-01T00:00:00Z"),
-        ("cp client.key server.key", "is not the private key"),
-        ("use foreign", "unable to get local issuer"),
-        ("cp other.crt ca.crt", "unable to get local issuer"),
-        ("authority middle ca && issue server middle", "unable to get local issuer"),
-        ("issue server client && cat client.crt >> server.crt", "the issuer /CN=client"),
-        (
-            "(to=2021 authority middle ca) && issue server middle && cat middle.crt >> server.crt",
-            "the issuer /CN=middle"
-        ),
-        ("openssl x509 -in ca.crt -key ca.key -days -1 -out x && mv x ca.crt", "issuer /CN=ca"),
-        ("issue server ca extendedKeyUsage=serverAuth", "must include clientAuth"),
-        ("issue server ca extendedKeyUsage=clientAuth", "must include serverAuth"),
-        ("issue server ca keyUsage=keyAgreement", "must include digitalSignature"),
-        ("names=DNS:localhost issue server ca", "add IP:127.0.0.1"),
-        ("names=IP:127.0.0.1 issue server ca", "add DNS:localhost"),
-        ("curve=secp256k1 issue server ca", "test handshake"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("to=2021 issue server ca", "has expired: it was valid until 2021-01-01T00:00:00Z"),
+            ("from=2119 issue server ca", "not yet valid: it is valid from 2119-01-01T00:00:00Z"),
+            ("cp client.key server.key", "is not the private key"),
+            ("use foreign", "unable to get local issuer"),
+            ("cp other.crt ca.crt", "unable to get local issuer"),
+            ("authority middle ca && issue server middle", "unable to get local issuer"),
+            ("issue server client && cat client.crt >> server.crt", "the issuer /CN=client"),
+            (
+                "(to=2021 authority middle ca) && issue server middle && cat middle.crt >> server.crt",
+                "the issuer /CN=middle"
+            ),
+            ("openssl x509 -in ca.crt -key ca.key -days -1 -out x && mv x ca.crt", "issuer /CN=ca"),
+            ("issue server ca extendedKeyUsage=serverAuth", "must include clientAuth"),
+            ("issue server ca extendedKeyUsage=clientAuth", "must include serverAuth"),
+            ("issue server ca keyUsage=keyAgreement", "must include digitalSignature"),
+            ("names=DNS:localhost issue server ca", "add IP:127.0.0.1"),
+            ("names=IP:127.0.0.1 issue server ca", "add DNS:localhost"),
+            ("curve=secp256k1 issue server ca", "test handshake"),
+        ])
     func `unusable files are refused with the reason, and the old ones stay`(
         change: String, reason: String
     ) async throws {
         try await renew(by: change) { Self.expectRefusal($0, reason) }
     }
 
-    @Test(arguments: [
-        ("true", "issue server ca extendedKeyUsage=serverAuth,clientAuth"),
-        ("true", "authority middle ca && issue server middle && cat middle.crt >> server.crt"),
-        ("true", "use foreign && cat other.crt >> ca.crt"),
-        ("use expired", "use client"),
-        ("use foreign", "issue server other"),
-        (
-            "issue server ca extendedKeyUsage=serverAuth",
-            "issue server ca extendedKeyUsage=serverAuth"
-        ),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            ("true", "issue server ca extendedKeyUsage=serverAuth,clientAuth"),
+            ("true", "authority middle ca && issue server middle && cat middle.crt >> server.crt"),
+            ("true", "use foreign && cat other.crt >> ca.crt"),
+            ("use expired", "use client"),
+            ("use foreign", "issue server other"),
+            (
+                "issue server ca extendedKeyUsage=serverAuth",
+                "issue server ca extendedKeyUsage=serverAuth"
+            ),
+        ])
     func `files that work wherever the old ones did are adopted`(
         before: String, change: String
     ) async throws {

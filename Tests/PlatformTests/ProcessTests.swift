@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
@@ -88,7 +89,7 @@ import Testing
         }
     }
 
-    @Test func `watching a lifeline calls back when it breaks, not before`() async throws {
+    @Test(.slow) func `watching a lifeline calls back when it breaks, not before`() async throws {
         try await onThread {
             // Sockets, where a broken end is an error and no signal.
             let (parentEnd, childEnd) = try TCP.socketPair()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Certificates
+import Fuzzing
 import Testing
 
 @testable import SwiftRaftPlatform
@@ -132,7 +133,7 @@ import Testing
         }
     }
 
-    @Test func `what is sent comes as it is, in pieces of any size`() async throws {
+    @Test(.slow) func `what is sent comes as it is, in pieces of any size`() async throws {
         try await Self.with { certificates in
             let server = try Server(certificates.files("server"))
             for (count, pieces) in [(3_000_000, Int.max), (50_000, 7), (300_000, 16_385)] {
@@ -256,10 +257,13 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        "iconv -t UTF-16", "sed 's/^/  /; s/$/ \\r/'", "tr '\\n' '\\r'", "tr '\\n' ' '",
-        "awk '{printf \"%s\\\\n\", $0}'",
-    ]) func `PEM files count in any encoding and layout`(filter: String) async throws {
+    @Test(
+        .slow,
+        arguments: [
+            "iconv -t UTF-16", "sed 's/^/  /; s/$/ \\r/'", "tr '\\n' '\\r'", "tr '\\n' ' '",
+            "awk '{printf \"%s\\\\n\", $0}'",
+        ]) func `PEM files count in any encoding and layout`(filter: String) async throws
+    {
         try await Self.with { certificates in
             try certificates.run(
                 "for f in server.crt server.key ca.crt; do \(filter) < $f > new && mv new $f; done")
@@ -268,12 +272,15 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        ("openssl pkey -in server.key -aes256 -passout pass:abcd -out new", "has a passphrase"),
-        ("openssl pkey -in server.key -outform DER -out new", "DER"),
-        ("cp server.crt new", "swapped"), ("head -n 2 server.key > new", "truncated"),
-        ("base64 server.key > new", "base64 -d"),
-    ]) func `an unusable key is refused with the cause`(script: String, cause: String) async throws
+    @Test(
+        .slow,
+        arguments: [
+            ("openssl pkey -in server.key -aes256 -passout pass:abcd -out new", "has a passphrase"),
+            ("openssl pkey -in server.key -outform DER -out new", "DER"),
+            ("cp server.crt new", "swapped"), ("head -n 2 server.key > new", "truncated"),
+            ("base64 server.key > new", "base64 -d"),
+        ]) func `an unusable key is refused with the cause`(script: String, cause: String)
+        async throws
     {
         try await Self.with { certificates in
             try certificates.run(script + "; mv new server.key")

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -102,7 +103,7 @@ import Testing
         #expect(throws: DecodingFailure.self) { try copy(bytes(["owner": "me"]), as: Lease.self) }
     }
 
-    @Test func `damaged bytes are refused or give a value, whatever they are`() throws {
+    @Test(.slow) func `damaged bytes are refused or give a value, whatever they are`() throws {
         let whole = bytes(shop(0..<10))
         for place in whole.indices {
             var damaged = whole

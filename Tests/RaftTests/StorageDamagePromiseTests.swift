@@ -76,7 +76,7 @@ import Testing
         #expect(seen[.refused, default: 0] > 100, "\(seen)")
     }
 
-    @Test func `damage where nothing counts is not noticed`() throws {
+    @Test(.slow) func `damage where nothing counts is not noticed`() throws {
         var hits = 0
         for seed in UInt64(1)...12 {
             let rig = try Self.rig(seed: seed, isMarked: seed % 2 == 0)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -65,7 +66,7 @@ import Testing
         try disk.list("wal").map { disk.visibleImage("wal/\($0)") ?? [] }
     }
 
-    @Test func `any flipped bit before the last mark is refused or harmless`() throws {
+    @Test(.slow) func `any flipped bit before the last mark is refused or harmless`() throws {
         let rig = try Self.rig()
         var refused = 0
         for path in try Self.paths(rig) {
@@ -114,7 +115,7 @@ import Testing
         }
     }
 
-    @Test func `a file cut short is refused wherever it was cut`() throws {
+    @Test(.slow) func `a file cut short is refused wherever it was cut`() throws {
         let rig = try Self.rig()
         let paths = try Self.paths(rig)
         for path in paths {

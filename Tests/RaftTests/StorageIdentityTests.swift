@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -15,7 +16,7 @@ import Testing
         #expect(try Founding.load(from: disk) == StorageRig.founding)
     }
 
-    @Test func `an interrupted change leaves the old identity or the new one`() throws {
+    @Test(.slow) func `an interrupted change leaves the old identity or the new one`() throws {
         let peers = [3, 9].map { Peer(id: StorageRig.member($0), address: "[::1]:\($0)") }
         let changed = Founding(
             StorageRig.founding.identity, from: Origin(members: peers), isEstablished: true)
@@ -50,7 +51,7 @@ import Testing
         #expect(try Founding.load(from: disk) == seen)
     }
 
-    @Test func `a damaged copy is mended from the other`() throws {
+    @Test(.slow) func `a damaged copy is mended from the other`() throws {
         let disk = StorageDisk()
         try StorageRig.founding.store(in: disk)
         let whole = try #require(disk.visibleImage("identity"))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -59,7 +60,7 @@ import Testing
         #expect(try rig.start().lastIndex == LogIndex(4))
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `entries that are not copied share one write with the others, also after a full disk`(
         wasFull: Bool
     ) throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -45,7 +46,7 @@ import Testing
             && entries == Array(rig.model.entries.dropFirst(Int(base.rawValue)))
     }
 
-    @Test(arguments: 1...3)
+    @Test(.slow, arguments: 1...3)
     func `whatever byte is flipped, the log begins behind it and ends where it did`(seed: UInt64)
         throws
     {
@@ -114,7 +115,7 @@ import Testing
     }
 
     /// Where one can't be read, the rest of its page can't either.
-    @Test(arguments: 1...10)
+    @Test(arguments: quickSample(1...10))
     func `whichever sector can't be read, no promise is forgotten`(seed: UInt64) throws {
         let rig = try Self.rig(seed: seed, segmentBytes: 16384)
         var mended = 0

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
 @testable import Raft
 
 @Suite struct `Storage: reading entries back` {
-    @Test(arguments: 0..<UInt64(40))
+    @Test(arguments: quickSample(0..<UInt64(40)))
     func `any range reads back as it was appended, across segments, truncations, restarts`(
         _ seed: UInt64
     ) throws {

@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test(arguments: CrashPolicy.all)
+    @Test(arguments: quickSample(CrashPolicy.all))
     func `a power cut at any operation loses no promise`(_ policy: CrashPolicy) throws {
         for (operation, rig) in Self.interrupted.enumerated() {
             try Self.named("power cut after operation \(operation)") {
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `an interruption of recovery at any operation is recovered from`() throws {
+    @Test(.slow) func `an interruption of recovery at any operation is recovered from`() throws {
         for (operation, rig) in Self.interrupted.enumerated() {
             var step = 0
             while try !Self.interruptRecovery(of: rig, operation: operation, step: step) {
@@ -127,7 +127,7 @@ import Testing
         #expect(zip(boots, boots.dropFirst()).allSatisfy(<))
     }
 
-    @Test(arguments: 0..<8)
+    @Test(arguments: quickSample(0..<8))
     func `random jobs, kills, power cuts and failures never break a promise`(_ part: UInt64) throws
     {
         for seed in part * 250..<part * 250 + testSize(quick: 50, full: 250) {

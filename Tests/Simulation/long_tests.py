@@ -9,7 +9,15 @@
 # needs = ["build-folder"]
 # seconds = 3300
 # timeout = 7200
+#
+# [variant.slow]
+# topic = "unit"
+# tier = "nightly"
+# seconds = 1500
+# arguments.nightly = "--slow"
+# arguments.release = "--slow"
 
+import argparse
 import os
 import re
 import subprocess
@@ -19,12 +27,16 @@ from raftsim import REPOSITORY, Failure
 from script import run, say
 
 
-def body(_: object) -> None:
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--slow", action="store_true", help="add only the slow tests and cases")
+
+
+def body(options: argparse.Namespace) -> None:
     scratch = os.environ.get("CI_SCRATCH", ".build")
     test = subprocess.Popen(
         ["swift", "test", "--no-parallel", "--scratch-path", scratch],
         cwd=REPOSITORY,
-        env=dict(os.environ, KVD_LONG_TESTS="1"),
+        env=dict(os.environ, KVD_SLOW_TESTS="1", KVD_LONG_TESTS="0" if options.slow else "1"),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -42,4 +54,4 @@ def body(_: object) -> None:
     say(counted[0])
 
 
-run(__doc__, body, limit=7200)
+run(__doc__, body, add_options, limit=7200)

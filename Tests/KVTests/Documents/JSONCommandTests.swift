@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftLua
 import Testing
@@ -219,7 +220,7 @@ extension StoreBench {
         #expect(try kv.show("JSON.GET k INDENT", long).hasPrefix("-TOOLARGE"))
     }
 
-    @Test func `take little work for a small change, however large they are`() throws {
+    @Test(.slow) func `take little work for a small change, however large they are`() throws {
         let items = (0..<5000).map { #"{"id":\#($0)}"# }.joined(separator: ",")
         try kv.run(#"JSON.SET k $ {"items":[\#(items)],"count":0}"#)
         let whole = try KVCommand("JSON.SET copy $ [\(items)]".words)

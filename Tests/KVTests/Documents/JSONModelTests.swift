@@ -98,7 +98,7 @@ private final class Tree {
 }
 
 @Suite struct `Random changes of a JSON document` {
-    @Test(arguments: 0..<testSize(quick: 6, full: 200))
+    @Test(.slow, arguments: 0..<testSize(quick: 6, full: 200))
     func `give what they give in a plain tree, in slices and with cold values`(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         let kv = seed % 2 == 0 ? StoreBench() : StoreBench(on: ValueDisk())

@@ -12,7 +12,7 @@ import Testing
         "client": 200, "json": 600,
     ]
 
-    @Test(arguments: fuzzTargets.map(\.name))
+    @Test(.slow, arguments: fuzzTargets.map(\.name))
     func `accept their seeds, and survive mutations of them`(name: String) async throws {
         let target = try #require(fuzzTargets.first { $0.name == name })
         // On a thread with the stack of a member's threads.

@@ -142,7 +142,7 @@ private final class Members {
         }
     }
 
-    @Test(arguments: 1...UInt64(testSize(quick: 3, full: 60)))
+    @Test(.slow, arguments: 1...UInt64(testSize(quick: 3, full: 60)))
     func `equals a full scan, and has the same reply and cost on every member`(seed: UInt64) throws
     {
         var random = SplitMix64(seed: seed)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -51,7 +52,7 @@ struct CollectionMoveTests {
         return move
     }
 
-    @Test(arguments: kinds)
+    @Test(arguments: quickSample(kinds))
     func `stages it in pieces, and then sends only the pages that have changed`(kind: Kind) throws {
         let move = try start(kind)
         move.target.disturbance = .restore
@@ -72,7 +73,7 @@ struct CollectionMoveTests {
         move.target.check()
     }
 
-    @Test(arguments: ["LTRIM k 700 -1", "LTRIM k 0 0", "DEL k", "SET k short"])
+    @Test(.slow, arguments: ["LTRIM k 700 -1", "LTRIM k 0 0", "DEL k", "SET k short"])
     func `starts again if little of it is left`(command: String) throws {
         let move = try start(Self.kinds[0])
         try move.finishPass()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -62,7 +63,7 @@ import Testing
         #expect(Array(copy.contents().keys) == ["b".bytes])
     }
 
-    @Test(arguments: [[1], [2], [2, 1]] as [[GroupNumber]], [false, true])
+    @Test(.slow, arguments: [[1], [2], [2, 1]] as [[GroupNumber]], [false, true])
     mutating func `completes a released move, and aborts any other`(
         lost: [GroupNumber], isReleased: Bool
     ) throws {

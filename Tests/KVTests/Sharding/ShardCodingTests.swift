@@ -229,7 +229,7 @@ private let tokens: [[UInt8]] = [
         target.check()
     }
 
-    @Test(arguments: ShardedLog.allCases)
+    @Test(.slow, arguments: ShardedLog.allCases)
     func `altered ones never stop a store, nor make its replicas differ`(log: ShardedLog) throws {
         let commands: [KVCommand] = try log.record()
         for seed in FuzzingRounds(4) {

@@ -27,7 +27,7 @@ import Testing
         source.leader.now += 1000
     }
 
-    @Test(arguments: GroupBench.Disturbance.allCases)
+    @Test(arguments: quickSample(GroupBench.Disturbance.allCases))
     func `every type arrives with its TTLs and revision, whatever snapshots are taken`(
         disturbance: GroupBench.Disturbance
     ) throws {
@@ -57,7 +57,7 @@ import Testing
         target.check()
     }
 
-    @Test(arguments: GroupBench.Disturbance.allCases)
+    @Test(.slow, arguments: GroupBench.Disturbance.allCases)
     func `random writes between the chunks all arrive`(disturbance: GroupBench.Disturbance) throws {
         for seed in FuzzingRounds(2) {
             let (source, target): (GroupBench, GroupBench) = (
@@ -112,7 +112,7 @@ import Testing
         #expect(target.contents() == expected)
     }
 
-    @Test(arguments: ["DEL big", "FLUSHALL", "LSET big 0 x", "RPOP big 150"])
+    @Test(.slow, arguments: ["DEL big", "FLUSHALL", "LSET big 0 x", "RPOP big 150"])
     func `a long value may change while it is being sent`(change: String) throws {
         try source.run(
             "RPUSH big " + (0..<200).map { "element-number-\($0)" }.joined(separator: " "))
@@ -263,7 +263,7 @@ import Testing
         target.check()
     }
 
-    @Test(arguments: [CursorFormat.short, .wide])
+    @Test(.slow, arguments: [CursorFormat.short, .wide])
     func `SCAN returns every key once although the slots move under its cursor`(
         format: CursorFormat
     ) throws {
@@ -315,7 +315,7 @@ import Testing
     }
 
     /// Only debug builds count work.
-    @Test(.enabled(if: WorkProbe.measure { assert(WorkProbe.note()) } > 0))
+    @Test(.slow, .enabled(if: WorkProbe.measure { assert(WorkProbe.note()) } > 0))
     func `the work for one large slot is linear, and the handover is sliced`() throws {
         let work: [(total: Int, slice: Int)] = try [500, 2000].map { count in
             let (source, target): (GroupBench, GroupBench) = (

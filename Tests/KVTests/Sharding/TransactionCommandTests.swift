@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<UInt64(testSize(quick: 3, full: 60)))
+    @Test(.slow, arguments: 0..<UInt64(testSize(quick: 3, full: 60)))
     func `random commands have the replies and the results of one store`(seed: UInt64) throws {
         let bench = try TransactionBench(seed % 3 == 1 ? .capture : .none, isCold: seed % 3 == 2)
         let (single, types) = (

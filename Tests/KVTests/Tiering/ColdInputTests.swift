@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import KVStateMachine
@@ -47,34 +48,42 @@ struct ColdInputTests {
         #expect(disk.statistics.blockingLoads == blockingLoads)
     }
 
-    @Test(arguments: [
-        "BITOP XOR new {s}", "BITOP DIFF new {s}", "PFMERGE new {h}", "PFCOUNT {h}", "DUMP list",
-        "DUMP hash", "SORT list ALPHA", "SORT list ALPHA DESC STORE new", "SORT ids BY s* ALPHA",
-        "SORT ids DESC GET s* STORE new", "SORT_RO ids GET # GET s*", "LREM list 0 none",
-        "GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km ASC",
-        "GEOSEARCHSTORE new geo FROMLONLAT 1 1 BYRADIUS 900 km COUNT 3",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "BITOP XOR new {s}", "BITOP DIFF new {s}", "PFMERGE new {h}", "PFCOUNT {h}",
+            "DUMP list",
+            "DUMP hash", "SORT list ALPHA", "SORT list ALPHA DESC STORE new",
+            "SORT ids BY s* ALPHA",
+            "SORT ids DESC GET s* STORE new", "SORT_RO ids GET # GET s*", "LREM list 0 none",
+            "GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km ASC",
+            "GEOSEARCHSTORE new geo FROMLONLAT 1 1 BYRADIUS 900 km COUNT 3",
+        ])
     func `in the log`(line: String) throws {
         let line = Self.expanded(line)
         try check(line) { $0.apply(try KVCommand(line.words), steps: 256) }
     }
 
-    @Test(arguments: [
-        "PFCOUNT {h}", "DUMP list", "DUMP hash", "SORT_RO list ALPHA LIMIT 5 5",
-        "SORT_RO ids BY s* ALPHA GET s*", "GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km COUNT 3",
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            "PFCOUNT {h}", "DUMP list", "DUMP hash", "SORT_RO list ALPHA LIMIT 5 5",
+            "SORT_RO ids BY s* ALPHA GET s*",
+            "GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km COUNT 3",
+        ])
     func `beside the log`(line: String) throws {
         let line = Self.expanded(line)
         try check(line) { try $0.read(line.words) }
     }
 
-    @Test func `a restored list goes to disk while it is built`() throws {
+    @Test(.slow) func `a restored list goes to disk while it is built`() throws {
         guard case .bytes(let payload) = try filled(StoreBench(), for: " list").run("DUMP list")
         else { throw KVError("no payload") }
         try check("") { $0.apply(try KVCommand("RESTORE new 0".words + [payload]), steps: 16) }
     }
 
-    @Test func `a transaction that only reads lets go of the values that it has answered with`()
+    @Test(.slow)
+    func `a transaction that only reads lets go of the values that it has answered with`()
         throws
     {
         let reads = (0..<Self.count).map { $0 % 50 == 0 ? "DUMP ids" : "GETRANGE s\($0) 0 9" }

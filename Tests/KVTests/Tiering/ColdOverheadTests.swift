@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import KVStateMachine
@@ -7,7 +8,9 @@ import Testing
 
 /// The limit on keys protects the process only if a cold collection takes about the memory that it is counted with.
 struct ColdOverheadTests {
-    @Test(arguments: ["ZADD k # @", "ZADD k -# @", "SADD k @", "XADD k * f @"], [100, 520, 800])
+    @Test(
+        .slow, arguments: ["ZADD k # @", "ZADD k -# @", "SADD k @", "XADD k * f @"],
+        [100, 520, 800])
     func `a cold collection takes little more memory than the limit on keys counts`(
         line: String, size: Int
     ) throws {

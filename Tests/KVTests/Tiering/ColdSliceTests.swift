@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import KVStateMachine
@@ -7,7 +8,7 @@ import Testing
 
 /// Commands that go through a cold collection load and evict it slice by slice.
 struct ColdSliceTests {
-    @Test(arguments: CommandScenarios.groups)
+    @Test(arguments: quickSample(CommandScenarios.groups))
     func `evictions between short slices change no result`(group: String) throws {
         let size = ScenarioBench.Size(count: 40, padding: 900)
         let plain = try ScenarioBench(size, stepsAtOnce: 8)
@@ -33,7 +34,7 @@ struct ColdSliceTests {
         ],
     ]
 
-    @Test(arguments: scans)
+    @Test(.slow, arguments: scans)
     func `a long command holds a fraction of its collection, and never blocks`(lines: [String])
         throws
     {
@@ -52,7 +53,7 @@ struct ColdSliceTests {
         }
     }
 
-    @Test(arguments: scans)
+    @Test(arguments: quickSample(scans))
     func `waiting between slices costs a script no steps`(lines: [String]) throws {
         let size = ScenarioBench.Size(count: 320, padding: 200)
         let benches = try [StoreBench(), StoreBench(on: ValueDisk())].map {

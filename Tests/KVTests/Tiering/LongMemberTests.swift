@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -43,7 +44,8 @@ struct LongMemberTests {
         }
     }
 
-    @Test func `long members take no memory while they are cold, and are found all the same`()
+    @Test(.slow)
+    func `long members take no memory while they are cold, and are found all the same`()
         throws
     {
         try fill()
@@ -61,7 +63,7 @@ struct LongMemberTests {
         bench.store._checkInvariants()
     }
 
-    @Test(arguments: [MachineVersion(14), 15])
+    @Test(.slow, arguments: [MachineVersion(14), 15])
     func `a manifest has whole first keys as long as an older release may open it`(
         version: MachineVersion
     ) throws {
@@ -74,7 +76,7 @@ struct LongMemberTests {
         try expectEqualReads()
     }
 
-    @Test func `restoring a sorted set reads it a fixed number of times`() throws {
+    @Test(.slow) func `restoring a sorted set reads it a fixed number of times`() throws {
         func reads(members count: Int) throws -> Int {
             let (source, target, restored) = (StoreBench(), ValueDisk(), StoreBench())
             let pairs = (0..<count).flatMap {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import SwiftRaftLua
 import Testing
@@ -9,7 +10,7 @@ import Testing
 
 /// A store whose values are cold behaves like one that has them all in memory.
 struct PlacementTests {
-    @Test(arguments: CommandScenarios.groups)
+    @Test(arguments: quickSample(CommandScenarios.groups))
     func `every command gives the same reply, state and events, and waits for its values`(
         group: String
     )
@@ -62,7 +63,7 @@ struct PlacementTests {
         bench.store._checkInvariants()
     }
 
-    @Test(arguments: [(0, 1), (0, 2), (6000, 3), (40_000, 4)] as [(Int, UInt64)])
+    @Test(.slow, arguments: [(0, 1), (0, 2), (6000, 3), (40_000, 4)] as [(Int, UInt64)])
     func `random commands, snapshots, restarts and compactions leave the same state`(
         cacheBytes: Int, seed: UInt64
     ) throws {
@@ -73,7 +74,7 @@ struct PlacementTests {
     }
 
     /// A command that meets damage has to run to its end, after which the member discards the state.
-    @Test func `commands survive values that cannot be read`() throws {
+    @Test(.slow) func `commands survive values that cannot be read`() throws {
         let disk = ValueDisk()
         let bench = StoreBench(on: disk)
         for words in Self.furnishing { _ = bench.apply(try KVCommand(words)) }

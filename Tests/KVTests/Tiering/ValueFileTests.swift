@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -100,7 +101,7 @@ struct ValueFileTests {
         #expect(bench.stateHash == hash)
     }
 
-    @Test func `a manifest opens without a budget, and a plain snapshot with one`() throws {
+    @Test(.slow) func `a manifest opens without a budget, and a plain snapshot with one`() throws {
         for line in ["ZADD z", "HSET h", "RPUSH l"] {
             let pairs = (0..<1500).flatMap { ["\($0)".bytes, Array(value($0).prefix(150))] }
             _ = bench.apply(try KVCommand(line.words + pairs), steps: 256)

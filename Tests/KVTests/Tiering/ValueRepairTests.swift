@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -58,7 +59,7 @@ struct ValueRepairTests {
         }
     }
 
-    @Test(arguments: adders, [false, true])
+    @Test(.slow, arguments: adders, [false, true])
     func `a peer with other runs has each run, also after later changes`(
         adder: String, hasValueFiles: Bool
     ) throws {

@@ -107,7 +107,7 @@ private final class Twins {
 }
 
 struct RollbackPropertyTests {
-    @Test(arguments: 1...UInt64(testSize(quick: 4, full: 100)))
+    @Test(.slow, arguments: 1...UInt64(testSize(quick: 4, full: 100)))
     func `a stopped script or transaction leaves no trace in data, indexes, events or snapshots`(
         seed: UInt64
     ) throws {

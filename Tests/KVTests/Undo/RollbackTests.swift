@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -152,7 +153,7 @@ struct RollbackTests {
         cluster.check()
     }
 
-    @Test(arguments: ["a", "b", "c"], [false, true])
+    @Test(.slow, arguments: ["a", "b", "c"], [false, true])
     func `a limit in any group undoes a transaction across groups`(key: String, isCold: Bool) throws
     {
         let cluster = try TransactionBench(isCold: isCold)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Linearizability
 import Testing
 
@@ -88,7 +89,7 @@ import Testing
         return history
     }
 
-    @Test(arguments: ToyDatabase.Keys.allCases)
+    @Test(.slow, arguments: ToyDatabase.Keys.allCases)
     func `the checker agrees with a search over all serial orders`(keys: ToyDatabase.Keys) throws {
         let count = 3000
         var (violations, missed) = (0, 0)

@@ -63,7 +63,8 @@ import Testing
         }
     }
 
-    @Test func `concurrent queries with large answers are each computed once`() async throws {
+    @Test(.slow) func `concurrent queries with large answers are each computed once`() async throws
+    {
         let count = testSize(quick: 80, full: 400)
         let computed = Locked(0)
         let large = RaftQuery("large") { (_: RemoteCounter) in

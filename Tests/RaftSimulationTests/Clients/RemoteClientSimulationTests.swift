@@ -6,7 +6,7 @@ import RaftSimulation
 import Testing
 
 @Suite struct `Remote clients in the simulator` {
-    @Test func `remote clients get true outcomes and no command runs twice`() {
+    @Test(.slow) func `remote clients get true outcomes and no command runs twice`() {
         var acknowledged = 0
         for seed in 1...UInt64(testSize(quick: 4, full: 60)) {
             var simulation = Simulation<RemoteCounter>(seed: seed, members: 3)

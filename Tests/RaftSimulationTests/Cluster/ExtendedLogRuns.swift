@@ -22,7 +22,7 @@ import Testing
         return cluster.count(of: .snapshotTaken)
     }
 
-    @Test func `under random faults, an extended log is safe and needs fewer snapshots`() {
+    @Test(.slow) func `under random faults, an extended log is safe and needs fewer snapshots`() {
         var (plain, extended) = (0, 0)
         for seed: UInt64 in testSize(quick: 1...3, full: 1...12) {
             plain += countSnapshots(seed: seed, extendedLogBytes: 0)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -8,7 +9,7 @@ import Testing
 @Suite struct FoundBugsTests {
     /// A job closed early because a newer leader's entries replace what it holds took the commit index
     /// that belongs to those newer entries with it.
-    @Test func `a log job never claims as committed what the next one replaces`() {
+    @Test(.slow) func `a log job never claims as committed what the next one replaces`() {
         var profile = SimulationProfile()
         profile.members = 5
         profile.options.logJobsUnderWay = 1
@@ -50,7 +51,8 @@ import Testing
 
     /// An only member that was restarted between writing its cluster's id down and establishing it waited
     /// for somebody to accept the id.
-    @Test func `an only member that crashes while it founds its cluster founds it all the same`() {
+    @Test(.slow)
+    func `an only member that crashes while it founds its cluster founds it all the same`() {
         var profile = SimulationProfile()
         profile.members = 1
         var crashes = 0

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -57,7 +58,7 @@ struct HostedGroupTests {
         #expect(cluster.run(within: .seconds(3)) { ![nil, leader].contains(group.leader) })
     }
 
-    @Test func `a host combines the heartbeats of its groups`() throws {
+    @Test(.slow) func `a host combines the heartbeats of its groups`() throws {
         let cluster = try start(profile(groups: 12))
         cluster.run(for: .seconds(1))
         let messages = cluster.world.groups.flatMap(\.members).reduce(0) { $0 + $1.sentFrames }
@@ -73,7 +74,7 @@ struct HostedGroupTests {
         #expect(cluster.failure?.found.hasPrefix("in group 2: ") == true)
     }
 
-    @Test func `a stored case with hosted groups and faults replays exactly`() throws {
+    @Test(.slow) func `a stored case with hosted groups and faults replays exactly`() throws {
         var profile = profile(groups: 2)
         profile.faults.rates = [.init(.powerCut, perTenSeconds: 8), .init(.stop, perTenSeconds: 8)]
         let simulation = Simulation(

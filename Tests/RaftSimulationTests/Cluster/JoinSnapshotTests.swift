@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -25,13 +26,13 @@ import Testing
         #expect(cluster.failure == nil, "\(cluster.report)")
     }
 
-    @Test func `a join takes one new snapshot, however slow the disks are`() {
+    @Test(.slow) func `a join takes one new snapshot, however slow the disks are`() {
         let cluster = Self.cluster()
         finishJoin(cluster)
         #expect(cluster.count(of: .snapshotTaken) == 1)
     }
 
-    @Test func `a snapshot that is corrupt on the leader is replaced`() throws {
+    @Test(.slow) func `a snapshot that is corrupt on the leader is replaced`() throws {
         let cluster = Self.cluster()
         #expect(cluster.run(within: .seconds(30)) { cluster.count(of: .snapshotTaken) == 1 })
         let disk = cluster.disk(of: cluster.requireLeader())

@@ -69,7 +69,7 @@ import Testing
     }
 
     /// A judge compares every answer with what others have committed by then.
-    @Test(arguments: testSize(quick: 1...4, full: 1...20) as ClosedRange<UInt64>)
+    @Test(arguments: quickSample(testSize(quick: 1...4, full: 1...20) as ClosedRange<UInt64>))
     func `nobody else leads while it lasts, whoever loses sight of the leader or is started anew`(
         seed: UInt64
     ) {

@@ -54,7 +54,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test(arguments: [UInt64(1), 2, 3, 4])
+    @Test(.slow, arguments: [UInt64(1), 2, 3, 4])
     func `who still finishes when all is healed is waited for, not asked for more`(seed: UInt64) {
         let cluster = Cluster.running(seed: seed)
         let member = cluster.followers[0]
@@ -65,7 +65,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a member that is asked to end while it starts ends, and starts again`() {
+    @Test(.slow) func `a member that is asked to end while it starts ends, and starts again`() {
         var early = 0
         for moment in UInt64(0)..<80 {
             let cluster = Cluster(seed: 1, environment: ())

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -14,7 +15,7 @@ import Testing
         return Cluster.running(seed: seed, profile)
     }
 
-    @Test func `what no leader was given is rejected, and never executed`() {
+    @Test(.slow) func `what no leader was given is rejected, and never executed`() {
         for seed in UInt64(1)...5 {
             let cluster = impatient(seed: seed)
             let alone = cluster.followers[0]
@@ -38,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `what a leader was given is in doubt`() {
+    @Test(.slow) func `what a leader was given is in doubt`() {
         for seed in UInt64(1)...5 {
             let cluster = impatient(seed: seed)
             let leader = cluster.requireLeader()

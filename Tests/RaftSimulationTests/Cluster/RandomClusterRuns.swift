@@ -29,13 +29,13 @@ import Testing
             seed: seed, profile: profile, environment: (), workload: Registers.workload)
     }
 
-    @Test(arguments: seeds)
+    @Test(.slow, arguments: seeds)
     func `a random cluster keeps its promises`(seed: UInt64) {
         let report = Self.simulation(seed).run()
         #expect(report.failure == nil, "\(report)")
     }
 
-    @Test func `the same seed gives the same run`() {
+    @Test(.slow) func `the same seed gives the same run`() {
         for seed in [UInt64(8), 9] {
             let first = Self.simulation(seed).run()
             let second = Self.simulation(seed).run()

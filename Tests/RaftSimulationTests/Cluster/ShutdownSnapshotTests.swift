@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
 
 @Suite struct `A snapshot that arrives during a shutdown` {
-    @Test func `ends the wait for clients`() {
+    @Test(.slow) func `ends the wait for clients`() {
         var profile = SimulationProfile()
         (profile.options.snapshotLogBytes, profile.member.segmentBytes) = (2000, 2048)
         profile.options.leaderWait = .seconds(30)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -31,7 +32,7 @@ import Testing
         #expect(cluster.failure == nil, "\(cluster.report)")
     }
 
-    @Test func `the leader crashes while it replicates, and nothing acknowledged is lost`() {
+    @Test(.slow) func `the leader crashes while it replicates, and nothing acknowledged is lost`() {
         for kind in [CrashKind.kill, .powerCut(CrashPolicy(.nothing))] {
             let cluster = Cluster.running()
             let leader = cluster.requireLeader()
@@ -51,7 +52,7 @@ import Testing
         }
     }
 
-    @Test(arguments: CrashPolicy.all)
+    @Test(arguments: quickSample(CrashPolicy.all))
     func `the power fails everywhere, and all that was acknowledged is there`(
         policy: CrashPolicy
     ) {
@@ -71,7 +72,7 @@ import Testing
         }
     }
 
-    @Test func `commands forwarded to a leader that dies are applied once and in order`() {
+    @Test(.slow) func `commands forwarded to a leader that dies are applied once and in order`() {
         for seed in UInt64(1)...5 {
             let cluster = Cluster.running(seed: seed)
             let gateway = cluster.followers[0]
@@ -122,7 +123,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a follower far behind is fed from the files`() {
+    @Test(.slow) func `a follower far behind is fed from the files`() {
         var profile = SimulationProfile()
         profile.options.windowBytes = 500
         profile.options.core.appendBytes = 400
@@ -155,7 +156,8 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a follower whose disk hangs goes on applying, reading and taking commands`() {
+    @Test(.slow) func `a follower whose disk hangs goes on applying, reading and taking commands`()
+    {
         var profile = SimulationProfile()
         profile.options.core.inflightMessages = 4
         let cluster = Cluster.running(profile)

@@ -38,7 +38,7 @@ import Testing
         return nil
     }
 
-    @Test
+    @Test(.slow)
     func `a client whose member dies asks the others, and is answered as if nothing had been`()
         throws
     {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -25,7 +26,7 @@ import Testing
     }
 
     // An election that begins when the leader's connections break takes 20 ms at least.
-    @Test func `a leader that is asked to end has a successor before it does`() {
+    @Test(.slow) func `a leader that is asked to end has a successor before it does`() {
         let cluster = Cluster.running()
         for _ in 0..<5 {
             // Until the members have all found each other again.

@@ -96,7 +96,7 @@ private struct TermWatch: StateMachine {
         #expect(report.failure?.property == stored.property)
     }
 
-    @Test func `calls are left out although the last of them fails`() {
+    @Test(.slow) func `calls are left out although the last of them fails`() {
         var workload = SimulationWorkload<TermWatch> { _, random in
             .propose([Int64(random.next(below: 40))])
         }
@@ -119,7 +119,7 @@ private struct TermWatch: StateMachine {
         #expect(shrinker.measure.contains(" clients with 1 calls"))
     }
 
-    @Test func `shrinking is a function of the case, and its effort is bounded`() {
+    @Test(.slow) func `shrinking is a function of the case, and its effort is bounded`() {
         let some = Self.shrunk(events: 10_000)
         #expect(some.smallest.jsonText == Self.shrunk(events: 10_000).smallest.jsonText)
         #expect(some.isSpent)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftJSON
 import Testing
@@ -19,7 +20,7 @@ import Testing
         }
     }
 
-    @Test func `a case is read back as it was written, whatever world it is of`() throws {
+    @Test(.slow) func `a case is read back as it was written, whatever world it is of`() throws {
         for seed in UInt64(1)...60 {
             var stored = Self.simulation(seed).stored
             stored.omittedCalls = [
@@ -37,7 +38,7 @@ import Testing
         }
     }
 
-    @Test func `a case runs as its seed does`() throws {
+    @Test(.slow) func `a case runs as its seed does`() throws {
         var original = Self.simulation(11)
         original.profile.duration = .seconds(2)
         let stored = try SimulationCase(json: Array(original.stored.jsonText.utf8))
@@ -45,7 +46,9 @@ import Testing
         #expect(copy.run().traceHash == original.run().traceHash)
     }
 
-    @Test func `every kind of fault that is drawn can be stored, and so can every crash`() throws {
+    @Test(.slow) func `every kind of fault that is drawn can be stored, and so can every crash`()
+        throws
+    {
         var faults = FaultProfile()
         faults.rates = FaultProfile.Kind.allCases.map { .init($0, perTenSeconds: 100) }
         let members = (1...5).compactMap { MemberID($0) }

@@ -77,7 +77,7 @@ private struct CommandLineRun {
         #expect(others.summary != one.summary)
     }
 
-    @Test func `a failure shows the property, both sides, the trace and the way back`() {
+    @Test(.slow) func `a failure shows the property, both sides, the trace and the way back`() {
         let run = CommandLineRun("run", "--seeds", "1..8", "--fail-fast", workload: Self.wrong)
         #expect(run.code == 1)
         #expect(run.output.first { $0.hasPrefix("FAILED seed=") } != nil)
@@ -92,7 +92,8 @@ private struct CommandLineRun {
         #expect(again.output.contains { $0.contains("found:    register 3 is out of order") })
     }
 
-    @Test func `ending with the first failure gives the same whatever the number of threads`() {
+    @Test(.slow)
+    func `ending with the first failure gives the same whatever the number of threads`() {
         let runs = ["1", "4"].map {
             CommandLineRun(
                 "run", "--seeds", "1..", "--fail-fast", "--jobs", $0, workload: Self.wrong)
@@ -136,7 +137,7 @@ private struct CommandLineRun {
         #expect(CommandLineRun("run", small, path).summary == "cases=2 failures=0")
     }
 
-    @Test func `a trace shows every line of a run under the names of its columns`() {
+    @Test(.slow) func `a trace shows every line of a run under the names of its columns`() {
         let run = CommandLineRun("replay", "2", "--trace")
         #expect(run.code == 0)
         #expect(run.output.first == TraceText.header)
@@ -144,7 +145,7 @@ private struct CommandLineRun {
         #expect(run.output.contains { $0.contains("leader in term") })
     }
 
-    @Test func `coverage counts every mark and misses those that were never reached`() {
+    @Test(.slow) func `coverage counts every mark and misses those that were never reached`() {
         let run = CommandLineRun("coverage", "--seeds", "1..3", "--profile", "quiet")
         #expect(run.code == 1)
         #expect(run.output.count == SimulationMark.allCases.count + 1)
@@ -158,34 +159,36 @@ private struct CommandLineRun {
         #expect(tolerant.code == 0)
     }
 
-    @Test(arguments: [
-        (["fly"], "unknown command 'fly'"),
-        (["run"], "missing --seeds A..B, for example --seeds 1..100"),
-        (["run", "--seeds"], "--seeds needs a value: --seeds A..B"),
-        (
-            ["run", "--seeds", "5..1"],
-            "invalid value '5..1' for --seeds: expected A..B with A <= B"
-        ),
-        (
-            ["run", "--seeds", "1...3"],
-            "invalid value '1...3' for --seeds: expected A..B with A <= B"
-        ),
-        (
-            ["run", "--seeds", "1..2", "--jobs", "0"],
-            "invalid value '0' for --jobs: expected an integer from 1 to 1024"
-        ),
-        (["run", "--seeds", "1..2", "--jbos", "1"], "unknown option '--jbos'"),
-        (["run", "--seeds", "1..2", "--seeds", "1..2"], "--seeds was given more than once"),
-        (["run", "--seeds", "1..2", "--fail-fast=yes"], "--fail-fast takes no value"),
-        (
-            ["run", "--seeds", "1..2", "--profile", "wild"],
-            "unknown profile 'wild': expected one of short, quiet"
-        ),
-        (["replay"], "missing argument: SEED or FILE.json"),
-        (["replay", "1", "2"], "expected one SEED or FILE.json, got: 1 2"),
-        (["coverage", "3"], "unexpected argument '3': use --seeds to select seeds"),
-        (["shrink", "2"], "2 does not fail, so there is nothing to shrink"),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            (["fly"], "unknown command 'fly'"),
+            (["run"], "missing --seeds A..B, for example --seeds 1..100"),
+            (["run", "--seeds"], "--seeds needs a value: --seeds A..B"),
+            (
+                ["run", "--seeds", "5..1"],
+                "invalid value '5..1' for --seeds: expected A..B with A <= B"
+            ),
+            (
+                ["run", "--seeds", "1...3"],
+                "invalid value '1...3' for --seeds: expected A..B with A <= B"
+            ),
+            (
+                ["run", "--seeds", "1..2", "--jobs", "0"],
+                "invalid value '0' for --jobs: expected an integer from 1 to 1024"
+            ),
+            (["run", "--seeds", "1..2", "--jbos", "1"], "unknown option '--jbos'"),
+            (["run", "--seeds", "1..2", "--seeds", "1..2"], "--seeds was given more than once"),
+            (["run", "--seeds", "1..2", "--fail-fast=yes"], "--fail-fast takes no value"),
+            (
+                ["run", "--seeds", "1..2", "--profile", "wild"],
+                "unknown profile 'wild': expected one of short, quiet"
+            ),
+            (["replay"], "missing argument: SEED or FILE.json"),
+            (["replay", "1", "2"], "expected one SEED or FILE.json, got: 1 2"),
+            (["coverage", "3"], "unexpected argument '3': use --seeds to select seeds"),
+            (["shrink", "2"], "2 does not fail, so there is nothing to shrink"),
+        ])
     func `wrong usage is told in one line that names what is wrong`(
         arguments: [String], message: String
     ) {

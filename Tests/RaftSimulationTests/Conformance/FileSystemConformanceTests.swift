@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
 
 @Suite struct `Conformance of file systems` {
-    @Test func `the simulated disk conforms, also when the power is cut`() {
+    @Test(.slow) func `the simulated disk conforms, also when the power is cut`() {
         #expect(Conformance.failure(ofFileSystemOn: { $0 }) == nil)
     }
 
-    @Test(arguments: FlawedFiles.Mistake.allCases)
+    @Test(.slow, arguments: quickSample(FlawedFiles.Mistake.allCases))
     func `a mistake is found`(_ mistake: FlawedFiles.Mistake) {
         let failure = Conformance.failure(ofFileSystemOn: { FlawedFiles($0, mistake) })
         let property =

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -84,7 +85,7 @@ import Testing
         var nextDeadline: ClusterTime? { due }
     }
 
-    @Test func `what a client wants done before all time is done at once`() {
+    @Test(.slow) func `what a client wants done before all time is done at once`() {
         var simulation = Simulation<Overdue>(seed: 1, members: 3)
         simulation.clients(4) { random in
             Bool.random(using: &random)

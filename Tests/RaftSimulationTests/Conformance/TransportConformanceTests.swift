@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import RaftTransport
@@ -9,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(1))) struct `Conformance of transports` {
     private let nowhere = ["", "", ""]
 
-    @Test func `TCP conforms`() async throws {
+    @Test(.slow) func `TCP conforms`() async throws {
         let addresses = try freePorts(3).map { "127.0.0.1:\($0)" }
         let transports = try addresses.map { try TCPTransport(listen: $0) }
         let failure = await Conformance.failure(of: transports, at: addresses)
@@ -40,7 +41,7 @@ import Testing
             patience: leavesOut.contains(mistake) ? .seconds(3) : .seconds(30))
     }
 
-    @Test(arguments: FlawedTransport.Mistake.allCases)
+    @Test(.slow, arguments: quickSample(FlawedTransport.Mistake.allCases))
     func `a mistake is found`(_ mistake: FlawedTransport.Mistake) async {
         let property =
             switch mistake {
@@ -61,7 +62,7 @@ import Testing
         #expect(failure?.property == property, "\(mistake.rawValue)")
     }
 
-    @Test(arguments: [FlawedTransport.Mistake.swapsFrames, .doublesFrames])
+    @Test(.slow, arguments: [FlawedTransport.Mistake.swapsFrames, .doublesFrames])
     func `a transport may do what members bear, if it says so`(
         _ mistake: FlawedTransport.Mistake
     ) async {

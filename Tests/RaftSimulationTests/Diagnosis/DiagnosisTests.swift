@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -179,7 +180,7 @@ import Testing
         #expect(page.contains("<dt>cause</dt><dd>\(diagnosis.cause)</dd>"))
     }
 
-    @Test func `a capture that shares an object with its machine is explained`() throws {
+    @Test(.slow) func `a capture that shares an object with its machine is explained`() throws {
         let report = simulate(Flawed.AliasedBank.self) { _ in .propose(.pick) }
         let (failure, diagnosis) = try explained(report?.failure)
         #expect(failure.found.hasPrefix("AliasedBank.ledger.total = "))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -69,7 +70,7 @@ import Testing
             clock.moment(time(8_000_000_000)).wall.milliseconds == after.wall.milliseconds + 1000)
     }
 
-    @Test func `members whose clocks run apart keep their leader`() {
+    @Test(.slow) func `members whose clocks run apart keep their leader`() {
         let cluster = Cluster.running()
         let leader = cluster.requireLeader()
         for member in cluster.members {

@@ -33,7 +33,7 @@ import Testing
         return (cluster.elapsed.nanoseconds - start) / 1_000_000
     }
 
-    @Test(arguments: [3_600_000, -3_600_000] as [Int64])
+    @Test(.slow, arguments: [3_600_000, -3_600_000] as [Int64])
     func `a leader's wall clock that is stepped moves no deadline`(step: Int64) {
         let cluster = cluster(limit: 10_000)
         cluster.inject(.stepClock(.leader, milliseconds: step))
@@ -42,7 +42,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test(arguments: [3_600_000, -3_600_000] as [Int64])
+    @Test(.slow, arguments: [3_600_000, -3_600_000] as [Int64])
     func `a member whose wall clock is wrong may be elected`(step: Int64) {
         let cluster = cluster(limit: 10_000)
         let leader = cluster.requireLeader()
@@ -91,7 +91,7 @@ import Testing
         #expect(isElected, "in no seed the newcomer was elected")
     }
 
-    @Test func `deadlines pass while the whole cluster is down`() {
+    @Test(.slow) func `deadlines pass while the whole cluster is down`() {
         let cluster = cluster(limit: 20_000)
         set(60_000, register: 1, on: cluster)
         let start = cluster.elapsed.nanoseconds
@@ -107,7 +107,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `wall clocks that are too far ahead of the log are not believed`() {
+    @Test(.slow) func `wall clocks that are too far ahead of the log are not believed`() {
         let cluster = cluster(limit: 20_000) { $0.options.clockJumpLimit = .seconds(10) }
         for member in cluster.members {
             cluster.inject(.stepClock(.member(member), milliseconds: 60_000))
@@ -136,7 +136,7 @@ import Testing
         #expect(isGone(from: cluster) == !isLimitSet)
     }
 
-    @Test func `a read after the deadline sees it gone, on every member`() {
+    @Test(.slow) func `a read after the deadline sees it gone, on every member`() {
         let cluster = cluster(limit: 1000)
         let set = cluster.elapsed
         var reads: [(begun: Interval, call: CallID)] = []
@@ -159,7 +159,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test(arguments: [0, 86_400_000] as [UInt32])
+    @Test(.slow, arguments: [0, 86_400_000] as [UInt32])
     func `a cluster at rest writes nothing, be something due tomorrow or not`(limit: UInt32) {
         let cluster = cluster(limit: limit)
         #expect(cluster.run(within: .seconds(5)) { cluster.isConverged })

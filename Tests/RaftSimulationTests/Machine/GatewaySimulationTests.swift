@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVServer
 import RESP
 import Raft
@@ -18,7 +19,7 @@ import Testing
             seed: seed, profile: profile, environment: (), workload: .usersAndSessions)
     }
 
-    @Test func `answers every kind of admin request`() throws {
+    @Test(.slow) func `answers every kind of admin request`() throws {
         let cluster = simulation(seed: 1).makeCluster()
         let front = try #require(cluster.machines.front as? KVFront)
         cluster.start()
@@ -34,7 +35,7 @@ import Testing
         #expect(front.admin.comparedHashes > 0)
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(.slow, arguments: 1...4 as ClosedRange<UInt64>)
     func `is freed with its store when a run ends with calls pending`(seed: UInt64) {
         weak var backEnd: AnyObject?
         weak var station: AnyObject?

@@ -104,8 +104,8 @@ import Testing
         #expect(mended >= (place == .identity ? 6 : 3))
     }
 
-    @Test func `a member survives a transient read error in the only intact copy of its identity`()
-    {
+    @Test(.slow)
+    func `a member survives a transient read error in the only intact copy of its identity`() {
         var failedStarts = 0
         for choice in UInt64(1)...6 {
             let cluster = cluster()
@@ -132,7 +132,7 @@ import Testing
         #expect(cluster.count(of: .damageHarmless) == 1 && cluster.hitMembers == [])
     }
 
-    @Test func `damage that is come upon while reading old entries back stops the member`() {
+    @Test(.slow) func `damage that is come upon while reading old entries back stops the member`() {
         var found = 0
         for choice in UInt64(1)...10 where found == 0 {
             let cluster = cluster()
@@ -169,7 +169,8 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a damaged member that has read all it has and missed nothing is as good as any`() {
+    @Test(.slow)
+    func `a damaged member that has read all it has and missed nothing is as good as any`() {
         var found = 0
         for choice in UInt64(1)...20 where found == 0 {
             let cluster = cluster()
@@ -189,7 +190,7 @@ import Testing
         #expect(found > 0)
     }
 
-    @Test func `no more members are destroyed than the budget allows, whoever leads`() {
+    @Test(.slow) func `no more members are destroyed than the budget allows, whoever leads`() {
         let cluster = cluster(members: 5)
         for _ in 1...8 {
             cluster.inject(.wipe(.leader, downFor: .milliseconds(100)))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -13,7 +14,7 @@ import Testing
         }
     }
 
-    @Test(arguments: FullDisk.allCases)
+    @Test(.slow, arguments: FullDisk.allCases)
     func `a member whose disk is full goes on, and writes again once there is space`(
         fullness: FullDisk
     ) {
@@ -35,7 +36,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test(arguments: FullDisk.allCases)
+    @Test(.slow, arguments: FullDisk.allCases)
     func `who has data that grows is refused everywhere, if the leader's disk is full or most are`(
         fullness: FullDisk
     ) {
@@ -60,7 +61,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test(arguments: FullDisk.allCases)
+    @Test(.slow, arguments: FullDisk.allCases)
     func `a leader without room leaves to a member that has some, and nobody is refused`(
         fullness: FullDisk
     ) {
@@ -95,7 +96,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a crash that waits for a write hits one, or comes when its time is over`() {
+    @Test(.slow) func `a crash that waits for a write hits one, or comes when its time is over`() {
         for seed in UInt64(1)...10 {
             let cluster = Cluster.running(seed: seed)
             let member = cluster.followers[0]
@@ -120,7 +121,7 @@ import Testing
         }
     }
 
-    @Test
+    @Test(.slow)
     func `a sync that fails drops what it was for, stops the member, and loses nothing promised`() {
         for seed in UInt64(1)...8 {
             let cluster = Cluster.running(seed: seed)
@@ -153,7 +154,7 @@ import Testing
         #expect(cluster.refusal(of: leader) == nil && cluster.value(at: laggard) == 50)
     }
 
-    @Test func `a storm is one member that crashes again before it is up`() {
+    @Test(.slow) func `a storm is one member that crashes again before it is up`() {
         var profile = FaultProfile()
         profile.rates = [.init(.restartStorm, perTenSeconds: 10)]
         let members = (1...UInt64(3)).compactMap { MemberID($0) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -25,7 +26,7 @@ import Testing
         #expect(run(probes: false).count(of: .probedOutOfDate) == 0)
     }
 
-    @Test func `a member that has come up is asked at once`() {
+    @Test(.slow) func `a member that has come up is asked at once`() {
         var profile = SimulationProfile()
         profile.probes = true
         let cluster = Cluster.running(profile)
@@ -40,7 +41,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a leader falls while it reads back what it will find replaced`() {
+    @Test(.slow) func `a leader falls while it reads back what it will find replaced`() {
         var profile = SimulationProfile()
         profile.members = 5
         profile.options.windowBytes = 1

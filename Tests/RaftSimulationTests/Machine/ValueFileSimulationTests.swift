@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVStateMachine
 import Raft
 import Testing
@@ -33,7 +34,7 @@ import Testing
         return cluster
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(.slow, arguments: 1...2 as ClosedRange<UInt64>)
     func `are written, loaded, compacted and deleted without changing a result`(seed: UInt64) {
         var profile: SimulationProfile = Self.profile
         profile.clients.count = 1

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
 
 /// Addresses that lead to somebody else for a while.
 @Suite struct `Addresses that change hands` {
-    @Test func `a member that is not where it was is missed, and found when it is back`() {
+    @Test(.slow) func `a member that is not where it was is missed, and found when it is back`() {
         for seed in UInt64(1)...4 {
             let cluster = Cluster.running(seed: seed)
             let leader = cluster.requireLeader()
@@ -24,7 +25,7 @@ import Testing
         }
     }
 
-    @Test func `another cluster with the same configuration changes nothing`() {
+    @Test(.slow) func `another cluster with the same configuration changes nothing`() {
         for seed in UInt64(1)...4 {
             let cluster = Cluster.running(seed: seed)
             let leader = cluster.requireLeader()

@@ -168,10 +168,12 @@ import Testing
 
 /// What a cluster of five does in partitions that leave nobody alone.
 @Suite struct `A cluster in a partial partition` {
-    @Test(arguments: [
-        Partition.ring, .quorumLoss(.leader, keeping: [member(1), member(2)]), .deaf(.leader),
-        .mute(.leader), .bridge([member(1), member(2)], over: .member(member(3))),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            Partition.ring, .quorumLoss(.leader, keeping: [member(1), member(2)]), .deaf(.leader),
+            .mute(.leader), .bridge([member(1), member(2)], over: .member(member(3))),
+        ])
     func `serves again while it lasts`(partition: Partition) {
         for seed in UInt64(1)...testSize(quick: 1, full: 3) {
             var profile = SimulationProfile()
@@ -189,7 +191,7 @@ import Testing
         }
     }
 
-    @Test func `the same seed gives the same run, whatever the network does`() {
+    @Test(.slow) func `the same seed gives the same run, whatever the network does`() {
         func run(_ seed: UInt64) -> SimulationReport {
             var profile = SimulationProfile()
             profile.duration = .seconds(5)

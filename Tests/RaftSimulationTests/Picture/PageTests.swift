@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -65,7 +66,7 @@ import Testing
         #expect(page.hasPrefix("<!DOCTYPE html>") && page.contains("<h1>{{script}}</h1>"))
     }
 
-    @Test func `the head names seed, figures, the property and both sides of it`() throws {
+    @Test(.slow) func `the head names seed, figures, the property and both sides of it`() throws {
         let simulation = Self.failing()
         let report = simulation.run()
         let failure = try #require(report.failure)
@@ -76,7 +77,7 @@ import Testing
         #expect(healthy.contains("Every property held."))
     }
 
-    @Test func `the data hold every element of the recording`() throws {
+    @Test(.slow) func `the data hold every element of the recording`() throws {
         let simulation = RandomClusterRuns.simulation(9)
         let recording = try #require(
             simulation.run(recording: SimulationRecording.Limits()).recording)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -13,7 +14,7 @@ import Testing
         return try #require(simulation.run(recording: limits).recording)
     }
 
-    @Test func `the newest are kept, and the page says what is left out`() throws {
+    @Test(.slow) func `the newest are kept, and the page says what is left out`() throws {
         var limits = SimulationRecording.Limits()
         limits.messages = 100
         limits.calls = 10
@@ -31,7 +32,7 @@ import Testing
         #expect(!whole.html(title: "", replayCommand: "").contains("Left out"))
     }
 
-    @Test func `with a window only the end is kept, and what reaches into it`() throws {
+    @Test(.slow) func `with a window only the end is kept, and what reaches into it`() throws {
         let whole = try Self.recording(SimulationRecording.Limits())
         let part = try Self.recording(SimulationRecording.Limits(window: .seconds(2)))
         #expect(part.begin.nanoseconds == part.end.nanoseconds - 2_000_000_000)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -22,7 +23,7 @@ import Testing
         #expect(Cluster.running().recording == nil)
     }
 
-    @Test func `recording changes nothing in a run`() throws {
+    @Test(.slow) func `recording changes nothing in a run`() throws {
         let simulation = RandomClusterRuns.simulation(9)
         let plain = simulation.run()
         let recorded = simulation.run(recording: SimulationRecording.Limits())

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftSimulation
 import Testing
@@ -7,7 +8,8 @@ import Testing
 @testable import KVSimulation
 
 @Suite struct FullDiskScenarios {
-    @Test("writes of cold values are refused while the disk still has room to compact a file")
+    @Test(
+        "writes of cold values are refused while the disk still has room to compact a file", .slow)
     func reserveForCompaction() throws {
         let script = try MoveScript(profile: {
             ($0.valueFiles.cacheBytes, $0.valueFiles.withoutBudgetOneIn) = ([0], 0)

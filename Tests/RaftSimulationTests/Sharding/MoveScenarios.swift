@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVServer
 import KVStateMachine
 import RESP
@@ -12,7 +13,9 @@ import Testing
 /// Bugs that other systems have had while moving data. Each comment names the report.
 struct MoveScenarios {
     // tikv/tikv#8034
-    @Test("a source's paused leader does not answer a lease read with the value from before a move")
+    @Test(
+        "a source's paused leader does not answer a lease read with the value from before a move",
+        .slow)
     func leaseRead() throws {
         let script: MoveScript = try MoveScript(profile: { $0.options.core.usesLeases = true })
         let old: MemberID = try script.leader(of: script.source)
@@ -35,7 +38,7 @@ struct MoveScenarios {
     }
 
     // tikv/tikv#14699
-    @Test("a follower read that begins before a move and is answered after it is redirected")
+    @Test("a follower read that begins before a move and is answered after it is redirected", .slow)
     func followerRead() throws {
         let script: MoveScript = try MoveScript()
         let follower: MemberID = try script.followers(of: script.source)[0]
@@ -53,7 +56,7 @@ struct MoveScenarios {
     }
 
     // cockroachdb/cockroach#50265
-    @Test("time does not fall for keys that move to a group whose clock lags")
+    @Test("time does not fall for keys that move to a group whose clock lags", .slow)
     func laggingClock() throws {
         let script: MoveScript = try MoveScript(prepare: { cluster in
             for node in cluster.nodeIDs.prefix(3) {
@@ -74,7 +77,7 @@ struct MoveScenarios {
     }
 
     // apache/kvrocks#3576
-    @Test("when the target's final acknowledgement is lost, only the target takes writes")
+    @Test("when the target's final acknowledgement is lost, only the target takes writes", .slow)
     func lostAcknowledgement() throws {
         let script: MoveScript = try MoveScript()
         script.call("SET n{a} 1")
@@ -95,7 +98,8 @@ struct MoveScenarios {
 
     // apache/kvrocks#2079
     @Test(
-        "a key whose TTL is extended after it was copied arrives whole, also after its old expiry time"
+        "a key whose TTL is extended after it was copied arrives whole, also after its old expiry time",
+        .slow
     )
     func extendedTTL() throws {
         let script: MoveScript = try MoveScript()
@@ -115,7 +119,8 @@ struct MoveScenarios {
 
     // redis/redis#2515
     @Test(
-        "a transaction whose slot moves between MULTI and EXEC does not run, and the client is told"
+        "a transaction whose slot moves between MULTI and EXEC does not run, and the client is told",
+        .slow
     )
     func transaction() throws {
         let script: MoveScript = try MoveScript()
@@ -132,7 +137,8 @@ struct MoveScenarios {
 
     // redis/redis#2379
     @Test(
-        "a move redirects a cluster client in BLPOP, and a proxy client keeps waiting at the target"
+        "a move redirects a cluster client in BLPOP, and a proxy client keeps waiting at the target",
+        .slow
     )
     func blockedClients() throws {
         let script: MoveScript = try MoveScript()
@@ -148,7 +154,7 @@ struct MoveScenarios {
     }
 
     // valkey-io/valkey#2635
-    @Test("no replica of the target shows a key that is being copied")
+    @Test("no replica of the target shows a key that is being copied", .slow)
     func stagedKeys() throws {
         let script: MoveScript = try MoveScript()
         script.call("SET k{a} x", "SET k{b} x")
@@ -175,7 +181,7 @@ struct MoveScenarios {
     }
 
     // valkey-io/valkey#2749
-    @Test("finishing a move twice leaves the keys and their count as they are")
+    @Test("finishing a move twice leaves the keys and their count as they are", .slow)
     func finishedTwice() throws {
         let script: MoveScript = try MoveScript()
         script.call("MSET x{a} 1 y{a} 2 z{a} 3")
@@ -203,7 +209,7 @@ struct MoveScenarios {
     }
 
     // valkey-io/valkey#4545
-    @Test("a move completes under 30,000 writes per second to its slot, and loses none")
+    @Test("a move completes under 30,000 writes per second to its slot, and loses none", .slow)
     func heavyWrites() throws {
         let script: MoveScript = try MoveScript(settings: { $0.moves.chunkBytes = 2048 })
         let node: MemberID = try script.leader(of: script.source)
@@ -228,7 +234,7 @@ struct MoveScenarios {
     }
 
     // redis/redis#14637
-    @Test("adjacent ranges that are requested together are recorded as moved on both sides")
+    @Test("adjacent ranges that are requested together are recorded as moved on both sides", .slow)
     func adjacentRanges() throws {
         let script: MoveScript = try MoveScript()
         script.call("KV.GROUP MOVE 0 10 2", "KV.GROUP MOVE 11 100 2")
@@ -242,7 +248,8 @@ struct MoveScenarios {
 
     // scylladb/scylladb#16752, #14823
     @Test(
-        "a key that is deleted while its slot is away stays deleted after the slot returns and the log is replayed"
+        "a key that is deleted while its slot is away stays deleted after the slot returns and the log is replayed",
+        .slow
     )
     func resurrection() throws {
         let script: MoveScript = try MoveScript()
@@ -257,7 +264,7 @@ struct MoveScenarios {
 
     // redpanda-data/redpanda#8561
     @Test(
-        "after a restart in the middle of a move, every node routes to the one owner",
+        "after a restart in the middle of a move, every node routes to the one owner", .slow,
         arguments: ["copying", "frozen", "released", "owned"])
     func restart(stage: String) throws {
         let script: MoveScript = try MoveScript()
@@ -279,7 +286,7 @@ struct MoveScenarios {
     }
 
     // cockroachdb/cockroach#68539
-    @Test("the preferred leader is not made leader while it waits for a snapshot")
+    @Test("the preferred leader is not made leader while it waits for a snapshot", .slow)
     func leaderWithoutSnapshot() throws {
         let script: MoveScript = try MoveScript(profile: { $0.compactOften() })
         let (cluster, preferred) = (script.cluster, try script.leader(of: script.source))
@@ -313,7 +320,8 @@ struct MoveScenarios {
 
     // tikv/tikv#16429
     @Test(
-        "the followers of a group that has been idle elect a leader in time, although one has missed a write"
+        "the followers of a group that has been idle elect a leader in time, although one has missed a write",
+        .slow
     )
     func idleGroup() throws {
         let script: MoveScript = try MoveScript()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVServer
 import KVStateMachine
 import Raft
@@ -10,7 +11,8 @@ import Testing
 
 struct ReplicaScenarios {
     @Test(
-        "a replica that was reported lost settles if its directory comes back before the group knows"
+        "a replica that was reported lost settles if its directory comes back before the group knows",
+        .slow
     )
     func lostReplicaComesBack() throws {
         let script = try MoveScript()
@@ -44,7 +46,9 @@ struct ReplicaScenarios {
                 == "x")
     }
 
-    @Test("a leader keeps the member that it has added while the directory is slow to record it")
+    @Test(
+        "a leader keeps the member that it has added while the directory is slow to record it",
+        .slow)
     func slowDirectory() throws {
         let script = try MoveScript()
         let cluster = script.cluster
@@ -70,7 +74,7 @@ struct ReplicaScenarios {
     }
 
     @Test(
-        "a group serves again with its old members when a majority's volumes come back",
+        "a group serves again with its old members when a majority's volumes come back", .slow,
         arguments: [true, false])
     func missingVolumes(withRestart: Bool) throws {
         let script = try MoveScript()
@@ -99,7 +103,7 @@ struct ReplicaScenarios {
         #expect(script.call("GET k{a}") == ["x"])
     }
 
-    @Test("restarted replicas serve other nodes only after their own node has a current map")
+    @Test("restarted replicas serve other nodes only after their own node has a current map", .slow)
     func restartWithoutDirectory() throws {
         let script = try MoveScript()
         let cluster = script.cluster
@@ -120,7 +124,9 @@ struct ReplicaScenarios {
         #expect(script.call("GET k{a}") == ["x"])
     }
 
-    @Test("nodes that are cut off from the directory refuse a deleted user, and serve the others")
+    @Test(
+        "nodes that are cut off from the directory refuse a deleted user, and serve the others",
+        .slow)
     func revokedUser() throws {
         let script = try MoveScript()
         let cluster = script.cluster
@@ -148,7 +154,7 @@ struct ReplicaScenarios {
         #expect(replies[0].contains("WRONGPASS") && replies[1] == "x")
     }
 
-    @Test("a group that has missed a change of functions gets it ahead of the next call")
+    @Test("a group that has missed a change of functions gets it ahead of the next call", .slow)
     func missedFunctionChange() throws {
         let script = try MoveScript()
         let cluster = script.cluster
@@ -175,7 +181,7 @@ struct ReplicaScenarios {
         #expect(script.call("FCALL f 1 k{a}", on: follower) == ["2"])
     }
 
-    @Test("a group that has yet to be upgraded redirects outdated writes, as it does reads")
+    @Test("a group that has yet to be upgraded redirects outdated writes, as it does reads", .slow)
     func revokedUserDuringUpgrade() throws {
         var far: [MemberID] = []
         let script = try MoveScript(prepare: { cluster in
@@ -207,7 +213,7 @@ struct ReplicaScenarios {
         #expect(script.call("GET k{a}", on: admin) == ["x"])
     }
 
-    @Test("the barrier of a backup that has died delays replies, and then ends by itself")
+    @Test("the barrier of a backup that has died delays replies, and then ends by itself", .slow)
     func abandonedBarrier() throws {
         let script = try MoveScript()
         let cluster = script.cluster
@@ -241,7 +247,7 @@ struct ReplicaScenarios {
         #expect(length == 1000)
     }
 
-    @Test("a dead node's replicas are rebuilt, two at a time")
+    @Test("a dead node's replicas are rebuilt, two at a time", .slow)
     func boundedHealing() throws {
         var (settings, profile) = (ClusterSettings(), SimulationProfile())
         (profile.members, settings.zoneCount, settings.groupCount) = (4, 3, 6)
@@ -260,7 +266,7 @@ struct ReplicaScenarios {
         #expect(most == 2 && cluster.directory.failure == nil)
     }
 
-    @Test("a run of whole nodes frees its cluster")
+    @Test("a run of whole nodes frees its cluster", .slow)
     func noLeak() throws {
         var profile = NamedProfile.ofNodes[0].draw(2)
         profile.duration = .milliseconds(2500)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVServer
 import KVStateMachine
 import RESP
@@ -32,7 +33,7 @@ struct TransactionScenarios {
 
     // pingcap/tidb#21900
     @Test(
-        "a transfer keeps the total if a leader or the coordinator is killed after any step",
+        "a transfer keeps the total if a leader or the coordinator is killed after any step", .slow,
         arguments: [LoggedStep.Kind.prepare, .decide, .commit, .finish], Victim.allCases)
     func transfer(step: LoggedStep.Kind, victim: Victim) throws {
         try startTransfer(until: step)
@@ -47,7 +48,7 @@ struct TransactionScenarios {
 
     // cockroachdb/cockroach#46596
     @Test(
-        "a transfer that is retried during its recovery runs once",
+        "a transfer that is retried during its recovery runs once", .slow,
         arguments: [LoggedStep.Kind.prepare, .decide, .commit])
     func retry(step: LoggedStep.Kind) throws {
         let exec: String = "KV.IDEM token EXEC"
@@ -61,7 +62,7 @@ struct TransactionScenarios {
     }
 
     @Test(
-        "a backup that begins after any step does not hold half a transfer",
+        "a backup that begins after any step does not hold half a transfer", .slow,
         arguments: [LoggedStep.Kind.prepare, .decide, .commit], [false, true])
     func backup(step: LoggedStep.Kind, killsCoordinator: Bool) throws {
         try startTransfer(until: step)
@@ -77,7 +78,7 @@ struct TransactionScenarios {
     }
 
     @Test(
-        "a participant keeps its lock while the home is down, and serves its other keys",
+        "a participant keeps its lock while the home is down, and serves its other keys", .slow,
         arguments: [LoggedStep.Kind.prepare, .decide])
     func homeIsDown(step: LoggedStep.Kind) throws {
         try startTransfer(until: step)
@@ -92,7 +93,7 @@ struct TransactionScenarios {
     }
 
     @Test(
-        "the later commands of a pipeline wait behind one that meets a lock",
+        "the later commands of a pipeline wait behind one that meets a lock", .slow,
         arguments: ["next{a}", "next{b}"])
     func pipeline(key: String) throws {
         try startTransfer(until: .decide)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import KVServer
 import RESP
 import Raft
@@ -9,7 +10,9 @@ import Testing
 @testable import KVSimulation
 
 struct WatchScenarios {
-    @Test("an initial sync omits a key that moves and is deleted before the target starts its part")
+    @Test(
+        "an initial sync omits a key that moves and is deleted before the target starts its part",
+        .slow)
     func moveBetweenTheStartsOfASync() throws {
         let script: MoveScript = try MoveScript()
         script.call("SET gone{a} 1", "SET kept{a} 1")
@@ -36,7 +39,9 @@ struct WatchScenarios {
         #expect(copy == ["kept{a}": "2"])
     }
 
-    @Test("a watcher is told of keys that move and are deleted during the target's part of a sync")
+    @Test(
+        "a watcher is told of keys that move and are deleted during the target's part of a sync",
+        .slow)
     func moveIntoAnUnfinishedSync() throws {
         let script: MoveScript = try MoveScript()
         let name: String = String(repeating: "x", count: 30_000)

@@ -34,7 +34,7 @@ import Testing
         cluster.members.map(cluster.machineVersion)
     }
 
-    @Test func `the version rises when the last member is upgraded, and not before`() {
+    @Test(.slow) func `the version rises when the last member is upgraded, and not before`() {
         for seed in UInt64(1)...5 {
             let cluster = makeCluster(programs: 2, seed: seed)
             for member in cluster.members {
@@ -79,7 +79,7 @@ import Testing
     }
 
     /// Seed 255 once: questions left in the same turns as heartbeats, for which there was just room.
-    @Test func `a control queue that holds one frame lets questions through`() {
+    @Test(.slow) func `a control queue that holds one frame lets questions through`() {
         var profile = SimulationProfile()
         profile.network.controlQueueBytes = 64
         for seed in UInt64(1)...5 {
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test func `what a member's former program could run does not count`() {
+    @Test(.slow) func `what a member's former program could run does not count`() {
         for seed in UInt64(1)...5 {
             let cluster = makeCluster(programs: 2, seed: seed)
             // Two say that they can, again and again, as long as the third cannot.
@@ -123,7 +123,7 @@ import Testing
         #expect(cluster.failure == nil, "\(cluster.report)")
     }
 
-    @Test func `members with different programs found their cluster in what all can run`() {
+    @Test(.slow) func `members with different programs found their cluster in what all can run`() {
         for seed in UInt64(1)...10 {
             var profile = SimulationProfile()
             profile.versions.count = 4

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import Testing
 
@@ -109,7 +110,7 @@ private func decoded<Value: Decodable>(_ bytes: [UInt8], as _: Value.Type) throw
         _ = try decoded(encoded(Old()).bytes, as: Inline.self)
     }
 
-    @Test func `conversions in deep and wide values stay within the limit on work`() throws {
+    @Test(.slow) func `conversions in deep and wide values stay within the limit on work`() throws {
         struct Tree<Number: Codable>: Codable {
             var unchanged: [UInt8] = []
             var children: [Tree] = []
@@ -179,7 +180,7 @@ private func decoded<Value: Decodable>(_ bytes: [UInt8], as _: Value.Type) throw
         _ = try decoded(bytes, as: Folder.self)
     }
 
-    @Test func `a type that tries alternatives cannot take exponential time`() {
+    @Test(.slow) func `a type that tries alternatives cannot take exponential time`() {
         struct Either: Decodable {
             init(from decoder: any Decoder) throws {
                 _ = try (try? [Either](from: decoder)) ?? [Either](from: decoder)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftTransport
 import Testing
@@ -12,7 +13,7 @@ import Testing
         }
     }
 
-    @Test func `a remote client gets the large outputs of all its concurrent commands`()
+    @Test(.slow) func `a remote client gets the large outputs of all its concurrent commands`()
         async throws
     {
         let group = try await ServiceGroup<Filler>(members: 1)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
+import Fuzzing
 import Testing
 
 /// Random clusters under random faults: safety at every step, then progress once healed.
@@ -12,7 +13,7 @@ import Testing
         ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) }
     }
 
-    @Test func `keep every promise under faults and make progress when healed`() {
+    @Test(.slow) func `keep every promise under faults and make progress when healed`() {
         let first = Self.setting("RAFT_CORE_SEED") ?? 1
         let count = Self.setting("RAFT_CORE_RUNS") ?? 200
         let steps = Int(Self.setting("RAFT_CORE_STEPS") ?? 250)

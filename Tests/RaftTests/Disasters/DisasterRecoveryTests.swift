@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -28,7 +29,7 @@ import Testing
         SnapshotStore.path(LogIndex(index))
     }
 
-    @Test(arguments: [[], [5], [8]])
+    @Test(.slow, arguments: [[], [5], [8]])
     func `interrupted at any point and run again, it loses nothing`(snapshots: [Int]) throws {
         let original = try StoredCounter.counting(to: 8, snapshots: snapshots).disk
         if let last = snapshots.last { try original.compact(toAmount: Int64(last)) }

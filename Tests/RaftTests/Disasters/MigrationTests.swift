@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -65,7 +66,8 @@ import Testing
         return legacy.disk
     }
 
-    @Test func `interrupted at any point and run again, it keeps every entry and the vote`() throws
+    @Test(.slow) func `interrupted at any point and run again, it keeps every entry and the vote`()
+        throws
     {
         let expected = try Self.entries(isMigrated: true)
         let changes = try Self.directory().interruptEverywhere {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RaftSimulation
 import Testing
 
@@ -8,7 +9,7 @@ import Testing
 @Suite struct `A member that is removed` {
     private let ids = HearingReplica.ids
 
-    @Test(arguments: [(1, true), (2, false), (4, false)])
+    @Test(.slow, arguments: [(1, true), (2, false), (4, false)])
     func `knows it from a state that lacks it, unless that is from before it came`(
         member: UInt64, isRemoved: Bool
     ) throws {
@@ -24,7 +25,7 @@ import Testing
         #expect(knows == isRemoved)
     }
 
-    @Test(arguments: [0, 1])
+    @Test(.slow, arguments: [0, 1])
     func `does not take itself for the only member when one other is left`(left: Int) throws {
         let identity = Identity(cluster: ClusterID(high: 1, low: 1), member: ids[0])
         let origin = Origin(members: [Peer(id: ids[left], address: "last")])

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import SwiftRaftPlatform
 import Testing
 
@@ -51,7 +52,7 @@ private func frame(to peer: UInt64, _ channel: Frame.Channel, _ tail: [UInt8]) t
 }
 
 @Suite struct `The output of a peer connection` {
-    @Test(arguments: 1...4)
+    @Test(.slow, arguments: 1...4)
     func `keeps the order of short and long pieces while the socket takes them in parts`(
         seed: UInt64
     ) throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import Raft
@@ -238,7 +239,7 @@ import Testing
 
     /// Eight bytes of a frame are replaced, wherever they stand; what comes of it must still let the member go on,
     /// now and after a restart.
-    @Test(arguments: [false, true], [0, 1, 1 << 33, 1 << 62, UInt64(Int64.max), .max])
+    @Test(.slow, arguments: [false, true], [0, 1, 1 << 33, 1 << 62, UInt64(Int64.max), .max])
     func `no number in a frame ends a member`(isLeader: Bool, number: UInt64) throws {
         var member = try HearingReplica.started(isLeader: isLeader)
         for message in Self.everything(to: member) {

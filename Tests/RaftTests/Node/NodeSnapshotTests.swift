@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
@@ -42,7 +43,9 @@ import Testing
         try Files.list("\(group.directory.path)/\(peer.id)/\(name)").sorted()
     }
 
-    @Test func `a log is bounded, and a start goes on from the newest snapshot`() async throws {
+    @Test(.slow) func `a log is bounded, and a start goes on from the newest snapshot`()
+        async throws
+    {
         let group = try group(members: 1)
         var running = try await group.start(group.peers[0])
         var total = try await fill(running.node)
@@ -102,7 +105,8 @@ import Testing
         try await again.stop()
     }
 
-    @Test func `a member that was away for longer than the log reaches back is sent a snapshot`()
+    @Test(.slow)
+    func `a member that was away for longer than the log reaches back is sent a snapshot`()
         async throws
     {
         let group = try group(members: 3)
@@ -118,7 +122,7 @@ import Testing
         #expect(try await last.node.propose(5).output == total + 5)
         for running in first[..<2] + [last] { try await running.stop() }
     }
-    @Test func `who watches a member that is sent a snapshot sees a gap in the indexes`()
+    @Test(.slow) func `who watches a member that is sent a snapshot sees a gap in the indexes`()
         async throws
     {
         let group = try group(members: 3)

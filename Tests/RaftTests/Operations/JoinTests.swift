@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Certificates
+import Fuzzing
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
@@ -9,7 +10,7 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(1))) struct JoinTests {
     private let address = LoopbackCluster.freeAddress()
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `a process joins through a follower, votes, and restarts with the same call`(
         usesTLS: Bool
     ) async throws {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import Raft
@@ -85,7 +86,7 @@ private struct NaiveSessions {
 }
 
 @Suite struct `Sessions: against a naive model` {
-    @Test(arguments: 1...40 as ClosedRange<UInt64>)
+    @Test(arguments: quickSample(1...40 as ClosedRange<UInt64>))
     func `random uses of many sessions are answered as the model answers them`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var limits = SessionLimits()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
@@ -137,12 +138,12 @@ import Testing
         return outcome
     }
 
-    @Test func `frees its old state before it loads the new one`() async throws {
+    @Test(.slow) func `frees its old state before it loads the new one`() async throws {
         let alive = try await upgradeAndInstall().census.aliveAtRestore.withLock { $0 }
         #expect(alive.count >= 2 && alive.allSatisfy { $0 == 0 })
     }
 
-    @Test func `reports the machine version in the snapshot once it announces the install`()
+    @Test(.slow) func `reports the machine version in the snapshot once it announces the install`()
         async throws
     {
         let outcome = try await upgradeAndInstall()
