@@ -71,4 +71,13 @@ import Testing
         kv = nil
         #expect(bytes(value) == old)
     }
+
+    @Test func `do not include the long keys that RANDOMKEY returns`() {
+        let (gateway, key) = (GatewayHarness(), String(repeating: "k", count: 40_000))
+        let client = gateway.connect()
+        #expect(client.call("SET \(key) v") == "+OK")
+        client.ask("RANDOMKEY", "RANDOMKEY", "RANDOMKEY")
+        gateway.run()
+        #expect(client.received == String(repeating: "$40000\r\n\(key)\r\n", count: 3))
+    }
 }

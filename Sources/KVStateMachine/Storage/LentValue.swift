@@ -71,6 +71,8 @@ extension KVStore {
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, count: Int? = nil
     ) -> LentValue? {
         var call = CommandCall(command, unsafe ByteView(arguments), now: now)
+        // `RANDOMKEY` answers with bytes too.
+        guard !call.isEmpty else { return nil }
         let key = call.key()
         guard let entry = databases.read(command.database, { $0.peek(key) }), entry.isString,
             entry.valueLength == count ?? entry.valueLength
