@@ -85,12 +85,12 @@ class RunTests(unittest.TestCase):
 
     def test_an_edit_reruns_only_the_tests_that_it_can_affect(self) -> None:
         self.add("a")
-        self.add("b", 'import a\nPAGE = "docs/b.md"')
+        self.add("b", 'import a\nPAGE = "docs/b.yaml"')
         self.add("c", needs=["build-folder"])
         self.add("d", topic="'documentation'")
         for name, text, outdated in (
-            ("docs/page.md", "new", "d"),
-            ("docs/b.md", "new", "b d"),
+            ("docs/README.md", "new", "d"),
+            ("docs/b.yaml", "new", "b d"),
             ("Tests/KVTests/New.swift", "new", "c"),
             ("Tests/Process/disks/a.py", (self.scripts / "a.py").read_text() + "\n", "a b"),
             ("Sources/kvd/main.swift", "new", "a b c d"),

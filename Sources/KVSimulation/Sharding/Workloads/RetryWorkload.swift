@@ -85,6 +85,12 @@ final class RetryWorkload {
     private func send(_ increment: Increment, isNew: Bool) -> (tag: String, call: ClientCall) {
         let call: ClientCall = ClientCall(database: 0, commands: increment.commands) {
             [self] result in
+            // A script that meets the memory limit has run without an effect, so a repeat would get the same error.
+            if isNew, let last = result.replies.last, last.errorCode == "OOM",
+                last.text?.split(separator: " ").contains("script:") == true
+            {
+                unanswered = nil
+            }
             guard case .reply(let reply) = result.outcome else { return nil }
             if (reply.elements ?? [reply]).map(\.integer) != increment.expected {
                 report("\(reply.outline) to \(increment.commands)", increment.expected)
