@@ -83,6 +83,7 @@ struct PeerHealth: Sendable {
             slowReports.count > 2 && clock.now - reportArrival <= clock.limit * 2
             && clock.running - slowReports.since > clock.limit
             || isReportOverdue && roundTrip > clock.quick
+                && clock.now - reportArrival <= clock.limit * 6
     }
 
     private func currentLink(_ clock: HealthClock) -> LinkState {
