@@ -27,7 +27,7 @@ enum EndpointCommand: String, CaseIterable {
     /// What is wrong and not in the output yet, one line each.
     func complaints(about reports: [EndpointReport]) -> [String] {
         switch self {
-        case .health: []
+        case .health: silentDegradedMembers(in: reports)
         case .status: reports.compactMap { $0.problem(named: true) } + remedy(for: reports)
         case .hash:
             reports.compactMap { report in
@@ -48,6 +48,17 @@ enum EndpointCommand: String, CaseIterable {
         if reports.allSatisfy(\.isHealthy) { return .success }
         let isLeaderless = reports.allSatisfy { $0.leader == nil }
         return isLeaderless && reports.contains { !$0.raft.isEmpty } ? .noLeader : .failure
+    }
+
+    /// A member with a bad link may be unable to reply, so the other members have to name the cause.
+    private func silentDegradedMembers(in reports: [EndpointReport]) -> [String] {
+        guard reports.contains(where: { $0.failure != nil }) else { return [] }
+        var named: Set<String> = Set(reports.compactMap { $0.raft["raft_id"] })
+        return reports.flatMap { report in
+            report.degradedMembers.filter { named.insert($0.id).inserted }.map {
+                "\(report.endpoint) reports that member \($0.id) is degraded: \($0.cause)"
+            }
+        }
     }
 
     /// What to do when nobody knows a leader.

@@ -29,6 +29,14 @@ struct EndpointReport {
     /// What the member itself finds wrong, such as a missing link.
     private var reportedProblem: String? { raft["raft_problem"].flatMap { $0.isEmpty ? nil : $0 } }
 
+    /// The members that this one knows to be degraded.
+    var degradedMembers: [(id: String, cause: Substring)] {
+        raft["raft_degraded", default: ""].split(separator: " ").compactMap { (item: Substring) in
+            let parts: [Substring] = item.split(separator: ":")
+            return parts.count == 2 ? (String(parts[0]), parts[1]) : nil
+        }
+    }
+
     /// The replicas of data groups that have yet to catch up after the node's start.
     private var startingGroupCount: Int64 { number("raft_groups_starting") ?? 0 }
 

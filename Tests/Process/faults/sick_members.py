@@ -38,8 +38,12 @@ def expect_takeover(cluster, sick, cause, commands, start):
         expect(degraded == f"{sick.id}:{cause}", f"member {member.id} reports {degraded}")
         expect(not why_not_ready(member), f"a healthy member: {why_not_ready(member)}")
     expect("degraded" in (why_not_ready(sick) or ""), f"/readyz: {why_not_ready(sick)}")
-    health = kvcli(sick, "endpoint", "health", code=1)
+    health = kvcli(healthy[0], "endpoint", "health", code=1)
     expect(f"member {sick.id} is degraded" in health, f"endpoint health: {health}")
+    # The peer port stands for a client port whose replies are lost.
+    endpoints = f"{healthy[0].host}:{healthy[0].client_port},{sick.host}:{sick.peer_port}"
+    health = kvcli(healthy[0], "--endpoints", endpoints, "endpoint", "health", code=1)
+    expect(f"reports that member {sick.id} is degraded: {cause}" in health, health)
     cluster.leader(20, healthy)
 
 
