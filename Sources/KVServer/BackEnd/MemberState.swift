@@ -86,6 +86,8 @@ final class MemberState {
     var isDoubtRecent: Bool = true
 
     func beginIteration(now: MonotonicTime) {
+        // Each use of an unowned reference retains it.
+        let node: any GroupNode = node
         time = now
         clusterTime = node.clusterTime.milliseconds
         refusesGrowth = node.refusesGrowth

@@ -280,6 +280,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     }
 
     /// - Returns: Whether the whole entry is applied.
+    @inline(__always)
     private mutating func carryOut(
         _ batch: inout ApplyBatch<Machine>, of entry: LogEntry
     ) throws(RaftError) -> Bool {

@@ -91,6 +91,7 @@ extension Replica {
     }
 
     /// Reads wait for a ``LongEntry``, as writes do.
+    @inline(__always)
     private var readsWaitUntil: MonotonicTime { core.leader == nil ? .zero : core.busyUntil }
 
     /// Whether a read waits for nothing but that its leader's clock is caught up with.

@@ -54,6 +54,7 @@ struct VersionTracker: Sendable {
     }
 
     /// When to ask again; nil if all peers have answered.
+    @inline(__always)
     func nextQuestion(_ core: RaftCore) -> MonotonicTime? {
         guard !Self.peers(core).allSatisfy(survey.hasAnswered) else { return nil }
         return survey.lastAsked + Self.questionInterval(core)

@@ -14,7 +14,8 @@ struct CallTable<Caller> {
 
     @inline(__always)
     mutating func add(_ caller: Caller) {
-        callers[nextToken] = caller
+        // The subscript's setter would look up two generic types.
+        callers.updateValue(caller, forKey: nextToken)
         nextToken += 1
         count += 1
     }

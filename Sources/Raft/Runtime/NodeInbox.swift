@@ -62,7 +62,7 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
     @inline(__always)
     func drainRequests(_ body: (consuming Request) -> Void) {
         if takenRequests.count > 1 { takenRequests.reverse() }
-        while takenRequests.count > 0 { body(takenRequests.removeLast()) }
+        while takenRequests.count > 0 { body(takenRequests.remove(at: takenRequests.count - 1)) }
         hasRequests = false
     }
 

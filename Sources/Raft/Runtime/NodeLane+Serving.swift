@@ -235,7 +235,6 @@ extension NodeLane where Machine: ~Copyable {
         let isHalfway: Bool = applier.isHalfway
         member.replica?.hasApplied(
             for: Interval(nanoseconds: time - start), isHalfway: isHalfway, at: now)
-        lifecycle.mayHaveDeferredFrees = true
         if isHalfway { member.replica?.holdReads() }
         return true
     }
@@ -276,6 +275,7 @@ extension NodeLane where Machine: ~Copyable {
             containment.hidesEntry = precautions?.isUnwatched ?? false
             result = try applier.apply(entry, awaiting: stream, precautions)
         }
+        lifecycle.mayHaveDeferredFrees = true
         guard let result else { return }
         recorder?.reached(entry.index)
         defer { recorder?.move(to: nil) }
@@ -294,6 +294,7 @@ extension NodeLane where Machine: ~Copyable {
             proposalTimes.ended(through: last, at: now.monotonic)
             pending.finish(result.outputs, at: entry.index)
         }
+        lifecycle.mayHaveDeferredFrees = applier.machine.hasLeftovers
         if observers.hasStatusRequests { answerStatusRequests(status(at: now)) }
     }
 

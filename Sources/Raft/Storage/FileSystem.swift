@@ -81,7 +81,8 @@ public protocol FileSystem: Sendable {
     /// - Parameters:
     ///   - path: The current path.
     ///   - newPath: A path in the same directory. It refers to either the old file or the new one
-    ///     at all times, even after a power failure.
+    ///     at all times, even after a power failure. Only ``DisasterRecovery`` also moves files and
+    ///     directories into a subdirectory.
     /// - Throws: `notFound` if there is no such file.
     func rename(_ path: String, to newPath: String) throws(FileError)
 

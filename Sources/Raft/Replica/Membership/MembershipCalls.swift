@@ -40,7 +40,7 @@ struct MembershipCalls: Sendable {
     var isEmpty: Bool { calls.isEmpty }
 
     /// When the first call times out.
-    var deadline: MonotonicTime? { calls.map(\.deadline).min() }
+    var deadline: MonotonicTime? { calls.isEmpty ? nil : calls.map(\.deadline).min() }
 
     /// - Throws: `.overloaded` if ``capacity`` calls are already waiting.
     mutating func add(

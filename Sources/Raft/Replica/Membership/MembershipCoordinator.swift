@@ -46,6 +46,7 @@ struct MembershipCoordinator: Sendable {
     mutating func stepDown() { (queue, seenIDs) = ([], [:]) }
 
     /// Removes and returns the next request whose caller still waits, if a change may begin now.
+    @inline(__always)
     mutating func nextRequest(
         _ core: borrowing RaftCore, at now: MonotonicTime
     ) -> (member: MemberID, request: MembershipRequest)? {

@@ -60,7 +60,9 @@ struct SnapshotSender: Sendable {
     var tracksContact: Bool { !transfers.isEmpty || !silent.isEmpty }
 
     /// When ``retransmit(at:)`` next has something to do.
-    var deadline: MonotonicTime? { transfers.map { $0.lastActivity + $0.timeout }.min() }
+    var deadline: MonotonicTime? {
+        transfers.isEmpty ? nil : transfers.map { $0.lastActivity + $0.timeout }.min()
+    }
 
     /// The snapshot that a follower is being sent, if any.
     func snapshot(for follower: MemberID) -> Snapshot? {
