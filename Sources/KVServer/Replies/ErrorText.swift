@@ -114,8 +114,10 @@ enum ErrorText {
 
     static func withoutMulti(_ name: String) -> String { "ERR \(name) without MULTI" }
 
+    static var discardedPrefix: [UInt8] { bytes("EXECABORT Transaction discarded because of: ") }
+
     static func transactionDiscarded(because text: [UInt8]) -> [UInt8] {
-        bytes("EXECABORT Transaction discarded because of: ")
+        discardedPrefix
             + (text.starts(with: "ERR ".utf8) ? text.dropFirst(4) : text[...])
     }
 

@@ -104,7 +104,7 @@ final class TransactionCoordinator {
     private func attempt(_ plan: TransactionPlan, by owners: SlotOwners) -> TransactionAttempt {
         TransactionAttempt(plan, by: owners, as: identity, in: operation) { [self] result in
             switch result {
-            case .done(let reply): completion(.done(reply))
+            case .done(let reply): completion(.done(forClient(reply)))
             case .failed(let group, let answer):
                 guard case .ended(let reply) = answer.value.flatMap(StepOutcome.init) else {
                     return retry(after: answer, from: group)
@@ -141,6 +141,15 @@ final class TransactionCoordinator {
             return completion(.refused(operation.refusal(by: group)))
         }
         if pauses { operation.pause(start) } else { start() }
+    }
+
+    /// The home runs a script and a transaction alike, but `EXEC` has its own error for writes that a limit has undone.
+    private func forClient(_ reply: Reply) -> Reply {
+        guard case .output(.error(let error)) = reply, command.id.kind == .transaction,
+            error.text.reversed().starts(with: "undone and nothing changed".utf8.reversed()),
+            !error.text.starts(with: "EXECABORT".utf8)
+        else { return reply }
+        return .output(.error(KVError(text: ErrorText.discardedPrefix + error.text)))
     }
 
     private func learn(from outcome: StepOutcome?) {
