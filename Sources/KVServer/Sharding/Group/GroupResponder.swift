@@ -80,14 +80,22 @@ final class GroupResponder {
 
     /// Passes an entry's changes on to the nodes whose clients listen to keyspace notifications.
     func relayKeyEvents(_ changes: [UInt8]) {
-        guard group != .directory, backEnd.hasCaughtUp else { return }
+        if group != .directory { relay(KeyEvent.all(in: changes)) }
+    }
+
+    func relay(_ marker: MoveMarker) {
+        if switchboard.marksMoves.load(ordering: .relaxed) { relay([marker.event]) }
+    }
+
+    private func relay(_ makeEvents: @autoclosure () -> [KeyEvent]) {
+        guard backEnd.hasCaughtUp else { return }
         if !listeners.isEmpty { listeners.removeAll { $0.until <= member.now } }
         let isLed: Bool = member.view.isLeader
         let isWanted: Bool =
             isLed && switchboard.wantsKeyEvents.load(ordering: .relaxed)
             || switchboard.wantsAllKeyEvents.load(ordering: .relaxed)
         guard isWanted || !listeners.isEmpty else { return }
-        let events: [KeyEvent] = KeyEvent.all(in: changes)
+        let events: [KeyEvent] = makeEvents()
         if isWanted {
             switchboard.agent.add(
                 .keyEvents(events, of: group, from: switchboard.node, isLed: isLed))

@@ -26,6 +26,7 @@ final class GroupService {
     /// The latest term in which this member has been the leader.
     private var ledTerm: Term?
     private var slotChanges: Int = -1
+    private var markers: [MoveMarker] = []
     private var isRetiring: Bool = false
     /// When to look at the status next, in milliseconds.
     private var nextCheck: UInt64 = .max
@@ -239,6 +240,7 @@ final class GroupService {
             // Another group changes those keys from now on.
             if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }
             backEnd.watchers.lastRelease = release
+            relayMarkers(of: store.slots, isNext: isNext)
         }
         backEnd.writes.stamper.observe(store, on: switchboard.clock)
         resolver.applied()
@@ -260,6 +262,19 @@ final class GroupService {
     func relayKeyEvents(_ changes: [UInt8]) {
         guard gate.isClosed else { return responder.relayKeyEvents(changes) }
         gate.postpone { [responder] in responder.relayKeyEvents(changes) }
+    }
+
+    private func relayMarkers(of slots: GroupSlots?, isNext: Bool) {
+        let old: [MoveMarker] = exchange(&markers, with: MoveMarker.all(in: slots))
+        for marker in markers where !old.contains(marker) {
+            // The move in a snapshot may be so old that its release is forgotten.
+            if case .owned = marker, !isNext { continue }
+            if gate.isClosed {
+                gate.postpone { [responder] in responder.relay(marker) }
+            } else {
+                responder.relay(marker)
+            }
+        }
     }
 
     var relaysKeyEvents: Bool { responder.relaysKeyEvents }

@@ -16,6 +16,7 @@ struct KeyEventRelay {
     private var sources: [GroupNumber: MemberID] = [:]
     /// The table by which they were chosen, and when to ask them again in milliseconds.
     private var renewal: (table: RoutingTable?, at: UInt64) = (nil, 0)
+    private var order: KeyEventOrder = KeyEventOrder()
 
     init(_ pubSub: PubSub, _ calls: GroupCalls, _ switchboard: Switchboard) {
         (self.pubSub, self.calls, self.switchboard) = (pubSub, calls, switchboard)
@@ -25,6 +26,7 @@ struct KeyEventRelay {
         let wantsAll: Bool = pubSub.wantsKeyEvents && !pubSub.forwardingClients.isEmpty
         switchboard.wantsKeyEvents.store(pubSub.wantsKeyEvents, ordering: .relaxed)
         switchboard.wantsAllKeyEvents.store(wantsAll, ordering: .relaxed)
+        order.resume(at: now) { [pubSub] in Self.publish($0, to: pubSub, forwarding: true) }
         guard wantsAll else { return renewal = (nil, 0) }
         let isDue: Bool = now >= renewal.at
         guard isDue || renewal.table !== table else { return }
@@ -43,10 +45,22 @@ struct KeyEventRelay {
         }
     }
 
-    func deliver(_ events: [KeyEvent], of group: GroupNumber, from node: MemberID, isLed: Bool) {
-        let isSource: Bool = sources[group] == node
-        for event in events {
-            pubSub.publish(event) { pubSub.forwardingClients.contains($0.id) ? isSource : isLed }
+    mutating func deliver(
+        _ events: [KeyEvent], of group: GroupNumber, from node: MemberID, isLed: Bool,
+        at now: UInt64
+    ) {
+        if isLed {
+            for event in events where MoveMarker(event) == nil {
+                Self.publish(event, to: pubSub, forwarding: false)
+            }
         }
+        guard sources[group] == node || group == .directory else { return }
+        order.add(events, of: group, at: now) { [pubSub] in
+            Self.publish($0, to: pubSub, forwarding: true)
+        }
+    }
+
+    private static func publish(_ event: KeyEvent, to pubSub: PubSub, forwarding: Bool) {
+        pubSub.publish(event) { pubSub.forwardingClients.contains($0.id) == forwarding }
     }
 }

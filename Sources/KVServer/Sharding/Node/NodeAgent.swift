@@ -174,7 +174,7 @@ final class NodeAgent {
             replicas.stopped(name, error)
             (isOutdated, nextReview) = (true, 0)
         case .keyEvents(let events, let group, let node, let isLed):
-            keyEvents.deliver(events, of: group, from: node, isLed: isLed)
+            keyEvents.deliver(events, of: group, from: node, isLed: isLed, at: backEnd.member.now)
         case .denied(let user, let refusal): backEnd.logScriptRefusal(refusal, of: user)
         }
     }
@@ -245,6 +245,8 @@ final class NodeAgent {
             node: options.node, map: map, places: places, reports: switchboard.reports,
             supportsHealing: backEnd.view.supports(StoreFeature.selfHealing.version),
             isCurrent: backEnd.hasCaughtUp, isStandby: backEnd.member.isStandby)
+        switchboard.marksMoves.store(
+            backEnd.view.supports(StoreFeature.clusterWideClients.version), ordering: .relaxed)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in
             view.ledSlots.update(from: view.routing, to: table, at: now)

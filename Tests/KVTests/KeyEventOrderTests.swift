@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Testing
+
+@testable import KVServer
+
+@Suite("The order of keyspace events across moves")
+final class KeyEventOrderTests {
+    private var order = KeyEventOrder()
+    private var published: [String] = []
+
+    private func add(_ events: KeyEvent..., of group: GroupNumber) {
+        order.add(events, of: group, at: 0) { published.append($0.name) }
+    }
+
+    private func event(_ name: String, keyBytes: Int = 1) -> KeyEvent {
+        KeyEvent(name: name, type: .all, key: Array(repeating: 49, count: keyBytes), database: 0)
+    }
+
+    @Test("events wait for those of the slot's earlier groups, and other groups go on")
+    func chain() {
+        add(MoveMarker.owned(8).event, event("third"), of: 3)
+        add(MoveMarker.owned(7).event, event("second"), MoveMarker.released(8).event, of: 2)
+        add(event("other"), of: 4)
+        add(event("first"), MoveMarker.released(7).event, of: 1)
+        #expect(published == ["other", "first", "second", "third"])
+    }
+
+    @Test("nothing waits if the release comes first")
+    func inOrder() {
+        add(MoveMarker.released(7).event, of: 1)
+        add(MoveMarker.owned(7).event, event("set"), of: 2)
+        #expect(published == ["set"])
+    }
+
+    @Test("the wait for a lost release is bounded in time and memory")
+    func bounds() {
+        add(MoveMarker.owned(7).event, event("late"), of: 2)
+        order.resume(at: KeyEventOrder.timeout) { published.append($0.name) }
+        #expect(published == ["late"])
+        add(MoveMarker.owned(8).event, event("large", keyBytes: KeyEventOrder.maximumBytes), of: 2)
+        #expect(published == ["late", "large"])
+    }
+}
