@@ -26,6 +26,10 @@ struct CommandStep {
         case undone
         /// The second command is `PERSIST`, whose reply tells whether its key has expired.
         case afterExpiry
+        /// The same, but the step sets a TTL that ends at once, so the time of its events is unknown.
+        case startsExpiry
+        /// The cluster repeats the step until its reply is 0.
+        case awaitsExpiry
     }
 
     let commands: [[String]]

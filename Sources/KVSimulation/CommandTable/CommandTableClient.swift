@@ -54,22 +54,40 @@ final class CommandTableClient {
     }
 
     /// Compares the state of a settled cluster, and flushes it.
-    /// - Parameter hasAllEvents: True if nothing has happened that may lose an event.
-    func finish(hasAllEvents: Bool) {
+    /// - Parameters:
+    ///   - hasAllEvents: True if nothing has happened that may lose an event.
+    ///   - drill: Runs before the flush.
+    func finish(hasAllEvents: Bool, drill: () -> Void = {}) {
         isActive = false
         guard scheduler.run(for: .seconds(20), until: { isUpgraded }) else {
             return violations.report(
                 "a healed cluster completes its upgrade", found: "an earlier machine version",
                 expected: "the newest")
         }
-        guard complete([]), complete(planner.finalSteps()) else { return }
+        guard compareState() else { return }
         scheduler.run(for: .milliseconds(200))
         events.check(isComplete: hasAllEvents, violations)
+        drill()
         _ = complete(
             [[random.one(of: ["FLUSHALL", "FLUSHDB"])], ["KEYS", KeyPool.prefix + "*"]].map {
                 CommandStep(commands: [$0])
-            })
+            } + planner.searchesAfterFlush())
     }
+
+    func resume() {
+        isActive = true
+        proceed(after: 0)
+    }
+
+    /// Completes the steps that are planned.
+    func pause() {
+        isActive = false
+        _ = complete([])
+    }
+
+    /// - Returns: False if the run has failed.
+    @discardableResult
+    func compareState() -> Bool { complete([]) && complete(planner.finalSteps()) }
 
     private func complete(_ more: [CommandStep]) -> Bool {
         steps += more
@@ -116,7 +134,7 @@ final class CommandTableClient {
         settle(step, step.results(in: result.replies))
         if let failure = reference.failure { scheduler.fail(failure) }
         (attempts, events.step) = ((false, false, []), events.step + 1)
-        proceed(after: random.next(below: 8))
+        proceed(after: random.next(below: 3))
     }
 
     private func needsRetry(_ result: CallResult, of step: CommandStep) -> Bool {
@@ -126,7 +144,9 @@ final class CommandTableClient {
             return true
         }
         let errors: [Value] = result.replies.filter { $0.errorCode != nil }
-        guard let first = errors.first else { return false }
+        guard let first = errors.first else {
+            return step.reference == .awaitsExpiry && result.replies.first?.integer != 0
+        }
         if errors.contains(where: { $0.errorCode != "EXECABORT" && $0.isTemporaryRefusal })
             || first.errorCode == "EXECABORT" && first.isTemporaryRefusal
         {
@@ -141,7 +161,10 @@ final class CommandTableClient {
     private func settle(_ step: CommandStep, _ results: [Value]) {
         count(step, results)
         let isReplyGone: Bool = results.first?.errorCode == "REPLYGONE"
-        if step.reference == .nothing || attempts.metOldVersion && step.writes {
+        if step.reference == .awaitsExpiry { reference.drain() }
+        if step.reference == .nothing || step.reference == .startsExpiry
+            || attempts.metOldVersion && step.writes
+        {
             step.keys.forEach(events.ignore)
         }
         let mayDiffer: Bool =
@@ -164,10 +187,10 @@ final class CommandTableClient {
             let expected: [Value] = step.results(in: reference.call(step.pipeline(events.step)))
             if !isReplyGone { compare(step, results, expected) }
         }
-        if step.writes, step.reference != .sameInAllVersions, !step.keys.isEmpty,
-            random.isOne(in: 2)
+        if step.writes, ![.sameInAllVersions, .startsExpiry].contains(step.reference),
+            !step.keys.isEmpty, !random.isOne(in: 4)
         {
-            steps.insert(planner.inspection(of: step.keys), at: 0)
+            steps.insert(planner.inspection(of: Array(step.keys.prefix(8))), at: 0)
         }
     }
 
@@ -220,7 +243,15 @@ extension Value {
             || errorCode == "OOM" && !text.hasSuffix("not executed")
     }
 
+    var isRollback: Bool {
+        if case .error(let text) = self {
+            text.hasSuffix("undone and nothing changed")
+        } else {
+            false
+        }
+    }
+
     fileprivate var isTemporaryRefusal: Bool {
-        CallResult.Outcome(self) == .notExecuted && !isCausedByFault
+        CallResult.Outcome(self) == .notExecuted && !isCausedByFault && !isRollback
     }
 }

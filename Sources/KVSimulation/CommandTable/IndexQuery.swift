@@ -5,10 +5,23 @@ internal import Raft
 
 /// A search of the hashes or the JSON documents of a ``KeyPool``, and the full scan that finds the same keys.
 struct IndexQuery {
-    static let definitions: [[String]] = [
-        "FT.CREATE hashes PREFIX 1 \(KeyPool.prefix) SCHEMA n NUMERIC SORTABLE tag TAG text TEXT NOSTEM",
-        "FT.CREATE documents ON JSON PREFIX 1 \(KeyPool.prefix) SCHEMA $.n AS n NUMERIC $.tag AS tag TAG $.text AS text TEXT NOSTEM",
-    ].map { $0.split(separator: " ").map(String.init) }
+    /// Creates the indexes with a number, and drops their predecessors.
+    static func definitions(number: Int) -> [[String]] {
+        [("hashes", "HASH", ""), ("documents", "JSON", "$.")].flatMap {
+            name, type, root -> [String] in
+            [
+                "FT.CREATE \(name)\(number) ON \(type) PREFIX 1 \(KeyPool.prefix) SCHEMA \(root)n AS n NUMERIC SORTABLE \(root)tag AS tag TAG INDEXMISSING \(root)place AS place GEO \(root)v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE",
+                "FT.ALTER \(name)\(number) SCHEMA ADD \(root)text AS text TEXT NOSTEM",
+                "FT.DROPINDEX \(name)\(number - 1)",
+            ]
+        }.map { $0.split(separator: " ").map(String.init) }
+    }
+
+    /// These are compared only with the reference store.
+    private static let otherQueries: [String] = [
+        "@text:gr*", #"@text:"red blue""#, "ismissing(@tag)", "@place:[1 1 150 km]",
+        "@v:[VECTOR_RANGE 0.1 $v]", "@n:[1 2] | @tag:{bl*}",
+    ]
 
     private enum Condition: CaseIterable { case any, atLeast, tag, otherTag, word }
 
@@ -16,8 +29,11 @@ struct IndexQuery {
     private let condition: Condition
     private let color: String
     private let bound: Int
+    private let number: Int
+    private let otherQuery: String
 
-    init(_ random: inout SplitMix64) {
+    init(number: Int, _ random: inout SplitMix64) {
+        (self.number, otherQuery) = (number, random.one(of: Self.otherQueries))
         (isForJSON, condition) = (random.isOne(in: 2), random.one(of: Condition.allCases))
         (color, bound) = (random.one(of: SampleData.colors), random.number(in: 0...3))
     }
@@ -32,10 +48,14 @@ struct IndexQuery {
             case .otherTag: "-@tag:{\(color)}"
             case .word: "@text:\(color)"
             }
-        let head: [String] = [isForJSON ? "documents" : "hashes", text]
+        let head: [String] = [(isForJSON ? "documents" : "hashes") + "\(number)", text]
         return [
             ["FT.SEARCH"] + head + ["NOCONTENT", "LIMIT", "0", "999"],
             ["FT.SEARCH"] + head + ["RETURN", "2", "n", "tag", "LIMIT", "0", "999"],
+            [
+                "FT.SEARCH", head[0], otherQuery, "NOCONTENT", "LIMIT", "0", "999", "PARAMS", "2",
+                "v", "AAAAAAAA", "DIALECT", "2",
+            ],
             ["FT.AGGREGATE"] + head + [
                 "GROUPBY", "1", "@tag", "REDUCE", "COUNT", "0", "REDUCE", "MAX", "1", "@n",
             ],

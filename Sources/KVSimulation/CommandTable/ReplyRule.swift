@@ -56,7 +56,10 @@ enum ReplyRule {
 
     func accepts(_ found: Value, _ expected: Value) -> Bool {
         switch self {
-        case .exact: return found == expected
+        // Across groups, even a single command runs as a transaction, and its error says so.
+        case .exact:
+            return found == expected
+                || found.isRollback && !expected.isRollback && found.errorCode == expected.errorCode
         case .anyOrder:
             return found == expected
                 || found.elements != nil && found.texts.sorted() == expected.texts.sorted()

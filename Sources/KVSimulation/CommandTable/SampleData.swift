@@ -38,9 +38,11 @@ enum SampleData {
     }
 
     /// The commands that fill a missing key.
-    static func fill(_ key: String, _ kind: String, _ random: inout SplitMix64) -> [[String]] {
+    static func fill(_ key: String, _ kind: String, isLarge: Bool, _ random: inout SplitMix64)
+        -> [[String]]
+    {
         let count: Int = random.one(of: [1, 3, 3, 6, 6, 30, 30, 150])
-        let bytes: Int = random.one(of: [0, 0, 0, 0, 300, 3000, 3000, largeBytes])
+        let bytes: Int = isLarge ? largeBytes : random.one(of: [0, 0, 0, 0, 300, 3000, 3000])
         let pad: String = padding(bytes / count)
         let numbers: Range<Int> = 0..<count
         let names: [String] = numbers.map { "\($0)" + ($0 % 2 == 1 ? pad + pad : "") }
@@ -58,7 +60,10 @@ enum SampleData {
                 ["HSET", key, "n", number, "tag", tag, "text", text]
                     + numbers.flatMap { ["\($0)", names[$0]] }
             ]
-        case "sorted-set": return [["ZADD", key] + numbers.flatMap { ["\($0 % 7)", names[$0]] }]
+                + (random.isOne(in: 3)
+                    ? [["HEXPIREAT", key, "90000000000", "FIELDS", "2", "tag", "1"]] : [])
+        case "sorted-set":
+            return [["ZADD", key] + numbers.flatMap { ["\(($0 + count) % 7)", names[$0]] }]
         case "geo":
             return [["GEOADD", key] + numbers.flatMap { ["\($0 % 7)", "\($0 / 7)", names[$0]] }]
         case "stream":
@@ -79,6 +84,30 @@ enum SampleData {
             ]
         case _: return []
         }
+    }
+
+    /// Writes or deletes one of some dozen small documents, which are in no ``KeyPool``.
+    static func changeDocument(_ random: inout SplitMix64) -> [String] {
+        let key: String =
+            "\(KeyPool.prefix)document:\(random.number(in: 0...9))\(random.one(of: ShardedWorkloads.tags))"
+        let (number, tag, text): (String, String, String) = (
+            name(&random), random.one(of: colors),
+            random.one(of: colors) + " " + random.one(of: colors)
+        )
+        let place: String = "\(random.number(in: 0...3)),1"
+        return random.one(of: [
+            ["DEL", key],
+            [
+                "HSET", key, "n", number, "tag", tag, "text", text, "place", place, "v",
+                random.one(of: ["AAAAAAAA", "AAAAAAAB", "AAABAAAA"]),
+            ],
+            ["HSET", key, "n", random.one(of: [number, number, tag])],
+            ["JSON.SET", key, "$.tag", "\"\(tag)\""],
+            [
+                "JSON.SET", key, "$",
+                #"{"n":\#(number),"tag":"\#(tag)","text":"\#(text)","place":"\#(place)","v":[\#(place)]}"#,
+            ],
+        ])
     }
 
     /// The commands that read all of a key.

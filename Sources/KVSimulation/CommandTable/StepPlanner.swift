@@ -10,7 +10,8 @@ struct StepPlanner {
     private let scriptHash: String
     private var drawer: CommandDrawer
     private var random: SplitMix64
-    private var hasIndexes: Bool = false
+    /// Part of the names of the current indexes; 0 before the first.
+    private var indexNumber: Int = 0
 
     static let setup: [CommandStep] = [
         ["SCRIPT", "LOAD", CommandStep.script],
@@ -25,10 +26,14 @@ struct StepPlanner {
 
     /// - Parameter isUpgraded: False while the cluster has an earlier machine version.
     mutating func next(isUpgraded: Bool) -> [CommandStep] {
-        if isUpgraded, random.isOne(in: hasIndexes ? 10 : 20) {
-            guard !exchange(&hasIndexes, with: true) else { return [search()] }
-            return (IndexQuery.definitions + CommandDrawer.scratchIndex).map {
-                CommandStep(commands: [$0])
+        if isUpgraded {
+            if random.isOne(in: indexNumber == 0 ? 10 : 100) { return replaceIndexes() }
+            switch random.next(below: 32) {
+            case 0, 1: return searches(1)
+            case 2: return [changeDocuments()] + searches(2)
+            case 3: return expiry() + searches(1)
+            case 4, 5, 6, 7: return series()
+            case _: break
             }
         }
         var step: CommandStep = draw()
@@ -46,7 +51,10 @@ struct StepPlanner {
                 commands: [["EXISTS", step.keys[0]], ["PERSIST", key]] + step.commands,
                 form: .transaction, reference: .afterExpiry)
         }
-        return before + [step]
+        let isIndexed: Bool =
+            step.writes
+            && step.keys.contains { ["hash", "json"].contains(drawer.pool.kind(of: $0)) }
+        return before + [step] + searches(isUpgraded && isIndexed && random.isOne(in: 3) ? 1 : 0)
     }
 
     func inspection(of keys: [String]) -> CommandStep {
@@ -56,7 +64,7 @@ struct StepPlanner {
     /// The steps that compare the whole state.
     mutating func finalSteps() -> [CommandStep] {
         drawer.pool.all.map { inspection(of: [$0]) }
-            + (0..<(hasIndexes ? 6 : 0)).map { _ in search() }
+            + searches()
             + [CommandStep(commands: [["KEYS", KeyPool.prefix + "*"]])]
             + drawer.pool.all.prefix(4).map {
                 CommandStep(
@@ -73,16 +81,85 @@ struct StepPlanner {
         return CommandStep(commands: [["DEL", key]], reference: .nothing)
     }
 
-    private mutating func search() -> CommandStep {
-        let query: IndexQuery = IndexQuery(&random)
-        return CommandStep(commands: query.commands, query: query)
+    /// A flush drops the indexes only in an unsharded cluster, so they are created again.
+    mutating func searchesAfterFlush() -> [CommandStep] {
+        IndexQuery.definitions(number: indexNumber).map { CommandStep(commands: [$0]) } + searches()
+    }
+
+    private mutating func searches(_ count: Int = 4) -> [CommandStep] {
+        (0..<(indexNumber > 0 ? count : 0)).map { _ in
+            let query: IndexQuery = IndexQuery(number: indexNumber, &random)
+            return CommandStep(commands: query.commands, query: query)
+        }
+    }
+
+    /// Names are not used again, because a repeated `FT.DROPINDEX` may arrive late.
+    private mutating func replaceIndexes() -> [CommandStep] {
+        indexNumber += 1
+        return (IndexQuery.definitions(number: indexNumber) + CommandDrawer.scratchIndex).map {
+            CommandStep(commands: [$0])
+        } + [changeDocuments()] + searches(2)
+    }
+
+    /// Writes many indexed keys at once, and sometimes has that undone.
+    private mutating func changeDocuments() -> CommandStep {
+        var step: CommandStep = CommandStep(
+            commands: (0..<random.one(of: [3, 10, 30])).map { _ in
+                SampleData.changeDocument(&random)
+            }, form: .transaction)
+        if random.isOne(in: 4) {
+            (step.form, step.reference) = (
+                .script(["EVAL", CommandStep.undoneScript], declaresAllKeys: true), .undone
+            )
+        }
+        return step
+    }
+
+    /// Lets a key or a hash field expire.
+    private mutating func expiry() -> [CommandStep] {
+        let isField: Bool = random.isOne(in: 2)
+        let key: String = drawer.pool.key(
+            isField ? "hash" : random.one(of: SampleData.kinds + ["hash", "json"]), &random)
+        let (time, field): (String, String) = (
+            "\(random.number(in: 5...30))", random.one(of: ["n", "tag", "text", "1"])
+        )
+        return refill(key) + [
+            CommandStep(
+                commands: [
+                    isField
+                        ? ["HPEXPIRE", key, time, "FIELDS", "1", field] : ["PEXPIRE", key, time]
+                ], reference: .startsExpiry),
+            CommandStep(
+                commands: [isField ? ["HEXISTS", key, field] : ["EXISTS", key]],
+                reference: .awaitsExpiry),
+        ]
+    }
+
+    /// Repeats one command with other arguments, on keys that are often large. Half of these commands have several keys.
+    private mutating func series() -> [CommandStep] {
+        let fewestKeys: Int = random.number(in: 1...2)
+        var first: [String] = []
+        while first.count(where: KeyPool.isKey) < fewestKeys || first[0] == "EVAL" {
+            first = drawer.draw { !$0.spec.keySpecs.isEmpty }
+        }
+        let steps: [CommandStep] = (0..<6).map { _ in
+            CommandStep(commands: [drawer.draw { $0.name == first.commandID?.name }])
+        }
+        return Set(steps.flatMap(\.keys)).sorted().flatMap {
+            random.isOne(in: 3) ? fill($0, isLarge: true) : refill($0)
+        } + steps
     }
 
     private mutating func draw() -> CommandStep {
         guard random.isOne(in: 2) else { return CommandStep(commands: [drawer.draw { _ in true }]) }
         let (isScript, onlyReads): (Bool, Bool) = (random.isOne(in: 2), random.isOne(in: 8))
+        // A long step goes deep in one type.
+        let group: CommandSpec.Group? =
+            !onlyReads && random.isOne(in: 3)
+            ? drawer.draw { $0.kind == .write && Self.isBatched($0, inScript: true) }.commandID?
+                .spec.group : nil
         var step: CommandStep = CommandStep(
-            commands: (0..<random.number(in: 1...5)).map { _ in
+            commands: (0..<random.number(in: 1...(group == nil ? 5 : 30))).map { _ in
                 // Messages and the commands that stand-ins allow have few entries in the table, but paths of their own.
                 let names: [String]? =
                     onlyReads || !random.isOne(in: 6)
@@ -93,11 +170,9 @@ struct StepPlanner {
                     ]
                 return drawer.draw { id in
                     names?.contains(id.name)
-                        ?? (!id.spec.keySpecs.isEmpty && id.spec.group != .transactions
+                        ?? ((group == nil || id.spec.group == group && id.name != "spop")
                             && (!onlyReads || id.kind == .read)
-                            && !(isScript
-                                && (id.spec.flags.words.map(\.description).contains("noscript")
-                                    || id.name == "restore")))
+                            && Self.isBatched(id, inScript: isScript))
                 }
             }, form: .transaction)
         guard isScript else { return step }
@@ -106,19 +181,29 @@ struct StepPlanner {
             ["EVAL" + suffix, CommandStep.script], ["EVALSHA" + suffix, scriptHash],
             ["FCALL" + suffix, step.writes ? "write" : "read"],
         ])
-        if step.writes, random.isOne(in: 6) {
+        if step.writes, random.isOne(in: 3) {
             (head, step.reference) = (["EVAL", CommandStep.undoneScript], .undone)
         }
         step.form = .script(head, declaresAllKeys: step.keys.count > 8 || !random.isOne(in: 4))
         return step
     }
 
+    private static func isBatched(_ id: CommandID, inScript isScript: Bool) -> Bool {
+        !id.spec.keySpecs.isEmpty && id.spec.group != .transactions
+            && !(isScript
+                && (id.spec.flags.words.map(\.description).contains("noscript")
+                    || id.name == "restore"))
+    }
+
     /// Mostly fills a missing key, and sometimes replaces a value.
     private mutating func refill(_ key: String) -> [CommandStep] {
-        guard random.isOne(in: 16) || reference.type(of: key) == "none" && !random.isOne(in: 4),
-            let kind = drawer.pool.kind(of: key)
-        else { return [] }
-        let commands: [[String]] = SampleData.fill(key, kind, &random)
+        random.isOne(in: 16) || reference.type(of: key) == "none" && !random.isOne(in: 4)
+            ? fill(key, isLarge: random.isOne(in: 8)) : []
+    }
+
+    private mutating func fill(_ key: String, isLarge: Bool) -> [CommandStep] {
+        guard let kind = drawer.pool.kind(of: key) else { return [] }
+        let commands: [[String]] = SampleData.fill(key, kind, isLarge: isLarge, &random)
         return commands.isEmpty
             ? []
             : [

@@ -34,6 +34,7 @@ package final class ShardedRun {
     private let lateSteps: LateSteps
     private let volumes: VolumeMistakes
     private var random: SplitMix64
+    private var repairedGroupCount: Int = 0
     private lazy var table: CommandTableClient? =
         profile.has(.commandTable)
         ? CommandTableClient(cluster, random: random.split("table")) : nil
@@ -92,7 +93,12 @@ package final class ShardedRun {
             for client in clients { client.finish() }
             workloads.finish()
             if let table {
-                table.finish(hasAllEvents: isCalm)
+                table.finish(hasAllEvents: isCalm) {
+                    let drill: RepairDrill = RepairDrill(
+                        cluster, table, random: random.split("repairs"))
+                    drill.run()
+                    repairedGroupCount = drill.repairedGroupCount
+                }
             } else if profile.has(.smallDisks) {
                 FullDiskDrill(cluster: cluster).run()
             } else if profile.has(.selfHealing) {
@@ -187,6 +193,7 @@ package final class ShardedRun {
             [("moveAborted", groups.abortedCount)]
             + marks.map { ("\($0)", report.marks[$0.rawValue]) }
         table?.report(in: &result)
+        if table != nil { result.totals.append(("repaired_groups", repairedGroupCount)) }
         return result
     }
 }

@@ -39,7 +39,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandRepair(of: usable, within: time)
         usable = usable.filter { !$0.isLost }
         demandRecovery()
-        demandScrub(of: usable)
+        if group.profile.valueFiles.damagesMajority { group.values.scrub(usable) }
         demandIdleness(of: usable)
         demandStability(of: usable)
         demandRise(of: usable)

@@ -196,15 +196,16 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         state.files[open.number].change(.truncate(size))
     }
 
-    /// Renames a file within its directory.
+    /// Renames a file or directory. A move to another directory syncs both directories.
     public func rename(_ path: String, to newPath: String) throws(FileError) {
         try state.begin(.rename, path)
         let (directory, name) = SimulatedDiskState.split(newPath)
-        guard SimulatedDiskState.split(path).directory == directory else {
-            throw FileError("rename", path, .other(18))
-        }
+
         guard let target = state.entry(path) else {
             throw FileError("rename", path, .notFound)
+        }
+        guard SimulatedDiskState.split(path).directory == directory else {
+            return try state.move(target, from: path, to: newPath)
         }
         let oldName = SimulatedDiskState.split(path).name
         try state.change(directory, [(oldName, nil), (name, target)], "rename")

@@ -64,6 +64,18 @@ struct SimulatedDiskState {
         directories[directory]?.change(names)
     }
 
+    /// Moves a file, or a directory without subdirectories, to another directory.
+    mutating func move(_ target: SimulatedDirectory.Target, from path: String, to newPath: String)
+        throws(FileError)
+    {
+        for (place, value) in [(newPath, target), (path, nil)] {
+            let (directory, name): (String, String) = Self.split(place)
+            try change(directory, [(name, value)], "rename")
+            directories[directory]?.sync()
+        }
+        if target == .directory { directories[newPath] = directories.removeValue(forKey: path) }
+    }
+
     /// Counts an operation and lets it fail if it is its turn.
     mutating func begin(_ operation: SimulatedDisk.Operation, _ path: String) throws(FileError) {
         do throws(SimulatedFailure) {

@@ -167,15 +167,15 @@ final class LossLedger: GroupPart {
     }
 
     /// What a member would start from.
-    private func recover(
-        _ member: SimulatedMember, from disk: SimulatedDisk
-    ) throws(RaftError) -> RecoveredLog? {
+    func recover(_ member: SimulatedMember, from disk: SimulatedDisk, inMemory: Bool = false)
+        throws(RaftError) -> RecoveredLog?
+    {
         guard let founding = try Founding.load(from: disk) else { return nil }
         var writer = LogWriter(
             fileSystem: disk, member: member.id, group: profile.options.group,
             restore: machines.restoration(
                 running: group.versions(of: member),
-                values: member.values.makeDirectory(on: disk, profile.valueFiles)))
+                values: inMemory ? nil : member.values.makeDirectory(on: disk, profile.valueFiles)))
         var recovered: RecoveredLog?
         let request = LogWriter.RecoveryRequest(
             founding: founding, salt: 1, options: group.logOptions)

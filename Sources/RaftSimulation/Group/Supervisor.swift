@@ -32,6 +32,10 @@ final class Supervisor: GroupPart {
         var secrets = random.split("secret")
         var configuration: NodeConfiguration = member.process.configuration
         configuration.scrubRate = ScrubRate(bytesPerSecond: 1 << 20)
+        if group.isHosted {
+            configuration.initialMembers =
+                member.disk.visibleImage(Backup.path) == nil ? [] : group.peers
+        }
         // Long enough for the members of its earlier cluster to call.
         if case .wiped(wasFounded: true)? = member.trouble.loss {
             configuration.bootstrapDelay = .seconds(3)

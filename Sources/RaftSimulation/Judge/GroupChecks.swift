@@ -7,6 +7,8 @@ final class GroupChecks: GroupPart {
     var logs: LogJudge
     var times: TimeJudge
     var memberships: MembershipChecker
+    /// True if the group began with a backup. The models of its sessions and tokens then lack their history.
+    private var isRestored: Bool = false
 
     override init(_ group: SimulatedGroup) {
         let docket: Docket = group.docket
@@ -53,6 +55,9 @@ final class GroupChecks: GroupPart {
     /// itself has read is taken for the end of it.
     func audit(_ recovered: RecoveredLog, _ member: SimulatedMember) {
         guard case .recovering(let founding) = member.process.phase else { return }
+        if logs.lastCommitted == .zero, founding.origin.last != .zero {
+            beginWithBackup(of: member, at: founding.origin)
+        }
         // The judge's own reading must find nothing in the way.
         let failures = member.disk.state.failures
         member.disk.state.failures.removeAll()
@@ -89,6 +94,19 @@ final class GroupChecks: GroupPart {
         trace.add(
             .recovered, member.id, at: now, recovered.lastIndex.rawValue,
             recovered.hardState.term.rawValue, recovered.boot)
+    }
+
+    private func beginWithBackup(of member: SimulatedMember, at origin: Origin) {
+        isRestored = true
+        logs.begin(withBackupAt: origin)
+        let copy: SimulatedDisk = member.disk.clone()
+        copy.kill()
+        guard let state = try? group.losses.recover(member, from: copy, inMemory: true)?.state
+        else {
+            return fail(
+                "a backup can be restored", found: "no state on \(member.id)", expected: "a state")
+        }
+        machines.restoreReference(state.restored)
     }
 
     /// A member has heard that it has a new connection to another: of what it sent on the old one nobody
@@ -216,7 +234,7 @@ final class GroupChecks: GroupPart {
             do throws(RaftError) {
                 let reference = try machines.commit(entry)
                 group.requests.calls.committed(entry, outputs: reference.outputs)
-                group.sessions.checkSessions(entry, reference)
+                if !isRestored { group.sessions.checkSessions(entry, reference) }
                 logs.gives(reference.stateHash, at: entry.index)
                 if let hash = reference.installedHash { logs.installedHashes[entry.index] = hash }
             } catch {

@@ -147,6 +147,16 @@ struct LogJudge {
         searches = Array(repeating: Search(), count: members.count * members.count)
     }
 
+    /// Lets placeholders stand for the entries that a backup covers.
+    mutating func begin(withBackupAt origin: Origin) {
+        let mark: Mark = Mark(chain: 1, term: origin.last.term, time: origin.time)
+        let count: Int = Int(origin.last.index.rawValue)
+        firstSeen += repeatElement(mark, count: count)
+        committed += repeatElement(
+            Committed(mark: mark, committedIn: mark.term, checksum: 0, stateHash: nil), count: count
+        )
+    }
+
     mutating func addMember(_ id: MemberID) {
         for leader in members.indices.reversed() {
             searches.insert(Search(), at: (leader + 1) * members.count)

@@ -40,6 +40,9 @@ protocol MachineHost: AnyObject {
     /// The machine that never fails begins so.
     func beginReference(at origin: Origin)
 
+    /// Gives that machine the state of a backup.
+    func restoreReference(_ state: any RestoredState)
+
     /// The machine version in force on a member.
     func version(_ member: Int) -> MachineVersion
 

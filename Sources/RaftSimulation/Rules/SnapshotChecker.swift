@@ -6,7 +6,7 @@ internal import Raft
 struct SnapshotChecker {
     private let id: MemberID
     private let docket: Docket
-    /// The indexes of the snapshots that came from other members. Never iterated.
+    /// The indexes of the snapshots that the log need not continue, such as those from other members. Never iterated.
     private var received: Set<LogIndex> = []
     /// The offset after the last part of a snapshot that the member has accepted.
     private var nextOffset = 0
@@ -103,6 +103,9 @@ struct SnapshotChecker {
             found: "\(id) accepted the damaged snapshot at \(snapshot.last.index)",
             expected: "the member reports the damage")
     }
+
+    /// The member does not know that its newest snapshot is gone, so it keeps no log for the one before.
+    mutating func lostNewest(in files: SnapshotFiles) { received.formUnion(files.indexes) }
 
     /// Checks that the log continues every snapshot that the member wrote and still has.
     /// - Parameter base: The last entry that the compaction has removed.

@@ -31,33 +31,6 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "a cache within its limit, and files of at most twice the live values")
     }
 
-    /// Requires that one scrub leaves each member with a snapshot whose values are intact.
-    func demandScrub(of members: [SimulatedMember]) {
-        guard failure == nil, group.profile.valueFiles.damagesMajority else { return }
-        func isDone(_ member: SimulatedMember) -> Bool {
-            let disk: DiskHealth = member.process.diskHealth(at: member.moment(group.now))
-            return member.takesPart && member.replica?.isTakingSnapshot == false
-                && disk.scrubPercent == nil && disk.repairingCount + disk.unrepairedCount == 0
-                && !member.disk.hasDamagedValues(
-                    in: SnapshotFiles(disk: member.disk).indexes.suffix(1))
-        }
-        var waiting: [SimulatedMember] = members
-        for member in members {
-            member.disk.dropCaches()
-            member.process.requestScrub()
-            group.loops.plan(member, after: .milliseconds(0))
-        }
-        for _ in 0..<600 where failure == nil && !waiting.isEmpty {
-            run(for: .milliseconds(100))
-            waiting.removeAll(where: isDone)
-        }
-        guard let member = waiting.first else { return }
-        group.fail(
-            "a scrub repairs all damaged values",
-            found: "\(member.id): \(member.process.diskHealth(at: member.moment(group.now)))",
-            expected: "a snapshot whose values are intact")
-    }
-
     /// What a member that has just taken a snapshot has too much of; nil if nothing.
     private func excess(of member: SimulatedMember) -> String? {
         guard member.replica?.isTakingSnapshot == false else {

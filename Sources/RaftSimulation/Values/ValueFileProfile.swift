@@ -21,7 +21,7 @@ public struct ValueFileProfile: Hashable, Sendable {
 
     /// The time between two scrubs of a member, or zero for none.
     public var scrubInterval: Interval = Interval(nanoseconds: 0)
-    /// Whether damage hits the values of all members but the first, and nothing else.
+    /// Whether damage hits the values of all members but one, and nothing else.
     ///
     /// The state machine needs a `valueRepairVersion`, and the members must not change.
     public var damagesMajority: Bool = false

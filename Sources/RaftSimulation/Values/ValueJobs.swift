@@ -22,7 +22,10 @@ final class ValueJobs: GroupPart {
     }
 
     /// The member whose files stay intact if the profile damages a majority.
-    var intactMember: SimulatedMember? { profile.valueFiles.damagesMajority ? members.first : nil }
+    var intactMember: SimulatedMember? {
+        var random: SplitMix64 = group.random.split("intact member")
+        return profile.valueFiles.damagesMajority ? members[random.below(profile.members)] : nil
+    }
 
     /// Damages the values of all members but the ``intactMember``, if that has them or can compute them.
     private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
@@ -43,6 +46,33 @@ final class ValueJobs: GroupPart {
         }
         if count > 0 { mark(.valueFileDamaged) }
         return count > 0
+    }
+
+    /// Requires that one scrub leaves each member with a snapshot whose values are intact.
+    func scrub(_ members: [SimulatedMember]) {
+        guard failure == nil else { return }
+        func isDone(_ member: SimulatedMember) -> Bool {
+            let disk: DiskHealth = member.process.diskHealth(at: member.moment(now))
+            return member.takesPart && member.replica?.isTakingSnapshot == false
+                && disk.scrubPercent == nil && disk.repairingCount + disk.unrepairedCount == 0
+                && !member.disk.hasDamagedValues(
+                    in: SnapshotFiles(disk: member.disk).indexes.suffix(1))
+        }
+        var waiting: [SimulatedMember] = members
+        for member in members {
+            member.disk.dropCaches()
+            member.process.requestScrub()
+            group.loops.plan(member, after: .milliseconds(0))
+        }
+        for _ in 0..<600 where failure == nil && !waiting.isEmpty {
+            scheduler.run(for: .milliseconds(100))
+            waiting.removeAll { isDone($0) || !group.isMember($0) }
+        }
+        guard let member = waiting.first else { return }
+        fail(
+            "a scrub repairs all damaged values",
+            found: "\(member.id): \(member.process.diskHealth(at: member.moment(now)))",
+            expected: "a snapshot whose values are intact")
     }
 
     /// Whether the member must not apply anything until a job has finished.

@@ -32,5 +32,10 @@ extension Machines where Machine: ~Copyable {
         for audit in audits { audit.begin(at: origin) }
     }
 
+    func restoreReference(_ state: any RestoredState) {
+        if let state = state as? Restored<Machine> { reference.applier = state.take() }
+        log.close()
+    }
+
     func version(_ member: Int) -> MachineVersion { stations[member].applier.versions.machine }
 }

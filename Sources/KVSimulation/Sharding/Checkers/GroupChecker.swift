@@ -43,7 +43,8 @@ final class GroupChecker {
             return
         }
         let time: ClusterTime = store.clusterTime
-        if let new = store.slots, new != slots[group] { observe(new, at: time) }
+        // The replacement of a lost group begins with that group's record.
+        if let new = store.slots, new.group == group, new != slots[group] { observe(new, at: time) }
         if let floor = timeFloors[group], time < floor {
             violations.report(
                 "time does not fall for keys that have moved",
@@ -51,6 +52,9 @@ final class GroupChecker {
                 expected: "at least \(floor), the source's time at the release")
         }
     }
+
+    /// Forgets a group that has lost its majority for good.
+    func lose(_ group: GroupNumber) { slots[group] = nil }
 
     private func observe(_ new: ClusterMap) {
         if scheduler.isTracing, new != map {

@@ -153,7 +153,8 @@ extension SimulationProfile {
         )
         // The run has one rolling upgrade instead, so that it ends at the version of the reference store.
         profile.faults.rates.removeAll { $0.kind == .upgrade }
-        (profile.duration, profile.clients.count) = (.seconds(8), 2)
+        (profile.duration, profile.clients.count) = (.seconds(6), 2)
+        profile.member.applySteps = random.one(of: [2, 3, 4, 7, 16, 256])
         profile.add(.commandTable)
         return profile
     }

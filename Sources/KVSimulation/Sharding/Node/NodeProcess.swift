@@ -6,7 +6,7 @@ internal import Raft
 internal import RaftSimulation
 
 /// Owns the servers of one incarnation of a node. It stands in for kvd's `Server` and `ReplicaHost`.
-final class NodeProcess: NodeServices {
+final class NodeProcess: NodeServices, RepairServices {
     let id: MemberID
     let directory: DirectoryServer
     let storedReplicas: [ReplicaName]
@@ -56,6 +56,7 @@ final class NodeProcess: NodeServices {
         options.replicaCount = settings.replicaCount
         options.replaceAfter = settings.replaceAfter
         options.rebalancesAutomatically = settings.rebalancesAutomatically
+        options.repairServices = self
         directory.gateway.allowSharding(self, options)
         directory.backEnd?.locate = { [weak self] in self?.locate() ?? [] }
         process.setPacketHandler { [weak directory, unowned process] sender, packet in
@@ -102,6 +103,31 @@ final class NodeProcess: NodeServices {
         changeVolume(then: completion) { [directories] () throws(RaftError) in
             try directories.create(name, from: origin)
         }
+    }
+
+    func recoverReplica(
+        _ name: ReplicaName, from survivor: ReplicaName, mayBeDamaged: Bool,
+        completion: @escaping (RaftError?) -> Void
+    ) {
+        changeVolume(then: completion) { [directories] () throws(RaftError) in
+            let source: any FileSystem = try directories.folder.open(survivor.directory)
+            try DisasterRecovery<KVStore>.recover(in: source, acceptingLoss: mayBeDamaged)
+            try directories.create(name) { files throws(RaftError) in
+                _ = try Backup.copy(Backup.path, of: source, into: files)
+            }
+        }
+    }
+
+    func upload(_: UInt64, at _: Int, _: [UInt8], completion: @escaping (RaftError?) -> Void) {
+        completion(Self.noUploads)
+    }
+
+    func restoreReplica(
+        _: ReplicaName, fromUpload _: UInt64, completion: @escaping (RaftError?) -> Void
+    ) { completion(Self.noUploads) }
+
+    private static var noUploads: RaftError {
+        RaftError(.directoryUnusable, "a simulated node takes no uploads")
     }
 
     func deleteReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void) {

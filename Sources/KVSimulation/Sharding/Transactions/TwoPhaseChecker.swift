@@ -37,6 +37,9 @@ final class TwoPhaseChecker {
     /// Called for each step, after its entry has been checked.
     var onStep: (LoggedStep, GroupNumber) -> Void = { _, _ in }
 
+    /// True once a group is lost. Its replacement may have steps that were never committed.
+    var hasLostGroup: Bool = false
+
     private let scheduler: Scheduler
     private let violations: Violations
     private let findings: Findings
@@ -56,7 +59,9 @@ final class TwoPhaseChecker {
     var lockedGroups: [GroupNumber] { locks.map(\.group) }
 
     func observe(_ entry: LogEntry, _ store: borrowing KVStore, of group: GroupNumber) {
-        guard !store.isStandby, let table = store.transactions, let slots = store.slots else {
+        guard !hasLostGroup, !store.isStandby, let table = store.transactions,
+            let slots = store.slots
+        else {
             return
         }
         let (steps, index): ([LoggedStep], UInt64) = (

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import RaftSimulation
+
+/// Makes a settled cluster repair logs, files, values and a whole group. None of these repairs may change the data.
+final class RepairDrill {
+    private let cluster: ShardedCluster
+    private let client: CommandTableClient
+    private var random: SplitMix64
+    private(set) var repairedGroupCount: Int = 0
+
+    init(_ cluster: ShardedCluster, _ client: CommandTableClient, random: SplitMix64) {
+        (self.cluster, self.client, self.random) = (cluster, client, random)
+    }
+
+    func run() {
+        perform("damaged logs") { drill, _ in drill.damageLogs() }
+        perform("damaged open files") { drill, _ in drill.damageOpenFiles() }
+        perform("a power cut") { drill, _ in drill.restartAll() }
+        perform("damaged values") { drill, _ in drill.damageValues(use: nil) }
+        perform("damaged values in use") { drill, _ in drill.damageValues { self.sendCommands() } }
+        for _ in 0..<2 where cluster.groups.map != nil { perform("a lost majority", loseGroup) }
+        SettlementChecker(cluster: cluster).checkKeys()
+    }
+
+    private func owner(of slot: UInt16) -> GroupNumber {
+        cluster.groups.map?.owners[slot].group ?? .directory
+    }
+
+    private func sendCommands() {
+        client.resume()
+        cluster.scheduler.run(for: .milliseconds(300))
+        client.pause()
+    }
+
+    private func settle() -> Bool { SettlementChecker(cluster: cluster).settle() }
+
+    private func perform(_ name: String, _ body: (DamageDrill, GroupNumber) -> Void) {
+        sendCommands()
+        guard settle() else { return }
+        let group: GroupNumber = owner(of: random.one(of: ShardedWorkloads.tagSlots))
+        guard
+            let drill = cluster.group(group).flatMap({
+                DamageDrill($0, random: SplitMix64(seed: random.next()))
+            })
+        else { return }
+        cluster.scheduler.log("drill in group \(group): \(name)")
+        body(drill, group)
+        if settle() { client.compareState() }
+    }
+
+    /// The group is lost during a move. Its survivor has every write, but may lack the last steps of the move.
+    private func loseGroup(_ drill: DamageDrill, _ group: GroupNumber) {
+        let keys: [String] = ShardedWorkloads.tags.map { "revision" + $0 }
+        func writeKeys() -> [Int64] {
+            cluster.callUntilServed(keys.flatMap { [["SET", $0, ""], ["KV.REVISION", $0]] })
+                .compactMap(\.integer)
+        }
+        let revisions: [Int64] = writeKeys()
+        let isBusy: Bool = random.isOne(in: 2)
+        if isBusy { client.resume() }
+        startMove(involving: group)
+        // Self-healing would replace a replica that lags.
+        let survivor: MemberID? =
+            isBusy || cluster.directory.profile.has(.selfHealing) ? nil : cutOffFollower(of: group)
+        drill.loseMajority(sparing: survivor)
+        cluster.directory.hosting?.drops = nil
+        cluster.groups.lose(group)
+        cluster.transactions.hasLostGroup = true
+        repair(group)
+        client.pause()
+        let later: [Int64] = writeKeys()
+        guard zip(revisions, later).contains(where: >=) else { return }
+        cluster.violations.report(
+            "revisions rise across a repair", found: "\(later)", expected: "more than \(revisions)")
+    }
+
+    /// Returns after some steps of the move.
+    private func startMove(involving group: GroupNumber) {
+        let slot: UInt16 = random.one(of: ShardedWorkloads.tagSlots)
+        let source: GroupNumber = owner(of: slot)
+        let targets: [GroupNumber] = (cluster.groups.map?.groups ?? []).map(\.id).filter {
+            $0 != source && (source == group || $0 == group)
+        }
+        guard let target = targets.randomElement(using: &random) else {
+            cluster.scheduler.run(for: .milliseconds(50))
+            return
+        }
+        var remaining: Int = random.number(in: 1...6)
+        cluster.groups.onChange = { old, new in
+            if (old?.outgoing?.stage, old?.incoming?.stage) != (
+                new.outgoing?.stage, new.incoming?.stage
+            ) {
+                remaining -= 1
+            }
+        }
+        _ = call(["KV.GROUP", "MOVE", "\(slot)", "\(slot)", "\(target)"])
+        cluster.scheduler.run(for: .seconds(1)) { remaining <= 0 }
+    }
+
+    /// Lets the move go on without one follower.
+    /// - Returns: nil if no follower has all keys of the move.
+    private func cutOffFollower(of group: GroupNumber) -> MemberID? {
+        guard let leader = cluster.leader(of: group),
+            cluster.groups.map?.move(involving: group).map({
+                $0.source == group || cluster.groups.slots[group]?.incoming?.stage == .ready
+            }) == true,
+            let follower = cluster.replicas(of: group).first(where: {
+                $0 !== leader && $0.status.lastIndex >= leader.status.commitIndex
+            })
+        else { return nil }
+        cluster.directory.hosting?.drops = { [node = follower.nodeID] _, receiver, message in
+            if case .frame(_, let id) = message {
+                receiver == node && id == GroupID(UInt64(group))
+            } else {
+                false
+            }
+        }
+        cluster.scheduler.run(for: .milliseconds(random.one(of: [10, 30, 300])))
+        return follower.name.member
+    }
+
+    private func repair(_ group: GroupNumber) {
+        var replies: [Value] = []
+        for _ in 0..<100 where !cluster.scheduler.isOver {
+            cluster.scheduler.run(for: .milliseconds(200))
+            guard cluster.groups.map?.group(group) != nil else { return repairedGroupCount += 1 }
+            replies = call(["KV.GROUP", "REPAIR", "\(group)", "CONFIRM"])
+        }
+        cluster.violations.report(
+            "a group without a majority can be repaired", found: "\(replies)",
+            expected: "a new group")
+    }
+
+    private func call(_ command: [String]) -> [Value] {
+        let connection: ClientConnection = ClientConnection(
+            to: random.one(of: cluster.nodeIDs), kind: .proxy, in: cluster)
+        defer { connection.close() }
+        return cluster.call([command], on: connection)
+    }
+}

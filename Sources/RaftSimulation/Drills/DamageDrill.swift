@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// Damages the files of a settled group in ways that its members can repair. A script decides when they have converged.
+package struct DamageDrill {
+    private let drill: Drill
+    private var group: SimulatedGroup { drill.group }
+    private var members: [SimulatedMember] { drill.healthy }
+
+    /// - Returns: nil unless the group has several members, all of which serve and are undamaged.
+    package init?<Machine: ~Copyable>(_ cluster: SimulatedCluster<Machine>, random: SplitMix64) {
+        drill = Drill(cluster.group, among: cluster.group.members, random: random) { _, _ in }
+        guard drill.leader != nil, members.count > 1,
+            members.count == cluster.configuration.members.count,
+            members.allSatisfy({ $0.isServing && $0.trouble.loss == nil })
+        else { return nil }
+    }
+
+    /// Cuts the power of all members, some of which have just taken a snapshot.
+    package func restartAll() {
+        for member in members where drill.flip() { drill.snapshot(member) }
+        for member in members { group.supervisor.crash(member, .powerCut(.draw(&drill.random))) }
+        startAll()
+    }
+
+    /// Stops all members, and damages the logs or snapshots of all but one. Mostly no leader is left to repair them.
+    package func damageLogs() {
+        if drill.random.below(4) == 0, let member = drill.random.pick(members) {
+            drill.snapshot(member)
+        }
+        // The end of each log has to be marked as durable.
+        group.scheduler.run(for: .milliseconds(200))
+        for member in members { group.supervisor.crash(member, .kill) }
+        let intact: SimulatedMember? = drill.random.pick(mostCurrent)
+        for member in members where member !== intact && drill.random.below(8) > 0 {
+            member.disk.dropCaches()
+            for _ in 0...drill.random.below(2) { damageRepairably(member) }
+        }
+        startAll()
+    }
+
+    /// Damages or deletes a file of a running member, and requires that the member could restart after a scrub.
+    package func damageOpenFiles() {
+        guard let member = drill.random.pick(members) else { return }
+        if drill.flip() { drill.snapshot(member) }
+        let atlas: LogAtlas = LogAtlas(member.disk)
+        if drill.flip(),
+            let place = drill.random.pick(
+                [atlas.identity.first, atlas.snapshot, atlas.newest].compactMap { $0 })
+        {
+            group.scheduler.log("member \(member.id) loses \(place.path)")
+            try? member.disk.remove(place.path)
+            if place == atlas.snapshot {
+                member.rules.snapshots.lostNewest(in: SnapshotFiles(disk: member.disk))
+            }
+            member.trouble.noteDamage(to: [place.path])
+        } else {
+            _ = group.troubles.damage(
+                member,
+                DiskDamage(.rot, drill.flip() ? .log : .snapshot, choice: drill.random.next()))
+        }
+        group.values.scrub([member])
+        group.supervisor.crash(member, .kill)
+        if trialStart(member, member.disk.clone())?.isWhole != true {
+            group.fail(
+                "a member can restart after a scrub",
+                found:
+                    "\(member.id) cannot, after damage to \(member.trouble.damagedPaths.sorted())",
+                expected: "a snapshot and the log after it")
+        }
+        startAll()
+    }
+
+    /// Damages live values on all members but one, and requires that a scrub repairs those that are left.
+    /// - Parameter use: Sends commands before the scrub. Without it, every member must keep its state.
+    package func damageValues(use: (() -> Void)?) {
+        let intact: SimulatedMember? = drill.random.pick(members)
+        let victims: [SimulatedMember] = members.filter { $0 !== intact && $0.values.isActive }
+        guard !victims.isEmpty else { return }
+        for member in victims { drill.snapshot(member) }
+        let states: [Int] = victims.map(\.values.stateNumber)
+        for member in victims { damageLiveValues(of: member) }
+        use?()
+        group.values.scrub(victims.filter(group.isMember))
+        guard use == nil, victims.map(\.values.stateNumber) != states else { return }
+        group.fail(
+            "a value that a peer has is repaired in place",
+            found: "one of \(victims.map(\.id)) has rebuilt its state", expected: "no interruption")
+    }
+
+    /// Wipes all members but one.
+    /// - Parameter survivor: nil for a member that has every committed entry.
+    package func loseMajority(sparing survivor: MemberID?) {
+        let all: [SimulatedMember] = group.members.filter(\.isUp)
+        for member in all { group.supervisor.crash(member, .kill) }
+        let spared: MemberID? = survivor ?? drill.random.pick(mostCurrent)?.id
+        for member in all where member.id != spared { group.supervisor.wipe(member) }
+        for member in all { group.world.primary.supervisor.start(member.primary) }
+    }
+
+    private var mostCurrent: [SimulatedMember] {
+        let ends: [LogEnd] = members.map {
+            let image: LogJudge.Image = group.checks.logs.ghosts[$0.position].durable
+            return LogEnd(term: image.log.last?.term ?? .zero, index: image.lastIndex)
+        }
+        return zip(members, ends).filter { $1 == ends.max() }.map(\.0)
+    }
+
+    private func startAll() {
+        for member in members { group.world.primary.supervisor.start(member.primary) }
+    }
+
+    private func trialStart(_ member: SimulatedMember, _ disk: SimulatedDisk) -> RecoveredLog? {
+        try? group.losses.recover(member, from: disk)
+    }
+
+    /// Damage to the end of a log is not repaired, and damage to compacted entries needs no repair.
+    private func damageRepairably(_ member: SimulatedMember) {
+        for _ in 0..<8 {
+            let damage: DiskDamage = DiskDamage(
+                .rot, drill.random.below(8) == 0 ? .snapshot : .log, choice: drill.random.next())
+            let copy: SimulatedDisk = member.disk.clone()
+            guard !copy.damage(damage).isEmpty, let log = trialStart(member, copy),
+                !log.isWhole || damage.place == .snapshot
+            else { continue }
+            group.scheduler.log("member \(member.id): \(damage)")
+            _ = group.troubles.damage(member, damage)
+            return
+        }
+    }
+
+    private func damageLiveValues(of member: SimulatedMember) {
+        let files: SnapshotFiles = SnapshotFiles(disk: member.disk)
+        let share: Int = 2 << drill.random.below(3)
+        for address in files.indexes.last.flatMap(files.manifest)?.addresses ?? []
+        where drill.random.below(share) == 0 {
+            // A member corrects a single bit by itself.
+            for bit in 0...drill.random.below(4) {
+                member.disk.flipBit(
+                    address.path,
+                    at: address.offsets.lowerBound + drill.random.below(address.offsets.count),
+                    bit: bit)
+            }
+            member.trouble.damagedValues.append(address.path)
+        }
+    }
+}
