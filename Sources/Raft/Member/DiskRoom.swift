@@ -66,6 +66,9 @@ struct DiskRoom: Sendable {
         }
     }
 
+    @inline(__always)
+    var lacksNothing: Bool { lacks.isEmpty }
+
     /// What is to be tried again now.
     mutating func takeDue(at now: MonotonicTime) -> [Need] {
         var due: [Need] = []

@@ -142,7 +142,7 @@ extension Member {
             replica?.endTurn(at: now)
             if let news = replica?.takeNews() { take(news, at: now) }
             if let departure, now.monotonic >= departure { stop(at: now) }
-            lookForRoom(at: now)
+            if !room.lacksNothing { lookForRoom(at: now) }
             if takesPart { maintainFiles(at: now) }
             if let silence = disk.takeSilence(at: now.monotonic) {
                 actions.append(.tell(.diskSilent(silence)))
@@ -175,7 +175,7 @@ extension Member {
             }
             if case .draining(let until) = phase { deadline = min(deadline, until) }
             if case .serving = phase, let departure { deadline = min(deadline, departure) }
-            if let next = room.nextAttempt { deadline = min(deadline, next) }
+            if !room.lacksNothing, let next = room.nextAttempt { deadline = min(deadline, next) }
             if let next = fileDeadline { deadline = min(deadline, next) }
             return deadline
         case .recovering: return room.nextAttempt

@@ -187,6 +187,17 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return try execute(entry, awaiting: stream, precautions)
     }
 
+    /// Begins or continues an entry. It is one call, because generic code looks this type up for each.
+    @inline(never)
+    mutating func applyOrProceed(
+        _ entry: LogEntry, awaiting stream: StreamID, _ precautions: Precautions?,
+        hasLeftovers: inout Bool
+    ) throws(RaftError) -> Applied? {
+        defer { hasLeftovers = machine.hasLeftovers }
+        if isHalfway { return try proceed() }
+        return try apply(entry, awaiting: stream, precautions)
+    }
+
     /// Applies an entry to the sessions and the state machine, or begins to.
     @inline(__always)
     mutating func execute(

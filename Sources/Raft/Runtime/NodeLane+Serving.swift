@@ -266,16 +266,16 @@ extension NodeLane where Machine: ~Copyable {
         throws(RaftError)
     {
         guard let entry = applying.first else { return }
-        let result: Applier<Machine>.Applied?
-        if applier.isHalfway {
-            result = try applier.proceed()
-        } else {
+        var precautions: Precautions?
+        if !applier.isHalfway {
             recorder?.move(to: CommandPosition(endOf: entry.index))
-            let precautions: Precautions? = member.replica?.precautions(for: entry.index)
+            precautions = member.replica?.precautions(for: entry.index)
             containment.hidesEntry = precautions?.isUnwatched ?? false
-            result = try applier.apply(entry, awaiting: stream, precautions)
         }
-        lifecycle.mayHaveDeferredFrees = true
+        var hasLeftovers: Bool = true
+        let result: Applier<Machine>.Applied? = try applier.applyOrProceed(
+            entry, awaiting: stream, precautions, hasLeftovers: &hasLeftovers)
+        lifecycle.mayHaveDeferredFrees = hasLeftovers
         guard let result else { return }
         recorder?.reached(entry.index)
         defer { recorder?.move(to: nil) }
@@ -294,7 +294,6 @@ extension NodeLane where Machine: ~Copyable {
             proposalTimes.ended(through: last, at: now.monotonic)
             pending.finish(result.outputs, at: entry.index)
         }
-        lifecycle.mayHaveDeferredFrees = applier.machine.hasLeftovers
         if observers.hasStatusRequests { answerStatusRequests(status(at: now)) }
     }
 

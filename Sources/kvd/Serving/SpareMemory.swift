@@ -12,11 +12,10 @@ struct SpareMemory {
     private var nextLook: UInt64 = 0
 
     private static let tolerance: Int = 32 << 20
-    private static let lookNanoseconds: UInt64 = 100_000_000
-    /// The time that a trim is given to finish.
-    private static let trimNanoseconds: UInt64 = 1_000_000_000
+    /// A trim has this long to finish.
+    private static let lookNanoseconds: UInt64 = 1_000_000_000
 
-    /// Checks the memory at most ten times a second, and starts a trim on another thread if much of it is idle.
+    /// Checks the memory at most once a second, and starts a trim on another thread if much of it is idle.
     /// - Parameters:
     ///   - now: The time on the event loop's clock.
     ///   - usedBytes: The memory that is known to be in use.
@@ -28,7 +27,6 @@ struct SpareMemory {
         if let least, spare > least + max(Self.tolerance, resident / 2) {
             Thread.spawn(name: "kvd-trim") { ProcessMemory.giveBack() }
             self.least = nil
-            nextLook = now + Self.trimNanoseconds
         } else {
             least = min(least ?? spare, spare)
         }
