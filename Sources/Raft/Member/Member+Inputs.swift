@@ -204,6 +204,7 @@ extension Member {
             abilities: abilities, isCommand: isCommand, inspector: inspector, crashes: crashes,
             random: random.split("replica"),
             secret: secret, at: now)
+        replica?.versions.limit = versionLimit
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
         hasRoom(for: .spare)
         hasRoom(for: .values)

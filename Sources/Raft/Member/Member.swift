@@ -65,6 +65,10 @@ package struct Member: Sendable {
     }
 
     package let configuration: NodeConfiguration
+    /// Returns the highest machine version that this member may activate as a leader, if programs outside the group read its outputs.
+    package var versionLimit: (@Sendable () -> MachineVersion)? {
+        didSet { replica?.versions.limit = versionLimit }
+    }
     package internal(set) var phase = Phase.loading
     /// There from the moment it has its log until the end.
     package var replica: Replica?

@@ -15,6 +15,9 @@ struct VersionTracker: Sendable {
     private(set) var active: Versions
     private(set) var survey: VersionSurvey = VersionSurvey()
 
+    /// See ``Member/versionLimit``.
+    var limit: (@Sendable () -> MachineVersion)?
+
     init(abilities: Abilities, active: Versions) {
         self.abilities = abilities
         self.active = active
@@ -24,7 +27,19 @@ struct VersionTracker: Sendable {
     var hasNewerMachine: Bool { active.machine < abilities.machine.upperBound }
 
     /// Whether this program can run newer versions, and this leader has no unapplied entry that raises them.
-    var canRise: Bool { abilities.newest.rises(above: active) && survey.rise == nil }
+    var canRise: Bool {
+        abilities.newest.rises(above: active) && survey.rise == nil
+            && allowed.newest.rises(above: active)
+    }
+
+    private var allowed: Abilities {
+        guard let limit else { return abilities }
+        let machine: ClosedRange<MachineVersion> = abilities.machine
+        return Abilities(
+            machine: machine.clamped(
+                to: machine.lowerBound...max(machine.lowerBound, active.machine, limit())),
+            framework: abilities.framework)
+    }
 
     /// Discards the survey when a leadership begins or ends.
     mutating func resetSurvey() { survey = VersionSurvey() }
@@ -42,7 +57,7 @@ struct VersionTracker: Sendable {
             survey.begin(at: now)
         }
         let peers: [MemberID] = Self.peers(core)
-        if let newest = survey.newestCommon(own: abilities, others: peers),
+        if let newest = survey.newestCommon(own: allowed, others: peers),
             newest.rises(above: active)
         {
             return .raise(newest)

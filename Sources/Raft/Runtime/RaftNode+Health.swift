@@ -28,6 +28,11 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
+    /// Keeps this member from activating a higher machine version than `limit` returns. Call it on the event loop.
+    package func limitMachineVersion(_ limit: @escaping @Sendable () -> MachineVersion) {
+        lane.member.versionLimit = limit
+    }
+
     /// Declares that your service subtracts an offset from cluster time, because cluster time is ahead and cannot go back.
     ///
     /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call this method on the event loop,

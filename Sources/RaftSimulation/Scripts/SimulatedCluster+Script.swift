@@ -55,6 +55,10 @@ extension SimulatedCluster where Machine: ~Copyable {
         try process.start(member, onEnd: onEnd)
     }
 
+    package func limitMachineVersion(
+        of id: MemberID, _ limit: @escaping @Sendable () -> MachineVersion
+    ) { member(id).process.versionLimit = limit }
+
     package func stopReplica(_ id: MemberID) {
         guard let process = member(id).host.process else { return }
         process.after(.milliseconds(0)) { [member = member(id)] in

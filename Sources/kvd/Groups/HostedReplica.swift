@@ -45,6 +45,7 @@ final class HostedReplica: @unchecked Sendable {
     }
 
     private func serve(_ node: RaftNode<KVStore>, _ files: POSIXFileSystem, on loop: EventLoop) {
+        node.limitMachineVersion(launch.versionLimit)
         let group: TimedNode = TimedNode(node)
         let server = GroupServer(launch, node: group, now: MonotonicTime(nanoseconds: loop.now)) {
             loop.wake()

@@ -68,7 +68,23 @@ def upgrade(commit: str, **settings: object) -> None:
         cluster.wait_replicas_equal()
 
 
+def old_coordinator(commit: str) -> None:
+    """The last old node coordinates scripts in groups whose replicas are all upgraded."""
+    script = "redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], 1)"
+    with Region(4, 4) as cluster:
+        *upgraded, old = cluster.members
+        old.command = [str(older_program(commit))]
+        Cluster.start(cluster, TIMEOUT)
+        cluster.settle()
+        for key in KEYS:
+            cluster.call("EVAL", script, 2, key, f"other:{key}", on=old)
+        expect_equal(cluster.call("MGET", *KEYS, on=upgraded[0]), [b"1"] * len(KEYS), "the counts")
+        cluster.wait_replicas_equal()
+
+
 def body(options: argparse.Namespace) -> None:
+    if options.commit != WITHOUT_STANDBYS:
+        old_coordinator(options.commit)
     upgrade(options.commit)
     say("upgraded in memory")
     upgrade(options.commit, resident_memory="128mi", value_cache=0)

@@ -38,8 +38,8 @@ final class Switchboard: Sendable {
     let wantsKeyEvents: Atomic<Bool> = Atomic(false)
     /// True while some of them want those of all groups.
     let wantsAllKeyEvents: Atomic<Bool> = Atomic(false)
-    /// True once all nodes know a ``MoveMarker``.
-    let marksMoves: Atomic<Bool> = Atomic(false)
+    /// The directory's machine version, which every node supports.
+    let machineVersion: Mutex<MachineVersion> = Mutex(.first)
     let memory: NodeMemory = NodeMemory()
     let clock: OrderClock = OrderClock()
     /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.

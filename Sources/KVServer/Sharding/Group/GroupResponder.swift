@@ -84,7 +84,9 @@ final class GroupResponder {
     }
 
     func relay(_ marker: MoveMarker) {
-        if switchboard.marksMoves.load(ordering: .relaxed) { relay([marker.event]) }
+        if switchboard.machineVersion.withLock({ $0 }) >= StoreFeature.clusterWideClients.version {
+            relay([marker.event])
+        }
     }
 
     private func relay(_ makeEvents: @autoclosure () -> [KeyEvent]) {

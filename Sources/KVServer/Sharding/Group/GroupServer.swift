@@ -2,6 +2,7 @@
 
 internal import KVStateMachine
 package import Raft
+internal import Synchronization
 
 /// Everything that a ``GroupServer`` needs from its node. It may be handed to another thread.
 package struct GroupLaunch: Sendable {
@@ -11,6 +12,18 @@ package struct GroupLaunch: Sendable {
     let seed: UInt64
     /// The members with which a restored group bootstraps; empty for all other replicas.
     package var restoredMembers: [Peer] = []
+
+    /// The highest machine version that the group may activate.
+    ///
+    /// Any node may coordinate or take part in its transactions, so it waits for the directory. Nodes use the features of
+    /// version 15 only once the directory has that version.
+    package var versionLimit: @Sendable () -> MachineVersion {
+        { [switchboard] in
+            max(
+                switchboard.machineVersion.withLock { $0 },
+                StoreFeature.crossGroupTransactions.version)
+        }
+    }
 
     /// Reports that the replica could not be started. Call it instead of creating a server.
     package func fail(_ error: RaftError) { switchboard.agent.add(.replicaStopped(name, error)) }

@@ -191,6 +191,7 @@ final class NodeAgent {
             }
         }
         if found != places { (places, isOutdated) = (found, true) }
+        switchboard.machineVersion.withLock { $0 = backEnd.view.machineVersion }
         let supportsHealing: Bool = backEnd.view.supports(StoreFeature.selfHealing.version)
         if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
         if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
@@ -245,8 +246,6 @@ final class NodeAgent {
             node: options.node, map: map, places: places, reports: switchboard.reports,
             supportsHealing: backEnd.view.supports(StoreFeature.selfHealing.version),
             isCurrent: backEnd.hasCaughtUp, isStandby: backEnd.member.isStandby)
-        switchboard.marksMoves.store(
-            backEnd.view.supports(StoreFeature.clusterWideClients.version), ordering: .relaxed)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in
             view.ledSlots.update(from: view.routing, to: table, at: now)

@@ -88,10 +88,16 @@ final class TransactionAttempt {
         operation.onDisconnect = { [self] in abandon() }
         send(step, for: plan.parts[0], isEmpty: isEmpty, hasScripts: plan.hasScripts && !isEmpty) {
             [self] answer in
-            if case .unknown = answer {
+            let outcome: StepOutcome? = answer.value.flatMap(StepOutcome.init)
+            // A reply that cannot be read may be a decision, so the commands must not run again.
+            let isUnknown: Bool =
+                if case .unknown = answer { true } else {
+                    outcome == nil && answer.value != nil
+                }
+            if isUnknown {
                 return completion(.done(inDoubt(ErrorText.undecided(plan.parts[0].group))))
             }
-            switch answer.value.flatMap(StepOutcome.init) {
+            switch outcome {
             case .decided(let commits, let reply):
                 operation.restartDeadline()
                 commit(

@@ -109,7 +109,9 @@ final class TransactionCoordinator {
                 guard case .ended(let reply) = answer.value.flatMap(StepOutcome.init) else {
                     return retry(after: answer, from: group)
                 }
-                guard identity.isSome else { return completion(.refused(.output(reply))) }
+                guard identity.isSome else {
+                    return completion(.refused(forClient(.output(reply))))
+                }
                 attempt(plan, by: owners).confirm(reply)
             }
         }

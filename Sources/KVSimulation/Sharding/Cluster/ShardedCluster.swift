@@ -28,6 +28,7 @@ final class ShardedCluster {
     /// Every data group that the directory has ever had. Only looked up.
     private var dataGroups: [GroupNumber: SimulatedCluster<KVStore>] = [:]
     private var random: SplitMix64
+    private var directoryVersion: MachineVersion = StoreFeature.crossGroupTransactions.version
 
     init(on directory: SimulatedCluster<KVStore>, _ settings: ClusterSettings) {
         self.directory = directory
@@ -127,9 +128,24 @@ final class ShardedCluster {
                 onCommit(number, store)
             }
             if number == .directory { addNewGroups() }
+            checkVersion(of: number, after: entry)
             replication.observe(group.configuration, of: number)
             onEntry(entry, number)
         }
+    }
+
+    private func checkVersion(of group: GroupNumber, after entry: LogEntry) {
+        guard entry.kind == .versions, let version = try? entry.versions().machine,
+            directory.profile.versions.count > 1
+        else { return }
+        let known: [MachineVersion] =
+            replicas(of: .directory).compactMap(\.status.machineVersion)
+            + (group == .directory ? [version] : [])
+        directoryVersion = known.reduce(directoryVersion, max)
+        guard version > directoryVersion else { return }
+        violations.report(
+            "a data group uses no version that a node may lack",
+            found: "version \(version) in group \(group)", expected: "at most \(directoryVersion)")
     }
 
     private func addNewGroups() {

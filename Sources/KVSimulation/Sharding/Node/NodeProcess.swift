@@ -161,6 +161,7 @@ final class NodeProcess: NodeServices, RepairServices {
             return launch.fail(error)
         }
         replicas[name.group] = server
+        group.limitMachineVersion(of: name.member, launch.versionLimit)
         server.serve(launch, at: process.now)
     }
 
