@@ -19,7 +19,7 @@ package func quickSample<Cases: Sequence>(_ cases: Cases) -> [Cases.Element] {
 }
 
 extension Trait where Self == ConditionTrait {
-    /// Marks a test that takes a second or more. The nightly tier runs it.
+    /// Marks a test that takes about half a second or more. The nightly tier runs it.
     package static var slow: Self { .enabled(if: runsSlowTests, "set KVD_SLOW_TESTS=1 to run it") }
 
     /// Marks a test that takes many seconds and cannot be scaled down. It runs when `KVD_LONG_TESTS` is 1.

@@ -27,6 +27,8 @@ struct CommandDrawer {
 
     var random: SplitMix64
     var pool: KeyPool = KeyPool()
+    /// The key that most commands use for now, and its kind.
+    var focus: (key: String, kind: String)?
     private let hasDatabases: Bool
     /// The commands of these groups are drawn more often, so that each run goes deep in a few types.
     private let favorites: [CommandSpec.Group]
@@ -42,6 +44,11 @@ struct CommandDrawer {
     mutating func draw(where isWanted: (CommandID) -> Bool) -> [String] {
         while true {
             let (id, form): (CommandID, CommandForm) = random.one(of: Self.forms)
+            if let focus, kind(for: id) != focus.kind,
+                !random.isOne(in: kind(for: id) == nil ? 8 : 100)
+            {
+                continue
+            }
             guard isWanted(id),
                 favorites.contains(id.spec.group) || id.spec.keySpecs.count != 1
                     || random.isOne(in: 3)
@@ -95,15 +102,17 @@ struct CommandDrawer {
         return true
     }
 
+    /// - Returns: nil for a command that takes keys of any type.
+    private func kind(for id: CommandID) -> String? {
+        guard ![.generic, .server, .transactions].contains(id.spec.group) else { return nil }
+        return id.name.hasPrefix("pf")
+            ? "hyperloglog" : id.name.hasPrefix("geo") ? "geo" : id.spec.group.rawValue
+    }
+
     private mutating func key(for id: CommandID) -> String {
-        let group: CommandSpec.Group = id.spec.group
-        let isForAnyType: Bool = [.generic, .server, .transactions].contains(group)
-        guard !isForAnyType, !random.isOne(in: 40) else {
-            return pool.key(random.one(of: SampleData.kinds), &random)
-        }
-        return pool.key(
-            id.name.hasPrefix("pf")
-                ? "hyperloglog" : id.name.hasPrefix("geo") ? "geo" : group.rawValue, &random)
+        let kind: String? = random.isOne(in: 40) ? nil : kind(for: id)
+        if let focus, kind ?? focus.kind == focus.kind, !random.isOne(in: 3) { return focus.key }
+        return pool.key(kind ?? random.one(of: SampleData.kinds), &random)
     }
 
     private mutating func argument(_ name: String, of id: CommandID, after words: [String])
@@ -141,6 +150,8 @@ struct CommandDrawer {
         case "milliseconds" where isStream: return words.last == "BLOCK" ? "1" : "0"
         case "seconds" where isStream: return "86400"
         case "seconds", "milliseconds", "unix-seconds", "unix-milliseconds": return time(name)
+        case _ where focus != nil && random.isOne(in: 3):
+            return random.one(of: ["70", "500", "-1", "-70"])
         case _: return random.one(of: ["0", "1", "1", "2", "2", "3", "30", "-1", "-2"])
         }
     }
@@ -155,6 +166,6 @@ struct CommandDrawer {
 
     private mutating func nextCount() -> Int {
         timeCount += 1
-        return timeCount + 12
+        return timeCount + 150
     }
 }

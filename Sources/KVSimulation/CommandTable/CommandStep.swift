@@ -30,12 +30,16 @@ struct CommandStep {
         case startsExpiry
         /// The cluster repeats the step until its reply is 0.
         case awaitsExpiry
+        /// The cluster repeats the step for a while if slots are moving. Then its keys are compared.
+        case awaitsMoves
     }
 
     let commands: [[String]]
     var form: Form = .plain
     var reference: Reference = .same
     var query: IndexQuery?
+    /// After the step, the client asks for a move of this key's slot.
+    var keyToMove: String?
 
     /// Runs the commands in `ARGV`, each after its number of words.
     private static var loop: String {

@@ -5,6 +5,7 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
+internal import SwiftRaftSlots
 
 /// Sends commands of the whole command table, one step at a time, and compares the results with a ``ReferenceStore``.
 ///
@@ -101,6 +102,9 @@ final class CommandTableClient {
         return false
     }
 
+    /// The node that coordinates its transactions.
+    var node: MemberID? { connection?.node }
+
     private var isUpgraded: Bool { clusters().allSatisfy(\.isUpgraded) }
 
     private func proceed(after milliseconds: UInt64) {
@@ -132,12 +136,31 @@ final class CommandTableClient {
         guard !isRetried else { return proceed(after: 20) }
         steps.removeFirst()
         settle(step, step.results(in: result.replies))
+        if let key = step.keyToMove { planMove(of: key) }
         if let failure = reference.failure { scheduler.fail(failure) }
         (attempts, events.step) = ((false, false, []), events.step + 1)
         proceed(after: random.next(below: 3))
     }
 
+    private func planMove(of key: String) {
+        let slot: UInt16 = KeySlot.of(Array(key.utf8))
+        guard isActive, clusters().count == 1, let cluster = clusters().first, let node,
+            let map = cluster.groups.map,
+            let target = map.groups.filter({ $0.id != map.owners[slot].group }).randomElement(
+                using: &random)
+        else { return }
+        let admin: ClientConnection = ClientConnection(to: node, kind: .proxy, in: cluster)
+        admin.call([["KV.GROUP", "MOVE", "\(slot)", "\(slot)", "\(target.id)"]]) {
+            [unowned admin] _ in admin.close()
+        }
+    }
+
     private func needsRetry(_ result: CallResult, of step: CommandStep) -> Bool {
+        if step.reference == .awaitsMoves, clusters().first?.groups.map?.moves.isEmpty == false,
+            !random.isOne(in: 8)
+        {
+            return true
+        }
         guard result.isComplete, !result.replies.contains(where: { $0.errorCode == "INDOUBT" })
         else {
             attempts.isInDoubt = step.writes
@@ -160,6 +183,11 @@ final class CommandTableClient {
 
     private func settle(_ step: CommandStep, _ results: [Value]) {
         count(step, results)
+        if step.writes, clusters().first?.groups.map != nil,
+            Set(step.keys.map { $0.suffix(3) }).count > 1
+        {
+            events.keysAcrossGroups.formUnion(step.keys)
+        }
         let isReplyGone: Bool = results.first?.errorCode == "REPLYGONE"
         if step.reference == .awaitsExpiry { reference.drain() }
         if step.reference == .nothing || step.reference == .startsExpiry
@@ -187,7 +215,8 @@ final class CommandTableClient {
             let expected: [Value] = step.results(in: reference.call(step.pipeline(events.step)))
             if !isReplyGone { compare(step, results, expected) }
         }
-        if step.writes, ![.sameInAllVersions, .startsExpiry].contains(step.reference),
+        if step.writes || step.reference == .awaitsMoves,
+            ![.sameInAllVersions, .startsExpiry].contains(step.reference),
             !step.keys.isEmpty, !random.isOne(in: 4)
         {
             steps.insert(planner.inspection(of: Array(step.keys.prefix(8))), at: 0)

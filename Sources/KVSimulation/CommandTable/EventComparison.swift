@@ -10,6 +10,14 @@ final class EventComparison {
     /// The number of the client's current step.
     var step: Int = 0
 
+    /// The keys of writes that may have run across groups. Such a write sends no event if it leaves the same value.
+    var keysAcrossGroups: Set<String> = []
+
+    /// The events that always mean a change.
+    private static let changes: Set<String> = [
+        "del", "rename_from", "lpush", "rpush", "lpop", "rpop", "sadd", "srem", "zrem", "hdel",
+        "xadd",
+    ]
     private static var keyspace: String { "__keyspace@0__:" }
     private static let subscriptions: [[String]] = ["", keyspace].map {
         ["PSUBSCRIBE", $0 + KeyPool.prefix + "*"]
@@ -72,7 +80,12 @@ final class EventComparison {
             for text in wanted where text == rest.first { rest.removeFirst() }
             let mayLack: Bool =
                 !isComplete || end < .max || connectionCount > 1 || subscriber?.isOpen != true
-            guard !rest.isEmpty || !mayLack && found.count < wanted.count else { continue }
+            let isAcross: Bool = keysAcrossGroups.contains { Self.keyspace + $0 == channel }
+            let isRequired: (String) -> Bool = { !isAcross || Self.changes.contains($0) }
+            guard
+                !rest.isEmpty
+                    || !mayLack && found.count(where: isRequired) < wanted.count(where: isRequired)
+            else { continue }
             violations.report(
                 "events equal those of the reference store",
                 found: "\(found.map { $0.prefix(20) }) on \(channel)",

@@ -20,7 +20,9 @@ final class RepairDrill {
     func run() {
         perform("damaged logs") { drill, _ in drill.damageLogs() }
         perform("damaged open files") { drill, _ in drill.damageOpenFiles() }
-        perform("a power cut") { drill, _ in drill.restartAll() }
+        for _ in 0..<(cluster.groups.map == nil ? 1 : 2) {
+            perform("a power cut", interruptTransaction)
+        }
         perform("damaged values") { drill, _ in drill.damageValues(use: nil) }
         perform("damaged values in use") { drill, _ in drill.damageValues { self.sendCommands() } }
         for _ in 0..<2 where cluster.groups.map != nil { perform("a lost majority", loseGroup) }
@@ -44,13 +46,46 @@ final class RepairDrill {
         guard settle() else { return }
         let group: GroupNumber = owner(of: random.one(of: ShardedWorkloads.tagSlots))
         guard
-            let drill = cluster.group(group).flatMap({
-                DamageDrill($0, random: SplitMix64(seed: random.next()))
-            })
+            let drill = makeDrill(group)
         else { return }
         cluster.scheduler.log("drill in group \(group): \(name)")
         body(drill, group)
         if settle() { client.compareState() }
+    }
+
+    /// The coordinator of a transaction dies. All groups restart from snapshots that have its locks, and one of them late.
+    private func interruptTransaction(_ drill: DamageDrill, _ group: GroupNumber) {
+        let numbers: [GroupNumber] = cluster.groups.map?.groups.map(\.id) ?? [.directory]
+        let drills: [DamageDrill] = numbers.compactMap(makeDrill)
+        let kind: LoggedStep.Kind = random.one(of: [.prepare, .decide, .decide, .commit])
+        var lateGroup: GroupNumber?
+        cluster.transactions.onStep = { step, group in if step.kind == kind { lateGroup = group } }
+        client.resume()
+        cluster.scheduler.run(for: .milliseconds(300)) { lateGroup != nil }
+        cluster.transactions.onStep = { _, _ in }
+        if let node = client.node {
+            cluster.directory.inject(.crash(.member(node), .kill, downFor: .milliseconds(100)))
+        }
+        client.isActive = false
+        if random.isOne(in: 2) { startMove(involving: group) }
+        cluster.scheduler.run(for: .milliseconds(20))
+        for drill in drills { drill.snapshotAll() }
+        for drill in drills { drill.restartAll() }
+        dropFrames(of: random.one(of: [lateGroup ?? group, group])) { _ in true }
+        cluster.scheduler.run(for: .seconds(2))
+        cluster.directory.hosting?.drops = nil
+        client.pause()
+    }
+
+    private func makeDrill(_ group: GroupNumber) -> DamageDrill? {
+        cluster.group(group).flatMap { DamageDrill($0, random: SplitMix64(seed: random.next())) }
+    }
+
+    private func dropFrames(of group: GroupNumber, to isCutOff: @escaping (MemberID) -> Bool) {
+        cluster.directory.hosting?.drops = { _, receiver, message in
+            guard case .frame(_, let id) = message else { return false }
+            return id == GroupID(UInt64(group)) && isCutOff(receiver)
+        }
     }
 
     /// The group is lost during a move. Its survivor has every write, but may lack the last steps of the move.
@@ -113,13 +148,7 @@ final class RepairDrill {
                 $0 !== leader && $0.status.lastIndex >= leader.status.commitIndex
             })
         else { return nil }
-        cluster.directory.hosting?.drops = { [node = follower.nodeID] _, receiver, message in
-            if case .frame(_, let id) = message {
-                receiver == node && id == GroupID(UInt64(group))
-            } else {
-                false
-            }
-        }
+        dropFrames(of: group) { [node = follower.nodeID] in $0 == node }
         cluster.scheduler.run(for: .milliseconds(random.one(of: [10, 30, 300])))
         return follower.name.member
     }

@@ -12,6 +12,14 @@ enum SampleData {
         "$ . $.n .n $.tag $.text $.on $.list $.list $.list .list $.new $.map $.map.n $.* $..n $..on $.list[0] $.list[-1].list $.list[*].list $.list[1:9:2] $.list[?(@.n>1)]"
         .split(separator: " ").map(String.init)
 
+    enum Size {
+        case small
+        /// Too long to be copied whole.
+        case large
+        /// It also has so many elements that commands take several slices.
+        case wide
+    }
+
     /// Longer than the values that transactions and moves copy whole.
     private static var largeBytes: Int { 34_000 }
 
@@ -38,11 +46,15 @@ enum SampleData {
     }
 
     /// The commands that fill a missing key.
-    static func fill(_ key: String, _ kind: String, isLarge: Bool, _ random: inout SplitMix64)
+    static func fill(_ key: String, _ kind: String, _ size: Size, _ random: inout SplitMix64)
         -> [[String]]
     {
-        let count: Int = random.one(of: [1, 3, 3, 6, 6, 30, 30, 150])
-        let bytes: Int = isLarge ? largeBytes : random.one(of: [0, 0, 0, 0, 300, 3000, 3000])
+        let count: Int = random.one(
+            of: size == .wide ? [150, 600, 2000] : [1, 3, 3, 6, 6, 30, 30, 150])
+        let bytes: Int = random.one(
+            of: size == .small
+                ? [0, 0, 0, 0, 300, 3000, 3000]
+                : size == .wide ? [0, largeBytes, largeBytes, 3 * largeBytes] : [largeBytes])
         let pad: String = padding(bytes / count)
         let numbers: Range<Int> = 0..<count
         let names: [String] = numbers.map { "\($0)" + ($0 % 2 == 1 ? pad + pad : "") }
@@ -53,7 +65,10 @@ enum SampleData {
         switch kind {
         case "string": return [["SET", key, number + padding(bytes)]]
         case "hyperloglog": return [["PFADD", key] + numbers.map { number + "\($0)" }]
-        case "list": return [["RPUSH", key] + names + ["0"]]
+        case "list":
+            return [
+                ["RPUSH", key] + numbers.map { $0 % 10 == 8 ? "\($0 % 3)" : names[$0] } + ["0"]
+            ]
         case "set": return [["SADD", key] + names]
         case "hash":
             return [
@@ -67,15 +82,20 @@ enum SampleData {
         case "geo":
             return [["GEOADD", key] + numbers.flatMap { ["\($0 % 7)", "\($0 / 7)", names[$0]] }]
         case "stream":
-            let entries: Range<Int> = numbers.prefix(12)
+            let entries: Range<Int> = numbers.prefix(size == .wide ? 150 : 12)
             return entries.map { ["XADD", key, "\($0)-1", "n", padding(bytes / entries.count)] }
                 + [
                     ["XGROUP", "CREATE", key, "a", "0"],
-                    ["XREADGROUP", "GROUP", "a", "a", "COUNT", "2", "STREAMS", key, ">"],
+                    [
+                        "XREADGROUP", "GROUP", "a", "a", "COUNT", "\(1 + entries.count * 2 / 3)",
+                        "STREAMS", key, ">",
+                    ],
                 ]
         case "json":
-            let items: String = numbers.map { #"{"n":\#($0),"list":["\#(names[$0])",null]}"# }
-                .joined(separator: ",")
+            let items: String = numbers.prefix(600).map {
+                #"{"n":\#($0),"list":["\#(names[$0])",null]}"#
+            }
+            .joined(separator: ",")
             return [
                 [
                     "JSON.SET", key, "$",
@@ -125,7 +145,10 @@ enum SampleData {
                     ["HEXPIRETIME", key, "FIELDS", "6", "n", "tag", "text", "0", "1", "2"],
                 ]
             case "zset":
-                [["ZRANGE", key, "0", "-1", "WITHSCORES"], ["ZMSCORE", key, "0", "1", "2"]]
+                [
+                    ["ZRANGE", key, "0", "-1", "WITHSCORES"],
+                    ["ZMSCORE", key] + (0...30).map { "\($0)" },
+                ]
             case "stream": [["XINFO", "STREAM", key, "FULL", "COUNT", "0"]]
             case "ReJSON-RL": [["JSON.GET", key]]
             case _: [["DUMP", key]]

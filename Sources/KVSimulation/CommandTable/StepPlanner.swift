@@ -33,6 +33,7 @@ struct StepPlanner {
             case 2: return [changeDocuments()] + searches(2)
             case 3: return expiry() + searches(1)
             case 4, 5, 6, 7: return series()
+            case 8, 9, 10: return focusOnKey()
             case _: break
             }
         }
@@ -146,8 +147,31 @@ struct StepPlanner {
             CommandStep(commands: [drawer.draw { $0.name == first.commandID?.name }])
         }
         return Set(steps.flatMap(\.keys)).sorted().flatMap {
-            random.isOne(in: 3) ? fill($0, isLarge: true) : refill($0)
+            random.isOne(in: 3) ? fill($0, .large) : refill($0)
         } + steps
+    }
+
+    /// Reads a wide value in many ways, and then changes it, often while its slot moves.
+    private mutating func focusOnKey() -> [CommandStep] {
+        let kind: String = random.one(
+            of: SampleData.kinds + ["list", "hash", "sorted-set", "stream"])
+        let key: String = drawer.pool.key(kind, &random)
+        drawer.focus = (key, kind)
+        defer { drawer.focus = nil }
+        let reads: [[String]] = (0..<16).map { _ in
+            drawer.draw { $0.kind == .read && Self.isBatched($0, inScript: true) }
+        }
+        var first: CommandStep = CommandStep(commands: reads, form: .transaction)
+        if !first.writes, random.isOne(in: 2) { first.form = .plain }
+        if random.isOne(in: 2) { first.keyToMove = key }
+        let writes: [CommandStep] = (0..<6).map { _ in
+            random.isOne(in: 3)
+                ? draw()
+                : CommandStep(commands: [drawer.draw { $0.kind == .write && $0.name != "spop" }])
+        }
+        let check: CommandStep = CommandStep(commands: [["EXISTS", key]], reference: .awaitsMoves)
+        return fill(key, .wide) + [first] + writes + [check]
+            + (random.isOne(in: 4) ? [] : fill(key, .small))
     }
 
     private mutating func draw() -> CommandStep {
@@ -198,12 +222,12 @@ struct StepPlanner {
     /// Mostly fills a missing key, and sometimes replaces a value.
     private mutating func refill(_ key: String) -> [CommandStep] {
         random.isOne(in: 16) || reference.type(of: key) == "none" && !random.isOne(in: 4)
-            ? fill(key, isLarge: random.isOne(in: 8)) : []
+            ? fill(key, random.isOne(in: 8) ? .large : .small) : []
     }
 
-    private mutating func fill(_ key: String, isLarge: Bool) -> [CommandStep] {
+    private mutating func fill(_ key: String, _ size: SampleData.Size) -> [CommandStep] {
         guard let kind = drawer.pool.kind(of: key) else { return [] }
-        let commands: [[String]] = SampleData.fill(key, kind, isLarge: isLarge, &random)
+        let commands: [[String]] = SampleData.fill(key, kind, size, &random)
         return commands.isEmpty
             ? []
             : [

@@ -17,9 +17,10 @@ package struct DamageDrill {
         else { return nil }
     }
 
-    /// Cuts the power of all members, some of which have just taken a snapshot.
+    package func snapshotAll() { members.forEach(drill.snapshot) }
+
+    /// Cuts the power of all members.
     package func restartAll() {
-        for member in members where drill.flip() { drill.snapshot(member) }
         for member in members { group.supervisor.crash(member, .powerCut(.draw(&drill.random))) }
         startAll()
     }

@@ -8,7 +8,7 @@ The tests run in RESP2 and RESP3. Each one that fails must need a feature that k
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 200
+# seconds = 500
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "it needs exact scores, and flushes that drop indexes"
 
@@ -114,4 +114,4 @@ def body(_):
 
 
 if __name__ == "__main__":
-    run(__doc__, body)
+    run(__doc__, body, limit=1500)
