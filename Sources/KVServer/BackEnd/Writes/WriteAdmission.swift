@@ -49,6 +49,12 @@ final class WriteAdmission {
         guard client.reads.count == 0 else { return .wait }
         guard !client.reserved.isWaiting, inFlight.admits(client) else { return .wait }
         if writes.longCommands > 0, mustWaitForLongCommands(bytes.count, client) { return .wait }
+        // In the log, a group that has yet to follow the directory's version would misread a short cursor.
+        if command.readConsistency != nil, definitions != nil, client.writes.count > 0,
+            !member.view.supports(StoreFeature.shortCursors.version), command.id.name == "scan"
+        {
+            return .wait
+        }
         if member.restrictsWrites,
             let step = unsafe WriteRestrictions(member: member, inFlight: inFlight).check(
                 command, bytes, ticket)

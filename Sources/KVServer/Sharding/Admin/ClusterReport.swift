@@ -11,6 +11,8 @@ struct ClusterReport {
     let calls: GroupCalls
     let health: NodeHealth
     let replaceAfter: Interval?
+    /// This node's replicas.
+    let replicas: [GroupReport]
 
     /// Asks every group for its number of keys, and replies when all have answered or failed.
     func list(_ ticket: Ticket) {
@@ -99,10 +101,16 @@ struct ClusterReport {
         let offline: [ClusterMap.Node] = map.nodes.filter {
             $0.isOffline == true && !down.contains($0.id)
         }
+        // A node that fails just after the directory has switched holds its groups back.
+        let isActive: Bool =
+            member.view.supports(newest)
+            && replicas.allSatisfy {
+                !$0.isServing || $0.status?.machineVersion ?? newest >= newest
+            }
         return ClusterWarnings(
             map: map, downNodes: down, deadNodes: replaceAfter.map(health.unreachable) ?? [],
             replaceAfter: replaceAfter, voters: status.voters,
-            awaitedVersion: member.view.supports(newest) ? nil : newest
+            awaitedVersion: isActive ? nil : newest
         ).all + offline.map { "node \($0.id) is starting, stopping or not responding" }
     }
 }

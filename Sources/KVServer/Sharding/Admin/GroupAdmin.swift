@@ -102,7 +102,7 @@ final class GroupAdmin {
     private var report: ClusterReport {
         ClusterReport(
             map: map, member: member, calls: calls, health: health,
-            replaceAfter: options.replaceAfter)
+            replaceAfter: options.replaceAfter, replicas: reports)
     }
 
     /// Runs a subcommand that needs the current map and ``StoreFeature/selfHealing``.

@@ -42,7 +42,7 @@ struct KeyEventOrder {
         let move: UInt32
         /// In milliseconds. The release never arrives if its replica fails.
         let until: UInt64
-        var events: [KeyEvent] = []
+        var events: [(event: KeyEvent, until: UInt64)] = []
     }
 
     private var holds: [Hold] = []
@@ -66,9 +66,9 @@ struct KeyEventOrder {
             ?? holds.firstIndex(where: { $0.until <= now || heldBytes > Self.maximumBytes })
         {
             let hold: Hold = holds.remove(at: index)
-            for event in hold.events {
+            for (event, until) in hold.events {
                 heldBytes -= Self.size(of: event)
-                route(event, of: hold.group, until: hold.until, publish)
+                route(event, of: hold.group, until: until, publish)
             }
         }
     }
@@ -78,7 +78,7 @@ struct KeyEventOrder {
     ) {
         if let index = holds.firstIndex(where: { $0.group == group }) {
             heldBytes += Self.size(of: event)
-            return holds[index].events.append(event)
+            return holds[index].events.append((event, until))
         }
         switch MoveMarker(event) {
         case nil: publish(event)
