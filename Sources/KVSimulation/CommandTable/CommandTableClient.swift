@@ -69,6 +69,7 @@ final class CommandTableClient {
         scheduler.run(for: .milliseconds(200))
         events.check(isComplete: hasAllEvents, violations)
         drill()
+        events.check(isComplete: false, violations)
         _ = complete(
             [[random.one(of: ["FLUSHALL", "FLUSHDB"])], ["KEYS", KeyPool.prefix + "*"]].map {
                 CommandStep(commands: [$0])
@@ -211,7 +212,11 @@ final class CommandTableClient {
             let key: String = step.commands[1][1]
             reference.call([results[1].integer == 1 ? ["EXPIRE", key, "9999"] : ["DEL", key]])
         }
-        if step.reference != .undone {
+        if step.reference == .undone, results.first?.errorCode == nil {
+            violations.report(
+                "a script that ends at a limit gets an error", found: Self.excerpt("\(results)"),
+                expected: "an error")
+        } else if step.reference != .undone {
             let expected: [Value] = step.results(in: reference.call(step.pipeline(events.step)))
             if !isReplyGone { compare(step, results, expected) }
         }
@@ -237,6 +242,12 @@ final class CommandTableClient {
     }
 
     private func compare(_ step: CommandStep, _ results: [Value], _ expected: [Value]) {
+        // Across groups, a limit ends even a transaction that only reads.
+        if !step.writes, results.allSatisfy(\.isRollback),
+            expected.contains(where: { $0.errorCode == "TOOLARGE" })
+        {
+            return
+        }
         for (position, words) in step.commands.enumerated() {
             let (found, wanted): (Value, Value) = (
                 Value.array(results)[position: position], Value.array(expected)[position: position]

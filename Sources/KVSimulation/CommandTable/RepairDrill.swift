@@ -11,10 +11,25 @@ final class RepairDrill {
     private let cluster: ShardedCluster
     private let client: CommandTableClient
     private var random: SplitMix64
-    private(set) var repairedGroupCount: Int = 0
+    /// How often each drill has run.
+    private var counts: [String: Int] = [:]
 
     init(_ cluster: ShardedCluster, _ client: CommandTableClient, random: SplitMix64) {
         (self.cluster, self.client, self.random) = (cluster, client, random)
+    }
+
+    /// The coverage points, which show that the drills were not skipped and had an effect.
+    var points: [(String, Int)] {
+        let marks: [Int] = cluster.directory.report.valueMarks
+        return ["damaged open files", "a power cut", "a lost majority"].map {
+            ($0, counts[$0, default: 0])
+        } + [
+            ("log repaired by peers", cluster.repairedLogCount),
+            (
+                "value repaired in place",
+                marks.dropFirst(ValueMark.valueRepairedInPlace.rawValue).first ?? 0
+            ),
+        ]
     }
 
     func run() {
@@ -49,6 +64,7 @@ final class RepairDrill {
             let drill = makeDrill(group)
         else { return }
         cluster.scheduler.log("drill in group \(group): \(name)")
+        counts[name, default: 0] += 1
         body(drill, group)
         if settle() { client.compareState() }
     }
@@ -157,7 +173,7 @@ final class RepairDrill {
         var replies: [Value] = []
         for _ in 0..<100 where !cluster.scheduler.isOver {
             cluster.scheduler.run(for: .milliseconds(200))
-            guard cluster.groups.map?.group(group) != nil else { return repairedGroupCount += 1 }
+            guard cluster.groups.map?.group(group) != nil else { return }
             replies = call(["KV.GROUP", "REPAIR", "\(group)", "CONFIRM"])
         }
         cluster.violations.report(

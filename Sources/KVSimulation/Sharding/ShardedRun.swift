@@ -34,7 +34,9 @@ package final class ShardedRun {
     private let lateSteps: LateSteps
     private let volumes: VolumeMistakes
     private var random: SplitMix64
-    private var repairedGroupCount: Int = 0
+    private lazy var repairs: RepairDrill? = table.map {
+        RepairDrill(cluster, $0, random: random.split("repairs"))
+    }
     private lazy var table: CommandTableClient? =
         profile.has(.commandTable)
         ? CommandTableClient(cluster, random: random.split("table")) : nil
@@ -93,12 +95,7 @@ package final class ShardedRun {
             for client in clients { client.finish() }
             workloads.finish()
             if let table {
-                table.finish(hasAllEvents: isCalm) {
-                    let drill: RepairDrill = RepairDrill(
-                        cluster, table, random: random.split("repairs"))
-                    drill.run()
-                    repairedGroupCount = drill.repairedGroupCount
-                }
+                table.finish(hasAllEvents: isCalm) { repairs?.run() }
             } else if profile.has(.smallDisks) {
                 FullDiskDrill(cluster: cluster).run()
             } else if profile.has(.selfHealing) {
@@ -193,7 +190,7 @@ package final class ShardedRun {
             [("moveAborted", groups.abortedCount)]
             + marks.map { ("\($0)", report.marks[$0.rawValue]) }
         table?.report(in: &result)
-        if table != nil { result.totals.append(("repaired_groups", repairedGroupCount)) }
+        for (name, count) in repairs?.points ?? [] { result.points.append((name, count)) }
         return result
     }
 }

@@ -22,6 +22,8 @@ final class ShardedCluster {
     var onEntry: (LogEntry, GroupNumber) -> Void = { _, _ in }
     /// The port of each connection that no server has accepted yet. Only looked up.
     var ports: [Int: FrontEnd.Kind] = [:]
+    /// The logs that were repaired without a leader.
+    var repairedLogCount: Int = 0
     /// The running nodes. Only looked up.
     private(set) var processes: [MemberID: NodeProcess] = [:]
 

@@ -76,6 +76,9 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
             return
         }
         cluster.scheduler.log("\(self): \(event)")
+        if case .diskTrouble(let text) = event, text.hasPrefix("the log was repaired") {
+            cluster.repairedLogCount += 1
+        }
         if case .ready = event { backEnd?.startServing() } else { backEnd?.refreshStatus() }
     }
 
