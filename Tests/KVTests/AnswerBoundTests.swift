@@ -76,7 +76,7 @@ import Testing
         #expect(replies.last == .error(.replyGone))
     }
 
-    @Test func `the name of a consumer counts for each of its entries`() throws {
+    @Test(.slow) func `the name of a consumer counts for each of its entries`() throws {
         _ = try kv.run("XGROUP CREATE s g 0 MKSTREAM")
         for _ in 0..<1100 { _ = try kv.run("XADD s * f v") }
         let name = String(repeating: "c", count: 65_000)

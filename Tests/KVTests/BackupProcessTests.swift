@@ -48,7 +48,7 @@ import Testing
         return output.withLock { $0 }
     }
 
-    @Test func `what was saved is there in a new cluster, and not over another's data`()
+    @Test(.slow) func `what was saved is there in a new cluster, and not over another's data`()
         async throws
     {
         defer { directory.remove() }
@@ -61,7 +61,9 @@ import Testing
         #expect(try await ProgramRun.of("kvcli", restore).status == .exited(1))
     }
 
-    @Test func `a folder keeps as many as it is to, and leaves other files alone`() async throws {
+    @Test(.slow) func `a folder keeps as many as it is to, and leaves other files alone`()
+        async throws
+    {
         defer { directory.remove() }
         let folder = "\(directory.path)/daily"
         try Files.makeDirectory(folder)
@@ -125,7 +127,7 @@ import Testing
         #expect(try Files.list(directory.path) == [old])
     }
 
-    @Test func `a damaged backup, and none, have a status of their own`() async throws {
+    @Test(.slow) func `a damaged backup, and none, have a status of their own`() async throws {
         defer { directory.remove() }
         _ = try await save()
         let descriptor = try Files.open(file, [.write])
@@ -140,7 +142,7 @@ import Testing
         #expect(missing.status == .exited(6) && missing.error.contains("No such file"))
     }
 
-    @Test func `what a killed member has left begins a new cluster, if somebody says so`()
+    @Test(.slow) func `what a killed member has left begins a new cluster, if somebody says so`()
         async throws
     {
         defer { directory.remove() }

@@ -69,7 +69,7 @@ import Testing
         #expect(try StoreBench(restoring: plain.captured).stateHash == plain.stateHash)
     }
 
-    @Test func `the gateway keeps serving after boundary arguments to its own commands`() {
+    @Test(.slow) func `the gateway keeps serving after boundary arguments to its own commands`() {
         for spec in CommandSpec.all where spec.kind == .gateway || spec.flags.contains(.blocking) {
             let harness = GatewayHarness()
             let observer = harness.connect()
@@ -90,7 +90,8 @@ import Testing
         XAUTOCLAIM k a b 1 0|XADD k IDMP 1 2 * a 1|XTRIM k MAXLEN 0 DELREF|XGROUP DELCONSUMER k a a|XINFO GROUPS k
         """.split { "|\n".contains($0) }.map(String.init)
 
-    @Test(arguments: ["list2", "set2", "hash0", "hash2", "sorted-set2", "stream0", "stream2"])
+    @Test(
+        .slow, arguments: ["list2", "set2", "hash0", "hash2", "sorted-set2", "stream0", "stream2"])
     func `a payload with a boundary value anywhere is refused or restores a usable value`(
         key: String
     ) throws {

@@ -253,7 +253,7 @@ extension StoreBench {
         #expect(copy.elements.recount.digest(.list) == digest)
     }
 
-    @Test func `joins no page that a copy has`() {
+    @Test(.slow) func `joins no page that a copy has`() {
         var random = SplitMix64(seed: 1)
         let tree = PackedTree(.list, in: SlabAllocator())
         for number in 0..<3000 { "\(number)".bytes.withUnsafeBytes { tree.append(ByteView($0)) } }

@@ -185,7 +185,8 @@ private func eight(_ number: UInt64) -> [UInt8] {
         #expect(try bench.size() == .integer(0))
     }
 
-    @Test func `Fuzz RESTORE gives an error or a value that all commands and snapshots can use`()
+    @Test(.slow)
+    func `Fuzz RESTORE gives an error or a value that all commands and snapshots can use`()
         throws
     {
         let source = StoreBench()

@@ -69,7 +69,7 @@ import Testing
         #expect(client.call("EXEC") == "*-1")
     }
 
-    @Test func `very many elements are written in several turns`() {
+    @Test(.slow) func `very many elements are written in several turns`() {
         for start in stride(from: 0, to: 40_000, by: 400) {
             _ = client.call(
                 "RPUSH l " + (start..<start + 400).map(String.init).joined(separator: " "))

@@ -47,7 +47,8 @@ import Testing
                     + ["--endpoints", member.client.description] + words))
     }
 
-    @Test func `kvcli reads what it has written, and who does not encrypt is told to`() async throws
+    @Test(.slow) func `kvcli reads what it has written, and who does not encrypt is told to`()
+        async throws
     {
         _ = try await run { member, certificates in
             #expect(try Self.ask(member, certificates, "set", "a", "1").output == "OK\n")
@@ -59,7 +60,8 @@ import Testing
         }
     }
 
-    @Test func `a write of a client without a good certificate is not executed, and both are told`()
+    @Test(.slow)
+    func `a write of a client without a good certificate is not executed, and both are told`()
         async throws
     {
         let run = try await run(["--tls-auth-clients", "yes"]) { member, certificates in

@@ -151,7 +151,7 @@ private struct Changes {
         kv.store._checkInvariants()
     }
 
-    @Test(arguments: ["MSET a 1 b 2 c 3", "FLUSHALL"])
+    @Test(.slow, arguments: ["MSET a 1 b 2 c 3", "FLUSHALL"])
     func `end when the store has to keep too much for them, and can be begun anew`(
         change: String
     ) throws {
@@ -298,7 +298,7 @@ private final class ShardBench {
 }
 
 @Suite struct `Captures of a shard in parts` {
-    @Test(arguments: HashPattern.allCases, [1, 3, 50])
+    @Test(.slow, arguments: HashPattern.allCases, [1, 3, 50])
     func `have all keys in their order, equal hashes or not`(pattern: HashPattern, steps: Int) {
         let bench = ShardBench()
         var random = SplitMix64(seed: 11)

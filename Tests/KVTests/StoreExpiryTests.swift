@@ -172,7 +172,9 @@ import Testing
         return kv
     }
 
-    @Test func `one entry purges at most the bound, and names now as the next deadline`() throws {
+    @Test(.slow) func `one entry purges at most the bound, and names now as the next deadline`()
+        throws
+    {
         let kv = try crowd()
         kv.pass(10)
         #expect(kv.store.statistics.keys == 5000 - KVStore.purgeBound)
@@ -192,7 +194,7 @@ import Testing
         #expect(Set(try kv.storedKeys()) == Set(left + others))
     }
 
-    @Test func `what is due and not purged is absent for every query`() throws {
+    @Test(.slow) func `what is due and not purged is absent for every query`() throws {
         let kv = try crowd()
         kv.pass(10)
         for number in 0..<4500 {
@@ -235,7 +237,7 @@ import Testing
         }
     }
 
-    @Test func `a restored member purges the same keys as the others`() throws {
+    @Test(.slow) func `a restored member purges the same keys as the others`() throws {
         let kv = try crowd()
         let other = try StoreBench(restoring: kv.captured)
         for member in [kv, other] {
@@ -247,7 +249,7 @@ import Testing
         #expect(kv.store.statistics.keys == 5000 - KVStore.purgeBound)
     }
 
-    @Test func `EXPIRE of one key over and over leaves one item in the heap`() throws {
+    @Test(.slow) func `EXPIRE of one key over and over leaves one item in the heap`() throws {
         let kv = StoreBench()
         for number in 0..<100 { try kv.set("k\(number)", "v", "PX 100000") }
         let before = kv.store.statistics.allocatedBytes

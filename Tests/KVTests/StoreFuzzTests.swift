@@ -46,7 +46,7 @@ extension StoreBench {
         #expect(choices[0] == choices[1] && choices[0][0] != choices[0][1])
     }
 
-    @Test func `an altered snapshot is refused, or is a sound store`() throws {
+    @Test(.slow) func `an altered snapshot is refused, or is a sound store`() throws {
         let tokens: [[UInt8]] = [[0], [255], [255, 255, 255, 255, 127], [255, 255, 0, 0, 0]]
         for seed in FuzzingRounds(2) {
             var fuzzer = CommandFuzzer(seed: seed)

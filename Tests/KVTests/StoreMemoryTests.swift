@@ -162,7 +162,8 @@ extension StoreBench {
         return (kv, peak, kept)
     }
 
-    @Test func `after a random 90 percent of the keys are deleted, and the state is unchanged`()
+    @Test(.slow)
+    func `after a random 90 percent of the keys are deleted, and the state is unchanged`()
         throws
     {
         let (kv, peak, _) = try thinnedStore()
@@ -174,7 +175,7 @@ extension StoreBench {
         kv.store._checkInvariants()
     }
 
-    @Test func `a little in each slice, while commands and a snapshot go on`() throws {
+    @Test(.slow) func `a little in each slice, while commands and a snapshot go on`() throws {
         let (kv, peak, kept) = try thinnedStore()
         let twin = try StoreBench(restoring: kv.captured)
         twin.index = kv.index
@@ -199,7 +200,7 @@ extension StoreBench {
         kv.store._checkInvariants()
     }
 
-    @Test func `without moving a value that is being sent`() throws {
+    @Test(.slow) func `without moving a value that is being sent`() throws {
         let (kv, _, kept) = try thinnedStore()
         let lent = kept.compactMap(kv.lendValue)
         let addresses = lent.map(\.bytes.baseAddress)
@@ -208,7 +209,7 @@ extension StoreBench {
         #expect(lent.count == kept.count && lent.allSatisfy { Array($0.bytes) == Self.value })
     }
 
-    @Test func `without moving anything while a command is paused`() throws {
+    @Test(.slow) func `without moving anything while a command is paused`() throws {
         let (kv, _, kept) = try thinnedStore()
         let command = try KVCommand("MGET".words + kept.map(\.bytes))
         let reply = kv.apply(command, steps: 4)
@@ -224,7 +225,9 @@ extension StoreBench {
         #expect(kv.slabBytes < peak / 4)
     }
 
-    @Test func `after most entries of a stream are deleted, while a copy keeps its own`() throws {
+    @Test(.slow) func `after most entries of a stream are deleted, while a copy keeps its own`()
+        throws
+    {
         let kv = StoreBench()
         for number in 1...2000 {
             try kv.run("XADD k \(number)-0 f", Self.value)

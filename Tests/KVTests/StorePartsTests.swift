@@ -154,7 +154,7 @@ extension StoreBench {
         #expect(reply?.text?.hasPrefix("TOOLARGE") == true)
     }
 
-    @Test func `members that no answer has room for stay where they are`() throws {
+    @Test(.slow) func `members that no answer has room for stay where they are`() throws {
         let bench = StoreBench()
         for byte in UInt8(1)...3 {
             try bench.run("SADD s", [UInt8](repeating: byte, count: 23 << 20))
@@ -164,7 +164,8 @@ extension StoreBench {
         #expect(try bench.run("SCARD s") == .integer(3))
     }
 
-    @Test func `what is told of a change takes no more memory after one of very many keys`() throws
+    @Test(.slow) func `what is told of a change takes no more memory after one of very many keys`()
+        throws
     {
         let bench = StoreBench()
         bench.store.news.isWatched = true
@@ -176,7 +177,7 @@ extension StoreBench {
         #expect(changes.bytes.capacity < 200)
     }
 
-    @Test func `a short transaction with a long answer in it is done in parts`() throws {
+    @Test(.slow) func `a short transaction with a long answer in it is done in parts`() throws {
         let bench = StoreBench()
         try bench.run("XGROUP CREATE s g 0 MKSTREAM")
         for id in 1...2000 { try bench.run("XADD s \(id) f v") }

@@ -46,7 +46,9 @@ extension KVReply {
         #expect(try progress() == [.integer(5), .integer(0)])
     }
 
-    @Test func `a group's progress is that of Redis after deleting, trimming and moving`() throws {
+    @Test(.slow) func `a group's progress is that of Redis after deleting, trimming and moving`()
+        throws
+    {
         let file = URL(filePath: #filePath).deletingLastPathComponent().appending(
             path: "Logs/stream-lag.txt")
         let lines = String(decoding: try Data(contentsOf: file), as: UTF8.self).split(

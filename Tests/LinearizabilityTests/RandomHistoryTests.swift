@@ -5,7 +5,7 @@ import Linearizability
 import Testing
 
 @Suite struct `Random histories` {
-    @Test func `what really happened one after the other is linearizable`() {
+    @Test(.slow) func `what really happened one after the other is linearizable`() {
         for seed in 1...400 as ClosedRange<UInt64> {
             var random = RandomHistory(seed: seed)
             random.unknownPercent = seed % 3 == 0 ? 5 : 0

@@ -52,7 +52,7 @@ private func names(_ count: Int) -> String { (1...count).map { "v\($0)" }.joined
         "call on the next line": "return ({t\n()})[1].n",
     ]
 
-    @Test(arguments: valid.keys.sorted())
+    @Test(.slow, arguments: valid.keys.sorted())
     func `the newest revision compiles what Redis compiles, and older ones still refuse it`(
         name: String
     ) {
@@ -74,7 +74,7 @@ private func names(_ count: Int) -> String { (1...count).map { "v\($0)" }.joined
         #expect(refusal(nested(199))?.hasSuffix("too many syntax levels") == true)
     }
 
-    @Test func `more targets than an operand can count are refused`() {
+    @Test(.slow) func `more targets than an operand can count are refused`() {
         let text = "a," * 140_000 + "a = 1"
         #expect(refusal(text)?.hasSuffix("more than 199 variables in assignment") == true)
     }

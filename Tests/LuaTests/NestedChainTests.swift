@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test(arguments: chains.keys.sorted())
+    @Test(.slow, arguments: chains.keys.sorted())
     func `nested functions compile in the oldest revision, although each has its own registers`(
         link: String
     ) {

@@ -101,14 +101,14 @@ import Testing
         }
     }
 
-    @Test(arguments: ["to=2021", "from=2119", ""])
+    @Test(.slow, arguments: ["to=2021", "from=2119", ""])
     func `wrong dates of the first files are reported`(dates: String) async throws {
         try await renew(from: "\(dates) issue server ca", by: "true") {
             #expect(($0.dateProblem == nil) == dates.isEmpty)
         }
     }
 
-    @Test(arguments: [("true", true), ("cat other.crt >> ca.crt", false)])
+    @Test(.slow, arguments: [("true", true), ("cat other.crt >> ca.crt", false)])
     func `a certificate that the previous CA file does not cover is reported`(
         before: String, isReported: Bool
     ) async throws {
@@ -133,7 +133,8 @@ import Testing
         }
     }
 
-    @Test func `a revoked certificate is refused, but a new revocation takes effect`() async throws
+    @Test(.slow) func `a revoked certificate is refused, but a new revocation takes effect`()
+        async throws
     {
         try await renew(by: "use revoked", revocations: true) {
             Self.expectRefusal($0, "certificate revoked")

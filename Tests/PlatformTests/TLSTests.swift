@@ -213,7 +213,8 @@ import Testing
         }
     }
 
-    @Test func `new connections are made with the files as they are, unless they are of no use`()
+    @Test(.slow)
+    func `new connections are made with the files as they are, unless they are of no use`()
         async throws
     {
         try await Self.with { certificates in
@@ -291,7 +292,7 @@ import Testing
         }
     }
 
-    @Test func `a key goes with its certificate, of whatever kind it is`() async throws {
+    @Test(.slow) func `a key goes with its certificate, of whatever kind it is`() async throws {
         try await Self.with { certificates in
             try certificates.run("openssl genpkey -algorithm RSA -out rsa.key")
             var files = certificates.files("server")

@@ -56,7 +56,7 @@ import Testing
         var total = 1
     }
 
-    @Test func `clients see what they are answered, and the trace shows what they ask`() {
+    @Test(.slow) func `clients see what they are answered, and the trace shows what they ask`() {
         var simulation = Simulation<Counter>(
             seed: 1, profile: SimulationProfile(), environment: (), workload: SimulationWorkload())
         simulation.profile.duration = .seconds(5)
@@ -74,7 +74,7 @@ import Testing
         #expect(lines.contains { $0.contains("acknowledges") && $0.hasSuffix(": 1024") })
     }
 
-    @Test func `faults are those of the profile as it is, or those that were given`() {
+    @Test(.slow) func `faults are those of the profile as it is, or those that were given`() {
         var simulation = Simulation<Counter>(seed: 3, members: 3, environment: ())
         #expect(!simulation.schedule.isEmpty)
         simulation.profile.faults.rates = []
@@ -103,7 +103,7 @@ import Testing
             failure?.property == "a machine does the same whenever it is given the same commands")
     }
 
-    @Test func `calls are made up to a limit, but for those that are left out`() {
+    @Test(.slow) func `calls are made up to a limit, but for those that are left out`() {
         var simulation = Simulation<Counter>(seed: 2, members: 3, environment: ())
         simulation.profile.clients.callLimit = 10
         simulation.clients(2) { random in .propose(Int(random.next(below: 1000))) }

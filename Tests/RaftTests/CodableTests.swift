@@ -137,7 +137,7 @@ import Testing
         mutating func apply(_ command: Tree, _: ApplyContext) -> Int { 0 }
     }
 
-    @Test func `what is too deep for a stack is neither written nor read`() throws {
+    @Test(.slow) func `what is too deep for a stack is neither written nor read`() throws {
         _ = try copy(bytes(Tree(depth: 250)), as: Tree.self)
         let bottomless = Array(repeating: UInt8(0x81), count: 100_000) + [0]
         #expect(throws: DecodingFailure.self) { try copy(bottomless, as: Nest.self) }

@@ -87,7 +87,7 @@ import Testing
         #expect(refused > 2400)
     }
 
-    @Test func `a flipped bit after the last mark is a torn tail`() throws {
+    @Test(.slow) func `a flipped bit after the last mark is a torn tail`() throws {
         let rig = try Self.rig(isMarked: false)
         let path = try #require(try Self.paths(rig).last)
         // The last call's two jobs take a block each.

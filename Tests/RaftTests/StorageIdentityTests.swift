@@ -148,7 +148,8 @@ import Testing
         }
     }
 
-    @Test func `an established member whose log is gone is refused, not begun anew`() throws {
+    @Test(.slow) func `an established member whose log is gone is refused, not begun anew`() throws
+    {
         let disk = StorageDisk()
         var founding = StorageRig.founding
         founding.isEstablished = true

@@ -169,7 +169,8 @@ import Testing
         #expect(try rig.start().lastIndex == LogIndex(1))
     }
 
-    @Test func `a spare segment is synced in parts, between which the log gets at the disk`() throws
+    @Test(.slow) func `a spare segment is synced in parts, between which the log gets at the disk`()
+        throws
     {
         var rig = StorageRig()
         try rig.start()
@@ -209,7 +210,7 @@ import Testing
         #expect(rig.disk.visibleImage("wal/spare") == nil)
     }
 
-    @Test func `a roll without a spare waits for a small segment`() throws {
+    @Test(.slow) func `a roll without a spare waits for a small segment`() throws {
         var rig = StorageRig()
         rig.options.segmentBytes = 16 << 20
         try rig.start()

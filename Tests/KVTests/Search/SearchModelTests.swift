@@ -175,7 +175,7 @@ private final class Members {
         #expect(members.sliced.store.datasetBytes == members.whole.store.datasetBytes)
     }
 
-    @Test func `finds ranges among thousands of numbers that come and go`() throws {
+    @Test(.slow) func `finds ranges among thousands of numbers that come and go`() throws {
         var random = SplitMix64(seed: 1)
         let kv = StoreBench()
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")

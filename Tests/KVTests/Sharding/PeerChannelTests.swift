@@ -91,7 +91,7 @@ private struct ChannelPair {
         }
     }
 
-    @Test
+    @Test(.slow)
     func `reports a reset before any gap, and repeats nothing, across restarts and partitions`() {
         for seed in FuzzingRounds(20) {
             var pair: ChannelPair = ChannelPair(seed: seed)

@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `a later pass sends only what was changed, added or deleted`() throws {
+    @Test(.slow) func `a later pass sends only what was changed, added or deleted`() throws {
         for number in 0..<100 { try source.run("SET k\(number) \(number)") }
         let move: MoveBench = try MoveBench(from: source, to: target)
         try move.finishPass()
@@ -164,7 +164,7 @@ import Testing
         #expect(target.stagedCount == 0)
     }
 
-    @Test func `a new move replaces the keys that an aborted one has staged`() throws {
+    @Test(.slow) func `a new move replaces the keys that an aborted one has staged`() throws {
         try source.run("MSET {a}1 x {a}2 x")
         let aborted: MoveBench = try MoveBench(from: source, to: target)
         try aborted.finishPass()
@@ -232,7 +232,7 @@ import Testing
         #expect(target.revision(of: "{a}changed") > source.leader.index)
     }
 
-    @Test
+    @Test(.slow)
     func `a key that has expired in the source stays expired in a target whose clock is behind`()
         throws
     {
@@ -248,7 +248,7 @@ import Testing
         #expect(left > 49_000 && left <= 50_000)
     }
 
-    @Test func `staged keys neither expire nor are visible`() throws {
+    @Test(.slow) func `staged keys neither expire nor are visible`() throws {
         try source.run("SET a 1 PX 5000")
         try source.run("HSETEX h PX 5000 FIELDS 1 f v")
         target.leader.now += 3_600_000

@@ -87,7 +87,7 @@ import Testing
         #expect(try bench.one("XLEN c") == .integer(2))
     }
 
-    @Test(arguments: ["a", "b"])
+    @Test(.slow, arguments: ["a", "b"])
     func `a transaction that would ship too much changes nothing`(source: String) throws {
         let bench = try TransactionBench(.none)
         try bench.one("SETRANGE \(source) \(4 << 20) x")
@@ -129,7 +129,7 @@ import Testing
         #expect(bench["c"].revision(of: "c") > before[1])
     }
 
-    @Test func `only the values that a script reads count against the limit`() throws {
+    @Test(.slow) func `only the values that a script reads count against the limit`() throws {
         let bench = try TransactionBench(.none)
         let (read, deleted) = ((0..<9).map { "{b}r\($0)" }, (0..<150).map { "{b}d\($0)" })
         for key in read { try bench.one("SETRANGE \(key) 40000 x") }

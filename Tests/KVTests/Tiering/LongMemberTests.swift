@@ -92,7 +92,7 @@ struct LongMemberTests {
         #expect(try reads(members: 2000) < 6 * reads(members: 500))
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `a large hash is restored only if its field TTLs are consistent`(isAltered: Bool) throws {
         let (source, target, restored) = (StoreBench(), ValueDisk(), StoreBench())
         for number in 0..<500 {

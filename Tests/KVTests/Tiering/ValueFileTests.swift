@@ -120,7 +120,7 @@ struct ValueFileTests {
         bench.store._checkInvariants()
     }
 
-    @Test func `compaction keeps the files below twice the data`() throws {
+    @Test(.slow) func `compaction keeps the files below twice the data`() throws {
         var random = SplitMix64(seed: 1)
         var rounds = [Int](repeating: 0, count: 200)
         for round in 1...30 {
@@ -238,7 +238,8 @@ struct ValueFileTests {
         for number in 0..<400 { #expect(try get(number) == .bytes(value(number))) }
     }
 
-    @Test func `a list that is larger than the cache is searched in bounded memory`() throws {
+    @Test(.slow) func `a list that is larger than the cache is searched in bounded memory`() throws
+    {
         let elements = (0..<12_000).map { "element-\($0)".bytes }
         _ = bench.apply(try KVCommand("RPUSH l".words + elements), steps: 256)
         bench.settle()

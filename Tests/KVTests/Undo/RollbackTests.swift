@@ -63,7 +63,9 @@ struct RollbackTests {
         #expect(try kv.get("k") == .text("1"))
     }
 
-    @Test func `removing nearly all of a sorted set takes few steps, and can be undone`() throws {
+    @Test(.slow) func `removing nearly all of a sorted set takes few steps, and can be undone`()
+        throws
+    {
         _ = kv.apply(
             try KVCommand(
                 "ZADD z".words + (0..<8500).flatMap { ["\($0)".bytes, "job\($0)".bytes] }))
@@ -113,7 +115,8 @@ struct RollbackTests {
         #expect(kv.store.news.takeMessages().map(\.text) == ["before".bytes])
     }
 
-    @Test func `undoing takes memory for the changes, not for the values or for each write`() throws
+    @Test(.slow) func `undoing takes memory for the changes, not for the values or for each write`()
+        throws
     {
         kv.limitScripts(steps: 3_000_000)
         try kv.run("SETRANGE long 2000000 x")
@@ -139,7 +142,7 @@ struct RollbackTests {
         #expect(kv.store.allocator.usedBytes - before < 10_000)
     }
 
-    @Test(arguments: ["1 a", "2 a b"])
+    @Test(.slow, arguments: ["1 a", "2 a b"])
     func `in a sharded cluster, a key outside the declared slots undoes the script`(keys: String)
         throws
     {

@@ -37,7 +37,8 @@ import Testing
     }
 
     /// With no leader to ask, the time to ask again had come and nothing was done about it.
-    @Test func `a member without a leader does not spin on reads and commands that wait for one`() {
+    @Test(.slow)
+    func `a member without a leader does not spin on reads and commands that wait for one`() {
         let cluster = Cluster.running()
         let follower = cluster.followers[0]
         for member in cluster.members where member != follower {

@@ -30,7 +30,7 @@ struct HostedGroupTests {
         try #require(cluster.run(within: .seconds(5)) { groups.allSatisfy(\.isConverged) })
     }
 
-    @Test func `each group keeps its own state through a power cut of all hosts`() throws {
+    @Test(.slow) func `each group keeps its own state through a power cut of all hosts`() throws {
         let cluster = try start(profile(hosts: 4, groups: 3))
         for (number, group) in cluster.hostedGroups.enumerated() {
             _ = group.propose([.add(0, Int64(number + 1))], on: group.members[1])
@@ -45,7 +45,7 @@ struct HostedGroupTests {
         #expect(values == [[1, 1, 1], [2, 2, 2], [3, 3, 3]])
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `a fault of a host deposes the leader of a group on it`(isPause: Bool) throws {
         let cluster = try start(profile(hosts: 4, groups: 2))
         let group = cluster.hostedGroups[1]

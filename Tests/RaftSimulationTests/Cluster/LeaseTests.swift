@@ -22,7 +22,7 @@ import Testing
         return false
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `a leader that is cut off answers as long as it lasts, and then no more`(leases: Bool) {
         let cluster = Self.cluster(seed: 1, leases: leases)
         let leader = cluster.requireLeader()
@@ -38,7 +38,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `it ends when members change, as others decide from then on`(isChanged: Bool) {
         let cluster = Self.cluster(seed: 1)
         let leader = cluster.requireLeader()

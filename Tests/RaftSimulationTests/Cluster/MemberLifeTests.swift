@@ -39,7 +39,7 @@ import Testing
         #expect(count > 40, "the founding and two starts take \(count) operations")
     }
 
-    @Test func `a member that is asked to end finishes what clients wait for`() {
+    @Test(.slow) func `a member that is asked to end finishes what clients wait for`() {
         let cluster = Cluster.running()
         for member in [cluster.followers[0], cluster.requireLeader()] {
             let calls = (0..<20).map { _ in cluster.add(1, on: member) }

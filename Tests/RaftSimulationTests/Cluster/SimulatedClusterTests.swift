@@ -7,7 +7,7 @@ import Testing
 
 /// What a whole cluster does when things go wrong, one thing at a time.
 @Suite struct SimulatedClusterTests {
-    @Test func `empty members found a cluster, and the last may come late`() {
+    @Test(.slow) func `empty members found a cluster, and the last may come late`() {
         let cluster = Cluster(seed: 1, environment: ())
         let late = cluster.members[2]
         cluster.start([cluster.members[0], cluster.members[1]])
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `a paused gateway comes back, and its commands take effect at most once`() {
+    @Test(.slow) func `a paused gateway comes back, and its commands take effect at most once`() {
         let cluster = Cluster.running()
         let gateway = cluster.followers[0]
         let calls = (0..<20).map { _ in cluster.add(1, on: gateway) }
@@ -108,7 +108,7 @@ import Testing
         #expect(cluster.value(at: gateway) <= 20)
     }
 
-    @Test func `a paused leader answers no read that others made stale`() {
+    @Test(.slow) func `a paused leader answers no read that others made stale`() {
         let cluster = Cluster.running()
         let old = cluster.requireLeader()
         cluster.inject(.pause(.member(old), lasting: .seconds(5)))
@@ -143,7 +143,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a stalled disk neither deposes its leader nor stops the others`() {
+    @Test(.slow) func `a stalled disk neither deposes its leader nor stops the others`() {
         let cluster = Cluster.running()
         let leader = cluster.requireLeader()
         let term = cluster.role(of: leader)?.term
@@ -175,7 +175,7 @@ import Testing
         #expect(cluster.count(of: .diskSilent) == 1)
     }
 
-    @Test func `a follower whose disk hangs is sent no more than it may have in memory`() {
+    @Test(.slow) func `a follower whose disk hangs is sent no more than it may have in memory`() {
         var profile = SimulationProfile()
         profile.options.core.inflightMessages = 4
         profile.options.core.unwrittenBytes = 1
@@ -193,7 +193,7 @@ import Testing
         #expect(cluster.value(at: follower) == 100)
     }
 
-    @Test func `wall clocks that jump do not move cluster time back`() {
+    @Test(.slow) func `wall clocks that jump do not move cluster time back`() {
         let cluster = Cluster.running()
         var time = ClusterTime.zero
         for step in [-3_600_000, 60_000, -60_000, 5000] as [Int64] {
@@ -209,7 +209,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a timer of the state machine fires once, by a tick, on all members`() {
+    @Test(.slow) func `a timer of the state machine fires once, by a tick, on all members`() {
         let cluster = Cluster.running()
         let call = cluster.propose([.set(3, 5, limit: 1000)], on: cluster.requireLeader())[0]
         cluster.run(for: .milliseconds(900))

@@ -65,7 +65,8 @@ import Testing
         }
     }
 
-    @Test func `a retry while the first attempt is under way in an older term takes effect once`()
+    @Test(.slow)
+    func `a retry while the first attempt is under way in an older term takes effect once`()
         throws
     {
         let cluster = Cluster.running()
@@ -82,7 +83,7 @@ import Testing
         for member in cluster.members { #expect(cluster.value(at: member) == 1) }
     }
 
-    @Test func `a repeat is known after the power failed everywhere`() throws {
+    @Test(.slow) func `a repeat is known after the power failed everywhere`() throws {
         let cluster = Cluster.running()
         var session = try open(on: cluster)
         _ = session.begin()
@@ -100,7 +101,8 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a session that was not used ends on all members alike, and says so`() throws {
+    @Test(.slow) func `a session that was not used ends on all members alike, and says so`() throws
+    {
         let cluster = Cluster.running()
         var session = try open(on: cluster, lifetime: .seconds(2))
         for _ in 1...2 { _ = session.begin() }

@@ -7,7 +7,7 @@ import Testing
 
 /// Leadership that is handed over, among whole members.
 @Suite struct `Leadership transfer` {
-    @Test func `whoever is wanted leads soon, whomever one asks, and commands only wait`() {
+    @Test(.slow) func `whoever is wanted leads soon, whomever one asks, and commands only wait`() {
         let cluster = Cluster.running()
         for asked in cluster.members {
             let successor = cluster.followers[Int(asked.rawValue) % 2]
@@ -43,7 +43,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test
+    @Test(.slow)
     func `all that are asked to end at once do so, and none waits for a successor that is gone`() {
         let cluster = Cluster.running()
         cluster.inject(.crashAll(.stop, downFor: .seconds(3)))
@@ -55,7 +55,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test
+    @Test(.slow)
     func `when the one that is wanted does not take over, whoever asked is told, and writes go on`()
     {
         let cluster = Cluster.running()

@@ -94,7 +94,7 @@ import Testing
         #expect(try SimulationProfile(json: profile.json).options.isClockJumpLimitExplicit)
     }
 
-    @Test func `every field stands for itself`() throws {
+    @Test(.slow) func `every field stands for itself`() throws {
         let ordinary = SimulationProfile()
         for field in ProfileField.all {
             let others = Self.values.compactMap { value -> SimulationProfile? in

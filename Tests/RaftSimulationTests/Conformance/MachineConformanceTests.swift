@@ -26,7 +26,7 @@ import Testing
         var nextDeadline: ClusterTime? { end }
     }
 
-    @Test func `a machine with deadlines and versions conforms`() {
+    @Test(.slow) func `a machine with deadlines and versions conforms`() {
         #expect(Conformance.failure(of: Counter.self, number) == nil)
     }
 

@@ -17,7 +17,7 @@ import Testing
         #expect(failure == nil)
     }
 
-    @Test func `the network in memory conforms`() async {
+    @Test(.slow) func `the network in memory conforms`() async {
         let network = InMemoryNetwork()
         let transports = (0..<3).map { _ in network.makeTransport() }
         let failure = await Conformance.failure(of: transports, at: nowhere)

@@ -68,7 +68,7 @@ import Testing
         #expect(try check(Flawed.Raffle.self).1.cause.contains("system randomness"))
     }
 
-    @Test func `a random value in the state is traced to its command and property`() throws {
+    @Test(.slow) func `a random value in the state is traced to its command and property`() throws {
         let (failure, diagnosis) = try check(Flawed.Tokens.self)
         #expect(diagnosis.command?.hasPrefix(".pick, in entry 10") == true)
         #expect(failure.found.hasPrefix("Tokens.accounts[\"ann\"].token = "))

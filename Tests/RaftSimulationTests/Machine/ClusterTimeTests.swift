@@ -55,7 +55,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `time goes on while there is no leader`() {
+    @Test(.slow) func `time goes on while there is no leader`() {
         let cluster = cluster(limit: 3000)
         let leader = cluster.requireLeader()
         for follower in cluster.followers {
@@ -68,7 +68,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a member that was just started takes the time from its voters`() {
+    @Test(.slow) func `a member that was just started takes the time from its voters`() {
         var isElected = false
         for seed in UInt64(1)...20 where !isElected {
             let cluster = Cluster.running(seed: seed)
@@ -171,7 +171,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a member whose wall clock is right again complains no more`() {
+    @Test(.slow) func `a member whose wall clock is right again complains no more`() {
         let cluster = cluster(limit: 0)
         cluster.inject(.stepClock(.leader, milliseconds: 20_000))
         cluster.run(for: .seconds(3))

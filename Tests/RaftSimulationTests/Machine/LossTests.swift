@@ -63,7 +63,7 @@ import Testing
         #expect(cluster.failure == nil, "\(cluster.report)")
     }
 
-    @Test func `a member whose disk was emptied is refused, and the others go on`() {
+    @Test(.slow) func `a member whose disk was emptied is refused, and the others go on`() {
         let cluster = cluster()
         let victim = cluster.followers[0]
         cluster.inject(.wipe(.member(victim), downFor: .milliseconds(100)))
@@ -120,7 +120,7 @@ import Testing
         #expect(failedStarts > 0)
     }
 
-    @Test func `damage that a lost cache has hidden comes to light when all is healed`() {
+    @Test(.slow) func `damage that a lost cache has hidden comes to light when all is healed`() {
         let cluster = cluster()
         let victim = cluster.requireLeader()
         cluster.inject(
@@ -154,7 +154,7 @@ import Testing
         #expect(found > 0)
     }
 
-    @Test func `rot where nothing counts destroys nobody`() {
+    @Test(.slow) func `rot where nothing counts destroys nobody`() {
         let cluster = cluster()
         for choice in UInt64(1)...30 {
             for member in cluster.members {
@@ -226,7 +226,7 @@ import Testing
         #expect(cluster.failure == nil && cluster.lostMembers == cluster.hitMembers)
     }
 
-    @Test func `nobody is destroyed before the cluster is founded`() {
+    @Test(.slow) func `nobody is destroyed before the cluster is founded`() {
         let cluster = Cluster(seed: 1, environment: ())
         cluster.start()
         cluster.run(for: .milliseconds(5))

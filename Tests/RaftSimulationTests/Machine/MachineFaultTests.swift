@@ -82,7 +82,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `a slow disk slows its member, not the others`() {
+    @Test(.slow) func `a slow disk slows its member, not the others`() {
         let cluster = Cluster.running()
         let leader = cluster.requireLeader()
         cluster.inject(.slowDisk(.leader, factor: 10_000, lasting: .seconds(30)))
@@ -138,7 +138,7 @@ import Testing
         }
     }
 
-    @Test func `a read that fails stops the member, and the next start finds everything`() {
+    @Test(.slow) func `a read that fails stops the member, and the next start finds everything`() {
         var profile = SimulationProfile()
         profile.options.windowBytes = 500
         let cluster = Cluster.running(profile)

@@ -17,8 +17,8 @@ import Testing
         return cluster
     }
 
-    @Test func `a leader that was replaced without its knowledge is asked, and says nothing wrong`()
-    {
+    @Test(.slow)
+    func `a leader that was replaced without its knowledge is asked, and says nothing wrong`() {
         let cluster = run(probes: true)
         #expect(cluster.count(of: .probedOutOfDate) > 0)
         #expect(cluster.report.acknowledged == 0, "nobody has called")

@@ -39,7 +39,8 @@ import Testing
         }
     }
 
-    @Test func `a member that is started among strangers stops, and serves when they are gone`() {
+    @Test(.slow)
+    func `a member that is started among strangers stops, and serves when they are gone`() {
         let cluster = Cluster.running()
         let member = cluster.followers[0]
         cluster.inject(.crash(.member(member), .kill, downFor: .milliseconds(500)))

@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test func `faults overlap, and each heals for itself`() {
+    @Test(.slow) func `faults overlap, and each heals for itself`() {
         let cluster = Cluster.running()
         let (one, two) = (cluster.members[0], cluster.members[1])
         cluster.inject(.partition(.isolate(.member(one)), lasting: .seconds(2)))
@@ -104,7 +104,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `the worst of overlapping slownesses counts, until it is over`() {
+    @Test(.slow) func `the worst of overlapping slownesses counts, until it is over`() {
         let cluster = Cluster.running()
         let (one, two) = (cluster.members[0], cluster.members[1])
         let link = cluster.world.network.link(0, 1)
@@ -119,7 +119,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `what flaps goes down and up until its time is over, then stays up`() {
+    @Test(.slow) func `what flaps goes down and up until its time is over, then stays up`() {
         let cluster = Cluster.running()
         let target = FaultTarget.member(cluster.members[0])
         cluster.inject(
@@ -137,7 +137,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `healing everything ends what flaps, too`() {
+    @Test(.slow) func `healing everything ends what flaps, too`() {
         let cluster = Cluster.running()
         cluster.inject(
             .flap(.ring, down: .milliseconds(30), up: .milliseconds(20), lasting: .seconds(60)))
@@ -154,7 +154,7 @@ import Testing
         cluster.finish()
     }
 
-    @Test func `the leader is the one at the time of the fault`() {
+    @Test(.slow) func `the leader is the one at the time of the fault`() {
         let cluster = Cluster.running()
         let old = cluster.requireLeader()
         cluster.inject(.partition(.isolate(.leader), lasting: .seconds(60)))

@@ -36,7 +36,7 @@ import Testing
         return try #require(object as? [String: Any])
     }
 
-    @Test func `the same run gives the same page`() throws {
+    @Test(.slow) func `the same run gives the same page`() throws {
         #expect(try Self.page(Self.failing()) == Self.page(Self.failing()))
     }
 

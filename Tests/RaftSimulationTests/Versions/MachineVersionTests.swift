@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func `it rises by as much as all can, at once`() {
+    @Test(.slow) func `it rises by as much as all can, at once`() {
         let cluster = makeCluster(programs: 4)
         for (member, change) in zip(cluster.members, [3, 2, 3] as [Int64]) {
             upgrade(member, by: change, in: cluster)
@@ -61,7 +61,8 @@ import Testing
         #expect(versions(in: cluster) == [2])
     }
 
-    @Test func `one member that is down holds it back, and is not waited for with anything else`() {
+    @Test(.slow)
+    func `one member that is down holds it back, and is not waited for with anything else`() {
         let cluster = makeCluster(programs: 2)
         let absent = cluster.members[2]
         cluster.inject(.crash(.member(absent), .kill, downFor: nil))
@@ -105,7 +106,7 @@ import Testing
         }
     }
 
-    @Test func `an older program stops where the version has risen; the others go on`() {
+    @Test(.slow) func `an older program stops where the version has risen; the others go on`() {
         let cluster = makeCluster(programs: 2)
         for member in cluster.members { upgrade(member, in: cluster) }
         #expect(cluster.count(of: .outdatedStopped) == 0)

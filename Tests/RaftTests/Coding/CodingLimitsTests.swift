@@ -160,7 +160,7 @@ private func decoded<Value: Decodable>(_ bytes: [UInt8], as _: Value.Type) throw
         }
     }
 
-    @Test func `recursion without containers ends with an error`() {
+    @Test(.slow) func `recursion without containers ends with an error`() {
         #expect(throws: DecodingFailure.self) { try decoded([0], as: Endless.self) }
         struct Converting: Decodable {
             init(from decoder: any Decoder) throws {

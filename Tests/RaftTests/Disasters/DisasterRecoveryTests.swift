@@ -51,7 +51,9 @@ import Testing
         #expect(changes > 15)
     }
 
-    @Test func `after an interruption, a member starts with all its data or not at all`() throws {
+    @Test(.slow) func `after an interruption, a member starts with all its data or not at all`()
+        throws
+    {
         let original = try StoredCounter.counting(to: 8, snapshots: [8]).disk
         try original.compact(toAmount: 8)
         var refusals = 0

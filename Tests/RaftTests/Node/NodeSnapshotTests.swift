@@ -83,7 +83,7 @@ import Testing
         try await again.stop()
     }
 
-    @Test func `a damaged snapshot costs nothing: the log follows the one before it, too`()
+    @Test(.slow) func `a damaged snapshot costs nothing: the log follows the one before it, too`()
         async throws
     {
         let group = try group(members: 1)

@@ -38,7 +38,9 @@ import Testing
         for running in nodes { try await running.stop() }
     }
 
-    @Test func `a member that lost its disk is replaced by joining at its address`() async throws {
+    @Test(.slow) func `a member that lost its disk is replaced by joining at its address`()
+        async throws
+    {
         let cluster = try LoopbackCluster()
         let (nodes, addresses) = try await cluster.bootstrap("1", "2", "3")
         try await cluster.stop(nodes[2], at: addresses[2])
