@@ -37,7 +37,8 @@ def parse_options() -> argparse.Namespace:
     add("--without", action="append", default=[], metavar="NAME", help="leave out a test or topic")
     add("--part", type=parse_part, default=(1, 1), metavar="K/N", help="run one of N parts")
     add("--resume", action="store_true", help="run only what has not passed with these inputs")
-    add("--carry", action="append", default=[], metavar="NAME", help="accept its earlier passes")
+    carry = "with --resume, save the earlier passes of a test or topic as current; repeatable"
+    add("--carry", action="append", default=[], metavar="NAME", help=carry)
     add("--status", action="store_true", help="show the saved results, and run nothing")
     add("--list", action="store_true", help="list the tests, and run nothing")
     add("--seed", type=int, default=random.randrange(1, 10**9), help="default: a fresh one")

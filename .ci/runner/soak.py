@@ -187,7 +187,8 @@ def main(options: argparse.Namespace, folder: Path, lock: IO[str]) -> int:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog=".ci/soak", description=__doc__)
     add = parser.add_argument
-    add("action", choices=("start", "run", "status", "stop"), help="run stays in the foreground")
+    actions = "start in the background, run in the foreground, show the counts, or stop"
+    add("action", choices=("start", "run", "status", "stop"), help=actions)
     add("names", nargs="*", metavar="NAME", help="tests or topics (default: all soak tests)")
     add("--without", action="append", default=[], metavar="NAME", help="leave out a test or topic")
     add("--hours", type=float, default=8, help="start no round after this time (default: 8)")

@@ -51,7 +51,7 @@ def any_cluster(size: int = 3, folder: Path | None = None) -> Cluster:
     if not IS_SHARDED:
         return Cluster(size, folder)
     say("sharded: three groups behind the proxy ports")
-    return Proxied(size, folder=folder, election_timeout=300, replicas=max(size, 3))
+    return Proxied(size, folder=folder, election_timeout=300, replicas=size)
 
 
 def group_count(if_sharded: int = 3) -> int:
