@@ -25,7 +25,8 @@ extension SimulatedNetwork {
             var time = now + delay(on: index)
             if reordersRarely, isCalm || !oneIn(16) {
                 time = max(time, links[index].lastArrival)
-                links[index].lastArrival = time
+                // One frame on a slowed link can take minutes. It must not block the link for that long after healing.
+                links[index].lastArrival = min(time, now + .seconds(10))
             }
             if !isCalm, happens(profile.straysPerMillion) {
                 time = time + Interval(nanoseconds: random.next(below: 10_000_000_000))
