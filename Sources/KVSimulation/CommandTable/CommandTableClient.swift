@@ -253,7 +253,10 @@ final class CommandTableClient {
                 Value.array(results)[position: position], Value.array(expected)[position: position]
             )
             comparedCount += 1
-            guard !ReplyRule(words).accepts(found, wanted) else { continue }
+            // The order of results depends on scores and revisions, which each group has for itself.
+            let isOrdered: Bool =
+                step.query != nil && position == 0 && clusters().first?.groups.map == nil
+            guard !(isOrdered ? .exact : ReplyRule(words)).accepts(found, wanted) else { continue }
             let (left, right): (String, String) = (
                 found.text ?? found.outline, wanted.text ?? wanted.outline
             )

@@ -106,6 +106,8 @@ final class RepairDrill {
 
     /// The group is lost during a move. Its survivor has every write, but may lack the last steps of the move.
     private func loseGroup(_ drill: DamageDrill, _ group: GroupNumber) {
+        // The directory keeps slots if the operator has cancelled their moves. Only a recovery of the whole cluster replaces it.
+        guard group != .directory else { return }
         let keys: [String] = ShardedWorkloads.tags.map { "revision" + $0 }
         func writeKeys() -> [Int64] {
             cluster.callUntilServed(keys.flatMap { [["SET", $0, ""], ["KV.REVISION", $0]] })
