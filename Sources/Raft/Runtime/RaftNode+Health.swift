@@ -28,8 +28,11 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Keeps this member from activating a higher machine version than `limit` returns. Call it on the event loop.
-    package func limitMachineVersion(_ limit: @escaping @Sendable () -> MachineVersion) {
+    /// Keeps this member from activating a higher machine version than `limit` returns.
+    ///
+    /// Use it if programs outside the group have to read the group's outputs. Call it on every member's event loop, before the node runs.
+    /// - Parameter limit: A leader calls it on the event loop while its program supports a newer version than the active one.
+    public func limitMachineVersion(_ limit: @escaping @Sendable () -> MachineVersion) {
         lane.member.versionLimit = limit
     }
 
