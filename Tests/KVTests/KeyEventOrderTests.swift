@@ -42,4 +42,14 @@ final class KeyEventOrderTests {
         add(MoveMarker.owned(8).event, event("large", keyBytes: KeyEventOrder.maximumBytes), of: 2)
         #expect(published == ["late", "large"])
     }
+
+    @Test("a lagging replica is awaited longer than one that has been replaced")
+    func lag() {
+        add(MoveMarker.owned(7).event, event("set"), of: 2)
+        order.resume(at: 15_000) { published.append($0.name) }
+        #expect(published.isEmpty)
+        order.noteGap(at: 15_000)
+        order.resume(at: 17_000) { published.append($0.name) }
+        #expect(published == ["set"])
+    }
 }

@@ -123,7 +123,8 @@ final class CommandTableClient {
                 to: random.one(of: cluster.nodeIDs), kind: .proxy, in: cluster)
         }
         if !isUpgraded { attempts.metOldVersion = true }
-        connection?.call(step.pipeline(events.step), timeout: .seconds(isActive ? 1 : 8)) {
+        // With a cache of a few bytes, an operation on two large sets reads the disk for every element.
+        connection?.call(step.pipeline(events.step), timeout: .seconds(isActive ? 1 : 25)) {
             [weak self] in self?.take($0, of: step)
         }
     }

@@ -41,7 +41,7 @@ struct KeyEventOrder {
         let group: GroupNumber
         let move: UInt32
         /// In milliseconds. The release never arrives if its replica fails.
-        let until: UInt64
+        var until: UInt64
         var events: [(event: KeyEvent, until: UInt64)] = []
     }
 
@@ -50,14 +50,28 @@ struct KeyEventOrder {
     /// The latest moves whose release has arrived.
     private var released: [UInt32] = []
 
-    static var timeout: UInt64 { 2000 }
+    /// Until then, a release may have been missed.
+    private var gapEnd: UInt64 = 0
+
+    static var timeout: UInt64 { 30_000 }
+    static var timeoutAfterGap: UInt64 { 2000 }
     static var maximumBytes: Int { 32 << 20 }
 
     mutating func add(
         _ events: [KeyEvent], of group: GroupNumber, at now: UInt64, publish: (KeyEvent) -> Void
     ) {
-        for event in events { route(event, of: group, until: now + Self.timeout, publish) }
+        let until: UInt64 = now + (now < gapEnd ? Self.timeoutAfterGap : Self.timeout)
+        for event in events { route(event, of: group, until: until, publish) }
         resume(at: now, publish: publish)
+    }
+
+    /// Shortens the waits, because events begin to come from another replica, which may be past a release.
+    mutating func noteGap(at now: UInt64) {
+        gapEnd = now + Self.timeoutAfterGap
+        for index in holds.indices {
+            holds[index].until = min(holds[index].until, gapEnd)
+            holds[index].events = holds[index].events.map { ($0.event, min($0.until, gapEnd)) }
+        }
     }
 
     /// Publishes the events whose wait is over.

@@ -30,6 +30,7 @@ struct KeyEventRelay {
         guard wantsAll else { return renewal = (nil, 0) }
         let isDue: Bool = now >= renewal.at
         guard isDue || renewal.table !== table else { return }
+        if renewal.table == nil { order.noteGap(at: now) }
         renewal = (table, isDue ? now + 1000 : renewal.at)
         let old: [GroupNumber: MemberID] = exchange(&sources, with: [:])
         for group in table.groups {
@@ -43,6 +44,8 @@ struct KeyEventRelay {
                 calls.ask(.keyEvents, of: group.id, on: node) { _ in }
             }
         }
+        // unordered: any change counts.
+        if old.contains(where: { sources[$0.key] != $0.value }) { order.noteGap(at: now) }
     }
 
     mutating func deliver(
