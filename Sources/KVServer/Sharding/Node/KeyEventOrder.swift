@@ -68,9 +68,15 @@ struct KeyEventOrder {
     /// Shortens the waits, because events begin to come from another replica, which may be past a release.
     mutating func noteGap(at now: UInt64) {
         gapEnd = now + Self.timeoutAfterGap
+        shortenWaits(at: now)
+    }
+
+    /// Shortens only the waits that have begun.
+    mutating func shortenWaits(at now: UInt64) {
+        let end: UInt64 = now + Self.timeoutAfterGap
         for index in holds.indices {
-            holds[index].until = min(holds[index].until, gapEnd)
-            holds[index].events = holds[index].events.map { ($0.event, min($0.until, gapEnd)) }
+            holds[index].until = min(holds[index].until, end)
+            holds[index].events = holds[index].events.map { ($0.event, min($0.until, end)) }
         }
     }
 

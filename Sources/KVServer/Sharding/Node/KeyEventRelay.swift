@@ -40,12 +40,13 @@ struct KeyEventRelay {
             guard let node = group.replicas.first(where: { $0 == kept }) ?? group.replicas.first
             else { continue }
             sources[group.id] = node
+            if old[group.id] ?? node != node { order.noteGap(at: now) }
             if node != table.node, table.supportsHealing, isDue || node != old[group.id] {
                 calls.ask(.keyEvents, of: group.id, on: node) { _ in }
             }
         }
-        // unordered: any change counts.
-        if old.contains(where: { sources[$0.key] != $0.value }) { order.noteGap(at: now) }
+        // The last release of a removed group may be lost.
+        if old.keys.sorted().contains(where: { sources[$0] == nil }) { order.shortenWaits(at: now) }
     }
 
     mutating func deliver(
