@@ -18,21 +18,48 @@ extension ByteWriter {
         }
         return true
     }
+
+    /// The same for an array of strings or integers.
+    mutating func writeScalars<Value>(_ value: Value) -> Bool {
+        if Value.self == [String].self {
+            unsafe writeItems(unsafeBitCast(value, to: [String].self))
+        } else if Value.self == [Int].self {
+            unsafe writeItems(unsafeBitCast(value, to: [Int].self))
+        } else {
+            return false
+        }
+        return true
+    }
+
+    private mutating func writeItems(_ items: [some CBORItem]) {
+        writeHead(.array, UInt64(items.count))
+        for item in items { item.writeItem(to: &self) }
+    }
 }
 
-extension ByteReader {
-    /// Reads a value if it has one of the common scalar types, and otherwise returns `nil`.
-    @inline(__always)
-    mutating func readScalar<Value>(_: Value.Type) throws(DecodingFailure) -> Value? {
-        if Value.self == Int.self {
-            return unsafe unsafeBitCast(try Int.readItem(from: &self), to: Value.self)
-        }
+extension CBORSource {
+    static func isCommon(_ type: Any.Type) -> Bool {
+        type == String.self || type == Int.self || type == [String].self || type == [Int].self
+    }
+
+    /// Decodes a value whose type ``isCommon(_:)``, without its `init(from:)`.
+    func commonValue<Value>(at offset: Int, in level: Int) throws -> Value {
         if Value.self == String.self {
-            return unsafe unsafeBitCast(try String.readItem(from: &self), to: Value.self)
+            return unsafe unsafeBitCast(try item(at: offset) as String, to: Value.self)
         }
-        if Value.self == Double.self {
-            return unsafe unsafeBitCast(try Double.readItem(from: &self), to: Value.self)
+        if Value.self == Int.self {
+            return unsafe unsafeBitCast(try item(at: offset) as Int, to: Value.self)
         }
-        return nil
+        if Value.self == [String].self {
+            return unsafe unsafeBitCast(
+                try items(at: offset, in: level) as [String], to: Value.self)
+        }
+        return unsafe unsafeBitCast(try items(at: offset, in: level) as [Int], to: Value.self)
+    }
+
+    private func items<Item: CBORItem>(at offset: Int, in level: Int) throws -> [Item] {
+        try (0..<begin(.array, at: offset, in: level).count).map { _ in
+            try item(at: reader.position)
+        }
     }
 }

@@ -55,6 +55,7 @@ extension ByteWriter {
 extension ByteReader {
     /// Takes the beginning of an item.
     mutating func readHead() throws(DecodingFailure) -> CBOR.Head {
+        if let head = scan({ $0.head() }) { return head }
         let offset = position
         let first = try read(UInt8.self)
         let short = first & 31
@@ -85,6 +86,7 @@ extension ByteReader {
     /// Takes items and all that is in them, without a look at it.
     /// - Complexity: O(n) in bytes, however they nest.
     mutating func skipItems(_ count: Int = 1) throws(DecodingFailure) {
+        if scan({ $0.skip(count, atMost: .max >> 2) }) != nil { return }
         var due = count
         while due > 0 {
             let offset = position
@@ -228,6 +230,7 @@ extension Float: CBORItem {
 
 extension String: CBORItem {
     static func readItem(from reader: inout ByteReader) throws(DecodingFailure) -> String {
+        if let text = reader.scan({ $0.asciiText() }) { return text }
         let offset = reader.position
         let range = try reader.skip(try reader.readCount(.text, "text"))
         let text = unsafe reader.withBytes(in: range) {
@@ -238,7 +241,13 @@ extension String: CBORItem {
     }
 
     func writeItem(to writer: inout ByteWriter) {
-        writer.writeHead(.text, UInt64(utf8.count))
-        writer.bytes.append(contentsOf: utf8)
+        var text: String = self
+        text.withUTF8 { bytes in
+            writer.writeHead(.text, UInt64(bytes.count))
+            unsafe writer.write(upTo: bytes.count) { free in
+                unsafe free.copyMemory(from: UnsafeRawBufferPointer(bytes))
+                return bytes.count
+            }
+        }
     }
 }

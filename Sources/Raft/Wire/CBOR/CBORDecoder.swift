@@ -9,7 +9,15 @@ extension ByteReader {
         _: Value.Type = Value.self
     ) throws(DecodingFailure) -> Value {
         let start: Int = position
-        if let scalar = try? readScalar(Value.self) { return scalar }
+        if Value.self == Int.self, let number = try? Int.readItem(from: &self) {
+            return unsafe unsafeBitCast(number, to: Value.self)
+        }
+        if Value.self == String.self, let text = try? String.readItem(from: &self) {
+            return unsafe unsafeBitCast(text, to: Value.self)
+        }
+        if Value.self == Double.self, let number = try? Double.readItem(from: &self) {
+            return unsafe unsafeBitCast(number, to: Value.self)
+        }
         seek(to: start)
         let source: CBORSource = CBORSource(self)
         let value: Value = try source.decodeAll(at: start)

@@ -50,10 +50,13 @@ final class CBORSink {
     private var trouble: EncodingFailure?
     /// The number of `encode(to:)` calls in progress.
     private var calls: Int = 0
+    /// The results of a slow cast.
+    private var strides: [(type: Any.Type, stride: Int?)] = []
 
     init(start: Int, deepest: Int) {
         self.start = start
         self.deepest = deepest
+        open.reserveCapacity(4)
     }
 
     /// Writes a whole value, or nothing but the writer's failure.
@@ -82,19 +85,41 @@ final class CBORSink {
                 "values are nested more than \(CBOR.maximumCalls) levels deep")
         }
         if let trouble { throw trouble }
+        if writer.writeScalar(value) || level < deepest && writer.writeScalars(value) { return }
         if Value.self == [UInt8].self, let bytes = value as? [UInt8] {
             writer.writeHead(.bytes, UInt64(bytes.count))
             writer.bytes.append(contentsOf: bytes)
             return
         }
         let start = writer.bytes.count
-        try value.encode(to: CBOREncoder(sink: self, level: level, start: start))
+        let stride: Int? = Self.mayBeCollection(Value.self) ? stride(of: Value.self) : nil
+        if try stride != 2 || !writeDictionary(value, in: level) {
+            try value.encode(to: CBOREncoder(sink: self, level: level, start: start))
+        }
         if let trouble { throw trouble }
         close(to: level)
         if writer.bytes.count == start { writer.writeHead(.map, 0) }
-        // The cast is slow, and only a container of several entries can be out of order.
-        guard CBOR.hasSeveralEntries(writer.bytes[start]) else { return }
-        if let type = Value.self as? any Unordered.Type { try sort(at: start, type.stride) }
+        if let stride, CBOR.hasSeveralEntries(writer.bytes[start]) {
+            try writer.sortEntries(at: start, stride)
+        }
+    }
+
+    /// A dictionary or a set is one pointer.
+    private static func mayBeCollection<Value>(_: Value.Type) -> Bool {
+        MemoryLayout<Value>.size == MemoryLayout<Set<Int>>.size
+    }
+
+    /// See ``Unordered/stride``; nil for an ordered type.
+    private func stride(of type: Any.Type) -> Int? {
+        if let known = strides.first(where: { $0.type == type }) { return known.stride }
+        let stride: Int? = (type as? any Unordered.Type)?.stride
+        strides.append((type, stride))
+        return stride
+    }
+
+    @inline(never)
+    private func writeDictionary(_ value: some Encodable, in level: Int) throws -> Bool {
+        try (value as? any CBOREncodableMap)?.write(to: self, in: level) ?? false
     }
 
     /// Begins an array or a map; the one that was begun there if it is asked for again.
@@ -134,40 +159,6 @@ final class CBORSink {
         }
     }
 
-    /// Puts what stands in an unordered collection in the order of its bytes.
-    private func sort(at start: Int, _ stride: Int) throws(DecodingFailure) {
-        let entries = try entries(at: start, stride)
-        guard let first = entries.first?.lowerBound else { return }
-        // Of this collection alone: with all that was written before, many small ones would take for ever.
-        let bytes = Array(writer.bytes[first...])
-        func unsorted(_ entry: Range<Int>) -> ArraySlice<UInt8> {
-            bytes[entry.lowerBound - first..<entry.upperBound - first]
-        }
-        func precedes(_ a: Range<Int>, _ b: Range<Int>) -> Bool {
-            unsorted(a).lexicographicallyPrecedes(unsorted(b))
-        }
-        guard !zip(entries, entries.dropFirst()).allSatisfy(precedes) else { return }
-        writer.bytes.removeSubrange(first...)
-        for entry in entries.sorted(by: precedes) {
-            writer.bytes.append(contentsOf: unsorted(entry))
-        }
-    }
-
-    private func entries(at start: Int, _ stride: Int) throws(DecodingFailure) -> [Range<Int>] {
-        var reader = ByteReader(writer.bytes, in: start..<writer.bytes.count)
-        let head = try reader.readHead()
-        let stride = head.major == .map ? 2 : stride
-        let count = head.major == .map ? Int(head.argument) : Int(head.argument) / stride
-        var entries: [Range<Int>] = []
-        entries.reserveCapacity(count)
-        for _ in 0..<count {
-            let start = reader.position
-            try reader.skipItems(stride)
-            entries.append(start..<reader.position)
-        }
-        try reader.finish()
-        return entries
-    }
 }
 
 /// A collection whose elements come in another order in every process.
@@ -333,7 +324,13 @@ extension CBOREncoder {
 extension CodingKey {
     /// The number that stands for the key. It has to lead back to the name: "007" has none.
     var number: Int? {
-        intValue.flatMap { Self(intValue: $0)?.stringValue == stringValue ? $0 : nil }
+        guard let intValue else { return nil }
+        return isNamed(by: intValue) ? intValue : nil
+    }
+
+    @inline(never)
+    private func isNamed(by number: Int) -> Bool {
+        Self(intValue: number)?.stringValue == stringValue
     }
 }
 

@@ -15,6 +15,7 @@ struct CBORSkipper {
     /// - Returns: The number of items that skipping it again will visit.
     @discardableResult
     mutating func skip(_ reader: inout ByteReader, depth: Int = 0) throws(DecodingFailure) -> Int {
+        if let cost = reader.scan({ $0.skip(1, atMost: Self.cachedCost - 1) }) { return cost }
         let offset: Int = reader.position
         let head: CBOR.Head = try reader.readHead()
         let fits: Bool = head.argument <= UInt64(reader.remaining)

@@ -29,7 +29,7 @@ final class CBORSource {
     /// Saves each level of a repair from finding the same error again. It is nil until the first repair.
     private var strictErrors: [CBORRepair.Read: any Error]?
     /// True if keys and containers convert, and their errors have the types, as with JSON.
-    private var isLenient: Bool { repair != nil }
+    var isLenient: Bool { repair != nil }
     /// The number of `init(from:)` calls in progress.
     private var calls: Int = 0
     /// How many more elements may be visited. A type that tries alternatives could otherwise take exponential time.
@@ -60,7 +60,7 @@ final class CBORSource {
         do {
             do { value = try decode(Value.self, at: offset, in: 0) } catch {
                 strictErrors = [:]
-                value = try repaired(at: offset, in: 0).get()
+                value = try repairAll(at: offset)
             }
         } catch {
             throw exceeded ?? failure(error, decoding: Value.self)
@@ -68,6 +68,11 @@ final class CBORSource {
         if let exceeded { throw exceeded }
         reader.seek(to: end)
         return value
+    }
+
+    @inline(never)
+    private func repairAll<Value: Decodable>(at offset: Int) throws -> Value {
+        try repaired(at: offset, in: 0).get()
     }
 
     /// - Parameter isAttempt: True if `repair` belongs to this value, and not to the one around it.
@@ -79,12 +84,30 @@ final class CBORSource {
         calls += 1
         defer { calls -= 1 }
         try checkLimits(at: offset)
-        if Value.self == [UInt8].self, let value: Value = try byteArray(at: offset) { return value }
-        do { return try Value(from: CBORDecoder(source: self, offset: offset, level: level)) } catch
-        {
+        if strictErrors == nil, Self.isCommon(Value.self) {
+            return try commonValue(at: offset, in: level)
+        }
+        do {
+            if Value.self == [UInt8].self || strictErrors == nil && isAtLargeMap {
+                return try collection(at: offset, in: level)
+            }
+            return try Value(from: CBORDecoder(source: self, offset: offset, level: level))
+        } catch {
             if !isAttempt { remember(error, of: CBORRepair.Read(Value.self, at: offset)) }
             throw error
         }
+    }
+
+    /// It is not inlined, because generic code looks up the types of its optionals on entry.
+    @inline(never)
+    private func collection<Value: Decodable>(at offset: Int, in level: Int) throws -> Value {
+        if Value.self == [UInt8].self, let value: Value = try byteArray(at: offset) { return value }
+        if let map = try (Value.self as? any CBORDecodableMap.Type)?.read(
+            from: self, at: offset, in: level), let value = map as? Value
+        {
+            return value
+        }
+        return try Value(from: CBORDecoder(source: self, offset: offset, level: level))
     }
 
     private func checkLimits(at offset: Int) throws {
@@ -107,6 +130,7 @@ final class CBORSource {
     }
 
     /// Decodes a part of the value under repair: strictly if that works, and otherwise with a repair of its own.
+    @inline(never)
     private func decodePart<Value: Decodable>(_: Value.Type, at offset: Int, in level: Int) throws
         -> Value
     {
@@ -128,6 +152,7 @@ final class CBORSource {
         return try result.get()
     }
 
+    @inline(never)
     private func repaired<Value: Decodable>(at offset: Int, in level: Int) -> Result<
         Value, any Error
     > {
@@ -142,6 +167,8 @@ final class CBORSource {
         }
     }
 
+    @_specialize(where Item == Int)
+    @_specialize(where Item == String)
     func item<Item: CBORItem>(at offset: Int) throws -> Item {
         reader.seek(to: offset)
         do throws(DecodingFailure) {
@@ -214,7 +241,9 @@ final class CBORSource {
             throw mismatch(error, major == .map ? [String: Any].self : [Any].self, at: offset)
         }
         try charge(count)
-        while places.count <= level { places.append(Place()) }
+        if places.count <= level {
+            places += repeatElement(Place(), count: level + 4 - places.count)
+        }
         return CBORContainer(start: reader.position, count: count, level: level)
     }
 
@@ -224,6 +253,7 @@ final class CBORSource {
     func value(of key: some CodingKey, in map: CBORContainer) throws(DecodingFailure) -> Int? {
         var place = places[map.level]
         if place.map != map.start { place = Place(map: map.start, entry: 0, key: map.start) }
+        if let found = bufferedValue(named: key.stringValue, in: map, from: place) { return found }
         for passed in 0..<map.count {
             if passed == Self.longestSearch { return try indexedValue(of: key, in: map) }
             reader.seek(to: place.key)
@@ -241,6 +271,31 @@ final class CBORSource {
             }
         }
         return nil
+    }
+
+    /// The same search in a small map with text keys; nil if the general one is needed.
+    private func bufferedValue(named name: String, in map: CBORContainer, from first: Place)
+        -> Int??
+    {
+        var (name, place): (String, Place) = (name, first)
+        let base: Int = reader.base
+        guard map.count <= Self.longestSearch else { return nil }
+        let isFound: Bool? = name.withUTF8 { name in
+            reader.scan { cursor in
+                for _ in 0..<map.count {
+                    cursor.index = place.key - base
+                    guard let isWanted = unsafe cursor.text(equals: name) else { return nil }
+                    if isWanted { return true }
+                    guard cursor.skip(1, atMost: 64) != nil else { return nil }
+                    (place.entry, place.key) =
+                        place.entry + 1 == map.count
+                        ? (0, map.start) : (place.entry + 1, cursor.index + base)
+                }
+                return false
+            }
+        }
+        if isFound == true { places[map.level] = place }
+        return isFound.map { $0 ? reader.position : nil }
     }
 
     private func indexedValue(
@@ -295,6 +350,16 @@ final class CBORSource {
 
     /// All keys of a map that are some of `Key`.
     func keys<Key: CodingKey>(of map: CBORContainer) throws -> [Key] {
+        // The case of an enum.
+        reader.seek(to: map.start)
+        guard map.count == 1, let name = reader.scan({ $0.asciiText() }),
+            let key = Key(stringValue: name)
+        else { return try allKeys(of: map) }
+        return [key]
+    }
+
+    @inline(never)
+    private func allKeys<Key: CodingKey>(of map: CBORContainer) throws -> [Key] {
         var keys: [Key] = []
         var offset = map.start
         for _ in 0..<map.count {
@@ -314,42 +379,5 @@ final class CBORSource {
             offset = try end(ofItemAt: reader.position)
         }
         return keys
-    }
-}
-
-// Errors. A type that migrates its old form catches the `DecodingError` that a JSON decoder would throw.
-extension CBORSource {
-    func error(
-        _ failure: DecodingFailure, as standard: (DecodingError.Context) -> DecodingError
-    ) -> any Error {
-        guard isLenient else { return failure }
-        return standard(
-            DecodingError.Context(
-                codingPath: [], debugDescription: failure.description, underlyingError: failure))
-    }
-
-    func missing(_ key: some CodingKey, in map: CBORContainer) -> any Error {
-        error(DecodingFailure("something called \(key.stringValue)", at: map.start)) {
-            .keyNotFound(key, $0)
-        }
-    }
-
-    private func mismatch(_ failure: DecodingFailure, _ type: Any.Type, at offset: Int) -> any Error
-    {
-        error(failure) { isNull(at: offset) ? .valueNotFound(type, $0) : .typeMismatch(type, $0) }
-    }
-
-    private func failure(_ error: any Error, decoding type: Any.Type) -> DecodingFailure {
-        let context: DecodingError.Context? =
-            switch error as? DecodingError {
-            case .typeMismatch(_, let context), .valueNotFound(_, let context),
-                .keyNotFound(_, let context), .dataCorrupted(let context):
-                context
-            case nil: nil
-            @unknown default: nil
-            }
-        if let failure = (context?.underlyingError ?? error) as? DecodingFailure { return failure }
-        let reason: String = context?.debugDescription ?? "\(error)"
-        return DecodingFailure("a \(type): \(reason)", at: reader.position)
     }
 }

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An element of an unordered collection. Most comparisons need only its first bytes.
+private struct SortEntry {
+    let prefix: (UInt64, UInt64)
+    let range: Range<Int>
+}
+
+extension ByteWriter {
+    /// Sorts the elements of the last container by their bytes.
+    /// - Parameter stride: How many items of an array are one element.
+    mutating func sortEntries(at start: Int, _ stride: Int) throws(DecodingFailure) {
+        // Only this container is copied, or many small ones would take quadratic time.
+        let unsorted: [UInt8] = Array(bytes[start...])
+        var reader: ByteReader = ByteReader(unsorted)
+        let head: CBOR.Head = try reader.readHead()
+        let first: Int = reader.position
+        var entries: [SortEntry] = []
+        let count: Int = Int(head.argument) / (head.major == .map ? 1 : stride)
+        entries.reserveCapacity(count)
+        for _ in 0..<count {
+            let offset: Int = reader.position
+            try reader.skipItems(head.major == .map ? 2 : stride)
+            let end: Int = reader.position
+            func word(at index: Int) -> UInt64 {
+                (index..<index + 8).reduce(0) { $0 << 8 | UInt64($1 < end ? unsorted[$1] : 0) }
+            }
+            entries.append(
+                SortEntry(prefix: (word(at: offset), word(at: offset + 8)), range: offset..<end))
+        }
+        try reader.finish()
+        unsafe unsorted.withUnsafeBytes { source in
+            entries.sort {
+                unsafe $0.prefix != $1.prefix
+                    ? $0.prefix < $1.prefix
+                    : source[$0.range].lexicographicallyPrecedes(source[$1.range])
+            }
+            unsafe bytes.withUnsafeMutableBytes { target in
+                var next: Int = start + first
+                for entry in entries {
+                    unsafe UnsafeMutableRawBufferPointer(rebasing: target[next...]).copyMemory(
+                        from: UnsafeRawBufferPointer(rebasing: source[entry.range]))
+                    next += entry.range.count
+                }
+            }
+        }
+    }
+}
