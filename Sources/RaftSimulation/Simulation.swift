@@ -161,6 +161,9 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
         cluster.run(for: profile.duration)
         cluster.settle(within: profile.settlingTime)
         cluster.audit()
+        if let cause = cluster.machines.lifeCycleFailure {
+            cluster.group.docket.replace(with: cause)
+        }
     }
 }
 

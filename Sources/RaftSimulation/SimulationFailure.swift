@@ -56,7 +56,9 @@ public struct SimulationFailure: Error, Hashable, CustomStringConvertible {
             ("command", diagnosis?.command), ("found", found), ("expected", expected),
             ("evidence", diagnosis?.evidence), ("cause", diagnosis?.cause), ("fix", diagnosis?.fix),
         ]
-        return rows.compactMap { label, text in text.map { (label, $0) } }
+        return rows.compactMap { label, text in
+            text.flatMap { $0.isEmpty && label == "evidence" ? nil : (label, $0) }
+        }
     }
 
     private static let indent = 12

@@ -71,6 +71,9 @@ public struct KVStore: StateMachine, ~Copyable {
         StoreFeature.supportedVersions
     }
 
+    /// Long commands pause by themselves.
+    public static var applyScheduling: ApplyScheduling { .stepped }
+
     /// Creates an empty store.
     public init(_: Void = ()) {
         let databases: Databases = Databases()

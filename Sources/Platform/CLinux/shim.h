@@ -7,6 +7,7 @@
 #define CLINUX_SHIM_H
 
 #include <errno.h>
+#include <execinfo.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>

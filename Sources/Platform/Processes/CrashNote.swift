@@ -57,7 +57,7 @@ public final class CrashNote: @unchecked Sendable {
             let next: CrashNote? = first.load(ordering: .acquiring)?.takeUnretainedValue()
             guard let note = CrashNote(next: next) else { return nil }
             first.store(.passRetained(note), ordering: .releasing)
-            if next == nil { FaultHandler.install() }
+            FaultHandler.install()
             return note
         }
         guard let note else { return nil }
@@ -87,6 +87,12 @@ public final class CrashNote: @unchecked Sendable {
         while true { pause() }
     }
 
+    /// Call it after changing a word outside ``enter()``. It does not return if a crash may have written the old value.
+    package func confirm() {
+        atomicMemoryFence(ordering: .sequentiallyConsistent)
+        while Self.isCrashing.load(ordering: .sequentiallyConsistent) { pause() }
+    }
+
     /// Ends what ``enter()`` began.
     public func leave() { thread.store(0, ordering: .releasing) }
 
@@ -100,7 +106,9 @@ public final class CrashNote: @unchecked Sendable {
     }
 
     /// Writes all notes. It runs in a signal handler, so it neither allocates nor takes locks.
-    static func writeAll(blaming reason: Reason) {
+    /// - Returns: Whether one belongs to the calling thread.
+    static func writeAll(blaming reason: Reason) -> Bool {
+        var isBlamed: Bool = false
         isCrashing.store(true, ordering: .sequentiallyConsistent)
         // Other threads get half a second to finish their work or to crash too, which makes their notes exact.
         var millisecondsLeft: Int = 500
@@ -112,6 +120,7 @@ public final class CrashNote: @unchecked Sendable {
                 let thread: UInt = note.thread.load(ordering: .sequentiallyConsistent)
                 if thread == pthread_self() {
                     _ = note.write(reason)
+                    isBlamed = true
                     note.leave()
                 } else if thread == 0 || millisecondsLeft == 0 {
                     _ = note.write(thread == 0 ? .idle : .interrupted)
@@ -123,6 +132,7 @@ public final class CrashNote: @unchecked Sendable {
             millisecondsLeft -= 1
             if isWaiting { _ = poll(nil, 0, 1) }
         }
+        return isBlamed
     }
 
     /// Writes the note unless that has been done, and then returns its file.

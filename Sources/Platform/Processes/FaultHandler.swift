@@ -24,8 +24,16 @@ enum FaultHandler {
         return key
     }()
 
-    /// Installs the handler. Call it once.
-    static func install() {
+    /// Set once, by ``install()``.
+    nonisolated(unsafe) private static var usesQuickBacktrace: Bool = false
+
+    private static let installation: Void = replaceActions()
+
+    /// Installs the handler, unless that has been done.
+    static func install() { installation }
+
+    private static func replaceActions() {
+        _ = CrashNotice.key
         var action: sigaction = sigaction()
         action.sa_flags = SA_SIGINFO | SA_ONSTACK
         action.__sigaction_handler.sa_sigaction = { number, info, _ in
@@ -34,6 +42,7 @@ enum FaultHandler {
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGFPE, SIGSEGV] {
             sigaction(number, &action, previous + Int(number))
         }
+        usesQuickBacktrace = QuickBacktrace.replaces(previous[Int(SIGILL)])
     }
 
     /// Gives the calling thread a signal stack, so that the handler also runs after a stack overflow.
@@ -52,7 +61,13 @@ enum FaultHandler {
         let wasSent: Bool = info.si_code <= 0
         // A signal from another process, such as a watchdog's, says nothing about the code that was running.
         if !wasSent || info._sifields._kill.si_pid == getpid() {
-            CrashNote.writeAll(blaming: lacksMemory ? .outOfMemory : .trapped)
+            let isInCommand: Bool = CrashNote.writeAll(
+                blaming: lacksMemory ? .outOfMemory : .trapped)
+            CrashNotice.deliverCurrent()
+            if isInCommand, usesQuickBacktrace {
+                QuickBacktrace.print()
+                previous[Int(number)] = sigaction()
+            }
         }
         sigaction(number, previous + Int(number), nil)
         // After any other fault, returning runs the faulty instruction again.

@@ -13,6 +13,12 @@ public enum SystemClock {
         return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
     }
 
+    /// A monotonic clock that moves every few milliseconds, and costs a fifth as much (`CLOCK_MONOTONIC_COARSE`).
+    package static func coarseNanoseconds() -> UInt64 {
+        let time: timespec = read(CLOCK_MONOTONIC_COARSE)
+        return UInt64(time.tv_sec) &* 1_000_000_000 &+ UInt64(time.tv_nsec)
+    }
+
     /// Milliseconds since 1970-01-01 UTC; may step in either direction (`CLOCK_REALTIME`).
     public static func wallMilliseconds() -> Int64 {
         let time = read(CLOCK_REALTIME)

@@ -40,9 +40,9 @@ extension Bootstrap {
             "member \(peer) already belongs to cluster \(cluster), but this member's data directory "
                 + (backup == nil
                     ? "is empty. A member that has lost its data cannot reuse its id \(member), because it "
-                        + "could vote twice. Start kvd with --join instead of --id to replace it "
-                        + "(TCPTransport.join in the library). If a majority of the members have lost "
-                        + "their data, run kvd recover on member \(peer) (DisasterRecovery in the library). "
+                        + "could vote twice. Start with TCPTransport.join instead of an id to replace it."
+                        + " If a majority of the members have lost "
+                        + "their data, run DisasterRecovery on member \(peer). "
                         + "To start a new cluster, stop all members of the old one first"
                     : "was restored from a backup to start a new cluster. Restore the same backup into an "
                         + "empty directory for member \(peer) too"))

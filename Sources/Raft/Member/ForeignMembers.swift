@@ -60,7 +60,7 @@ package struct ForeignMembers: Sendable {
             .foreignCluster,
             "the data directory \(location) was empty, but member \(member) already exists: "
                 + "\(Self.describe(foreign)). If its data was lost, add it as a new member at the same "
-                + "address (start kvd with --join instead of --id, or call RaftNode.changeMembers)")
+                + "address (start with TCPTransport.join instead of an id)")
     }
 
     /// `members 2, 3 belong to cluster …`, those of one cluster together.

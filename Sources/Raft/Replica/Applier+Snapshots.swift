@@ -106,7 +106,7 @@ extension Applier where Machine: ~Copyable {
 
     private mutating func beginCapture() {
         var capturing = Capturing()
-        savedSessions.write(to: &capturing.written)
+        metadata.write(to: &capturing.written)
         capturing.preamble = capturing.written.bytes.count
         let isIncremental: Bool = machine.beginCapture()
         values?.beginSnapshot(isIncremental: isIncremental)
@@ -141,7 +141,7 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
 
     init(_ applier: consuming Applier<Machine>) {
         deadline = applier.standby.isStandby ? nil : applier.machine.nextDeadline
-        skipped = applier.sessions.skipped
+        skipped = applier.skipped
         self.applier = consume applier
     }
 
@@ -179,7 +179,7 @@ extension Applier where Machine: ~Copyable {
         _ environment: Machine.Environment, sessions limits: SessionLimits
     ) throws(DecodingFailure) -> Applier {
         var writer = ByteWriter()
-        savedSessions.write(to: &writer)
+        metadata.write(to: &writer)
         Machine.write(machine.capture(), to: &writer)
         if let failure = writer.failure {
             throw DecodingFailure(
@@ -193,7 +193,7 @@ extension Applier where Machine: ~Copyable {
         from body: [UInt8], _ environment: Machine.Environment, sessions limits: SessionLimits
     ) throws(DecodingFailure) -> Applier {
         var reader = ByteReader(body)
-        let table = try SessionTable(from: &reader, limits)
+        let table = try ReplicatedMetadata(from: &reader, limits)
         let machine = try Machine(restoring: &reader, environment)
         try reader.finish()
         var copy = Applier(machine, table, abilities: abilities, steps: steps)
@@ -207,9 +207,10 @@ extension Applier where Machine: ~Copyable {
     /// Creates the machine as a snapshot has it.
     /// - Throws: `undecodableEntry` if this program cannot read it, `unsupportedMachineVersion` if it cannot run the
     ///   version that is in force there, `logDamaged` or `inputOutput` if the file has become unreadable.
-    private static func restore(
+    static func restore(
         _ saved: SavedState, _ environment: Machine.Environment, sessions: SessionLimits,
-        abilities: Abilities, steps: Int, values directory: ValueDirectory?
+        abilities: Abilities, steps: Int, values directory: ValueDirectory?,
+        durableDirectory: String? = nil
     ) throws(RaftError) -> Applier {
         let origin = saved.origin
         guard abilities.include(origin.versions) else {
@@ -226,7 +227,11 @@ extension Applier where Machine: ~Copyable {
         do throws(DecodingFailure) {
             applier = try load(
                 (values == nil ? nil : saved.local?.body) ?? saved.body, environment,
-                sessions: sessions, abilities: abilities, steps: steps, values: values)
+                sessions: sessions, abilities: abilities, steps: steps, values: values,
+                location: durableDirectory.map {
+                    DurableLocation(
+                        dataDirectory: $0, cluster: saved.cluster, snapshot: origin.last.index)
+                })
         } catch {
             throw saved.failure ?? values?.files.failure
                 ?? RaftError(
@@ -236,7 +241,9 @@ extension Applier where Machine: ~Copyable {
         }
         // Not every read can throw, so the machine may have been built from bytes that could not be read.
         values?.endRestoring()
-        if let failure = saved.failure ?? values?.files.failure { throw failure }
+        if let failure = saved.failure ?? values?.files.failure ?? applier.durable?.failure {
+            throw failure
+        }
         applier.values = values
         applier.begin(restored: origin)
         return applier
@@ -245,15 +252,20 @@ extension Applier where Machine: ~Copyable {
     /// Builds the sessions and the machine, without holding the snapshot in memory beside them.
     private static func load(
         _ state: StoredState, _ environment: Machine.Environment, sessions limits: SessionLimits,
-        abilities: Abilities, steps: Int, values: ValueService?
+        abilities: Abilities, steps: Int, values: ValueService?, location: DurableLocation?
     ) throws(DecodingFailure) -> Applier {
         func decode(_ reader: consuming ByteReader) throws(DecodingFailure) -> Applier {
-            let table = try SessionTable(from: &reader, limits)
+            let table = try ReplicatedMetadata(from: &reader, limits)
             if let values, let tiering = Machine._tiering {
                 let machine = try tiering.restore(
                     &reader, !values.needsManifest, values.files, environment)
                 try reader.finish()
                 return Applier(machine, table, abilities: abilities, steps: steps)
+            }
+            if let location, let durable = Machine._durable {
+                return Applier(
+                    try durable.restore(&reader, location, environment), table,
+                    abilities: abilities, steps: steps)
             }
             guard let disk = Machine._disk else {
                 let machine = try Machine(restoring: &reader, environment)
@@ -283,5 +295,7 @@ extension Applier where Machine: ~Copyable {
     }
 
     /// Why some of the state could not be read where it lies.
-    package var stateFailure: RaftError? { stored?.failure ?? values?.files.failure }
+    package var stateFailure: RaftError? {
+        stored?.failure ?? values?.files.failure ?? durable?.failure
+    }
 }

@@ -7,7 +7,9 @@
 package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// What clients have had carried out.
     package var sessions: SessionTable { holder.table }
-    let holder: SessionHolder
+    /// See ``ReplicatedMetadata/skipped``.
+    package var skipped: [CommandPosition] { holder.skipped }
+    let holder: ApplierState
     /// What is in force.
     package internal(set) var versions = Versions()
     /// What this program can run.
@@ -41,6 +43,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     let tiering = Machine._tiering
     /// nil unless the machine has value files.
     var values: ValueService?
+    /// nil unless the state machine is ``Durable``.
+    let durable: (any DurableControl)?
     /// nil unless another member waits for a value.
     var donor: ValueDonor?
 
@@ -85,7 +89,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256,
         values directory: ValueDirectory? = nil
     ) {
-        let table: SessionTable = SessionTable(sessions)
+        let table: ReplicatedMetadata = ReplicatedMetadata(sessions: SessionTable(sessions))
         guard let tiering = Machine._tiering, let directory, let options = directory.options else {
             self.init(Machine(environment), table, abilities: abilities, steps: steps)
             return
@@ -98,26 +102,19 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     }
 
     init(
-        _ machine: consuming Machine, _ sessions: SessionTable, abilities: Abilities, steps: Int
+        _ machine: consuming Machine, _ metadata: ReplicatedMetadata, abilities: Abilities,
+        steps: Int
     ) {
+        durable = Machine._durable?.control(machine)
         self.machine = machine
-        holder = SessionHolder(sessions)
+        holder = ApplierState(metadata)
         self.abilities = abilities
         self.steps = steps
     }
 
     /// Whether bytes can be applied as a command.
     package static var commandCheck: CommandCheck {
-        { bytes, keepsOutput in
-            var reader = bytes
-            do throws(DecodingFailure) {
-                let command = try Machine.readCommand(from: &reader)
-                return reader.remaining == 0 && (!keepsOutput || Machine.mayBeRepeated(command))
-                    && Machine.requiredVersion(of: command) <= Machine.machineVersions.upperBound
-            } catch {
-                return false
-            }
-        }
+        { Machine.canApply($0, keepsOutput: $1) }
     }
 
     /// Puts in force what holds where the group begins; before the first entry.
@@ -137,34 +134,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         versions = origin.versions
         index = origin.last.index
         now = origin.time
-        guard holder.table.standby.isStandby else { return }
-        Machine._standby?.restore(&machine, exchange(&holder.table.standby.localState, with: []))
-    }
-
-    /// A hash of all that is replicated: the machine's state, the version, and the sessions; nil if the machine has
-    /// none at hand, or stands between two entries.
-    package var stateHash: UInt64? {
-        guard !isHalfway, let hash = machine.stateHash else { return nil }
-        return SessionDigest(
-            hash, holder.hash(),
-            UInt64(versions.framework) << 32 | UInt64(versions.machine.rawValue)
-        ).value
-    }
-
-    /// What tells the state from others, between two entries.
-    /// - Parameter mayTakeLong: Whether the machine may be frozen and written for it, if it has no hash at hand.
-    package mutating func digest(mayTakeLong: Bool) -> StateDigest? {
-        if let hash = stateHash { return .hash(hash) }
-        guard mayTakeLong, !isHalfway, disk == nil, values == nil else { return nil }
-        let frozen = machine.capture()
-        let (sessions, versions) = (holder.hash(), versions)
-        return .frozen {
-            var writer = ByteWriter()
-            Machine.write(frozen, to: &writer)
-            versions.write(to: &writer)
-            let state = unsafe writer.bytes.withUnsafeBytes { unsafe SessionDigest($0).value }
-            return SessionDigest(sessions, state).value
-        }
+        guard holder.standby.isStandby else { return }
+        Machine._standby?.restore(&machine, exchange(&holder.standby.localState, with: []))
     }
 
     /// Applies the next entry, or begins to.
@@ -181,7 +152,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     ) throws(RaftError) -> Applied? {
         precondition(entry.index == index.next, "entry \(entry.index) after \(index)")
         precondition(!isHalfway, "entry \(entry.index) is begun already")
-        guard !holder.table.standby.isStandby, entry.standbyAction == nil else {
+        guard !holder.standby.isStandby, entry.standbyAction == nil else {
             return try StandbyApplier(entry, holder).begin(&self, awaiting: stream)
         }
         return try execute(entry, awaiting: stream, precautions)
@@ -206,7 +177,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         let risen = try risenVersions(entry)
         holder.table.begin(entry.kind, at: entry.time)
         if let precautions {
-            holder.table.skipped += precautions.skipped.sorted().map {
+            holder.skipped += precautions.skipped.sorted().map {
                 CommandPosition(index: entry.index, offset: $0)
             }
         }
@@ -274,12 +245,12 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return CommandPosition(index: begun.entry.index, offset: offset)
     }
 
-    /// Adds a command of the entry in progress to ``SessionTable/skipped``.
-    mutating func noteSkip(of command: CommandPosition) { holder.table.skipped.append(command) }
+    /// Adds a command of the entry in progress to ``ReplicatedMetadata/skipped``.
+    mutating func noteSkip(of command: CommandPosition) { holder.skipped.append(command) }
 
-    /// Removes a command from ``SessionTable/skipped``.
+    /// Removes a command from ``ReplicatedMetadata/skipped``.
     package mutating func forgetSkip(of command: CommandPosition) {
-        holder.table.skipped.removeAll { $0 == command }
+        holder.skipped.removeAll { $0 == command }
     }
 
     /// Does some of what no command waits for.
@@ -301,7 +272,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         if batch.skipped != nil { skipCommands(of: &batch) }
         if batch.begun == nil { cursor?.move(to: .max) }
         swap(&batch.streams, &holder.table.streams)
-        if let failure = batch.failure { throw Self.undecodable(entry, "\(failure)") }
+        if let failure = batch.failure {
+            throw durable?.failure ?? Self.undecodable(entry, "\(failure)")
+        }
         values?.files.failedValue?.requiredBy = entry.index
         // The commands behind one that waits for the disk are likely to wait too. During a repair, their values would be
         // loaded and evicted over and over.
@@ -351,7 +324,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         if let state = awaited.take() { rest(on: state) }
         return Applied(
             outputs: outputs, lastSequence: lastSequence, hasSessions: hasSessions,
-            deadline: holder.table.standby.isStandby ? nil : machine.nextDeadline,
+            deadline: holder.standby.isStandby ? nil : machine.nextDeadline,
             version: versions.machine, wantsSnapshot: disk?.wantsSnapshot(machine) ?? false,
             recorded: recorded)
     }
@@ -384,11 +357,4 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             "committed entry \(entry.index) of term \(entry.term) cannot be applied: \(why); "
                 + "run the version of this program that wrote it, or a newer one")
     }
-}
-
-/// What tells a state from others.
-package enum StateDigest: Sendable {
-    case hash(UInt64)
-    /// Not worked out yet, as it takes long.
-    case frozen(@Sendable () -> UInt64)
 }

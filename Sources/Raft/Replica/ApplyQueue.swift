@@ -18,6 +18,8 @@ struct ApplyQueue: Sendable {
     private(set) var machineDeadline: ClusterTime?
     /// True while reads and new snapshots wait for the state machine, see ``Replica/holdReads()``.
     var holdsReads: Bool = false
+    /// True while a blocking state machine is so far behind that the leader accepts no commands.
+    var isBackedUp: Bool = false
     /// True once an entry that installs a standby's copy has been handed out. The later entries are for the new state.
     var awaitsCopy: Bool = false
     /// The last entry that was handed out.

@@ -69,8 +69,19 @@ extension Replica {
     private var hasRoom: Bool {
         let done = min(applyQueue.applied, core.durability.durableIndex)
         // What is not even in memory any more is a backlog of unknown size, and a large one.
-        return done.next >= core.sizes.first
+        return !applyQueue.isBackedUp && done.next >= core.sizes.first
             && core.sizes.byteCount(after: done) < options.unappliedBytes
+    }
+
+    /// Whether commands of this size would go to the leader in this iteration, so that no caller could withdraw one.
+    @inline(never)
+    mutating func sendsAtOnce(byteCount: Int) -> Bool {
+        !gating.isHalted && !outbox.hasQueued && outbox.maySend(in: core.term)
+            && (core.role == .leader ? core.mayAppend && hasRoom : core.leader != nil)
+            && outbox.byteCount + byteCount
+                <= min(
+                    options.outboxBytes, options.forwardBytes, options.unappliedBytes,
+                    options.commandBytes)
     }
 
     private mutating func appendCommands(at now: Moment) {

@@ -246,7 +246,8 @@ extension Replica {
         case .snapshotRequest(let request):
             dismissIfRemoved(frame.peer, at: now)
             receive(request, from: frame.peer, at: now)
-        case .stateMark(let mark): marks.heard(mark, from: frame.peer, among: core.configuration)
+        case .stateMark(let mark):
+            marks.heard(translate(mark), from: frame.peer, among: core.configuration)
         case .membership(let message): receive(message, from: frame.peer, at: now)
         }
         if snapshots.sender.tracksContact { resumeSnapshot(to: frame.peer, at: now) }

@@ -194,7 +194,16 @@ extension Replica {
         // Whoever reads old entries has nothing to say that is news to anybody.
         guard followsLeader else { return }
         for peer in core.configuration.members where peer.id != member {
-            send(.stateMark(mark), to: peer.id, at: now)
+            send(.stateMark(translate(mark)), to: peer.id, at: now)
         }
+    }
+
+    /// Converts a checksum to or from its form in a message.
+    ///
+    /// One that omits cached replies has a high bit set in its index. So it never matches one of release 0.3.0, which covers them.
+    func translate(_ mark: StateMark) -> StateMark {
+        guard !containment.inspector.comparesReplies else { return mark }
+        return StateMark(
+            index: LogIndex(mark.index.rawValue ^ (endOfCounting / 2)), hash: mark.hash)
     }
 }

@@ -52,6 +52,23 @@ final class LogLane: Sendable {
                 pool: pools.log, capacity: 1 << 16, offload: { pools.offload($0) }, body: body)
             worker = pooled
             enqueue = { pooled.submit($0) }
+        } else if fileSystem is InMemoryFileSystem {
+            // Such a write never waits, so it needs the thread only to stay behind other jobs.
+            let queuedCount: Locked<Int> = Locked(0)
+            let own: Worker<Job> = Worker(name: "raft-log", capacity: 1 << 16) { batch in
+                body(&batch)
+                queuedCount.withLock { $0 -= batch.count }
+            }
+            worker = own
+            enqueue = { job in
+                guard case .perform = job, queuedCount.withLock({ $0 == 0 }) else {
+                    queuedCount.withLock { $0 += 1 }
+                    return own.submit(job)
+                }
+                var batch: [Job] = [job]
+                body(&batch)
+                return true
+            }
         } else {
             let own: Worker<Job> = Worker(name: "raft-log", capacity: 1 << 16, body: body)
             worker = own

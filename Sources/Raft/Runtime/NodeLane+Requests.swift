@@ -16,11 +16,12 @@ extension NodeLane where Machine: ~Copyable {
                 guard let recorder, !member.isEnding else { break }
                 member.inspector = recorder.watching(member.inspector)
                 containment.recorder = recorder
-            case .values(let done): applier.finish(done, at: now)
+            case .values(let done): if lifecycle.isLoaded { applier.finish(done, at: now) }
             case .reader(.snapshotLent(let bytes)):
                 disk.finishSnapshotRead(bytes, isServing: member.takesPart)
             case .reader(let done):
                 member.take(done, at: now)
+                if !waitingShipments.isEmpty { retryShipments(at: now) }
                 if case .snapshotDamaged = done {
                     disk.finishSnapshotRead(nil, isServing: member.takesPart)
                 }
@@ -55,10 +56,11 @@ extension NodeLane where Machine: ~Copyable {
         case .withdrawRead(let call): withdrawRead(call)
         case .status(let body):
             // What is told of the state has to be that of an index.
-            if applier.isHalfway { observers.deferStatus(body) } else { body(status(at: now)) }
+            if isHalfway { observers.deferStatus(body) } else { body(status(at: now)) }
         case .watch(let watcher):
             observers.add(watcher)
-            if !applier.isHalfway { look(watcher.body) }
+            guard lifecycle.isLoaded, !isHalfway else { break }
+            if let blocking { blocking.show(to: watcher.body) } else { look(watcher.body) }
         case .unwatch(let id): observers.removeWatcher(id)
         case .recordCommands: if lifecycle.startRecording() { restartHistory() }
         case .skipCommand(let position, let completion):
@@ -70,8 +72,9 @@ extension NodeLane where Machine: ~Copyable {
         case .scrub: member.requestScrub()
         case .ship(let request, let completion): ship(request, completion, at: now)
         case .step(let step, let count):
-            if member.takesPart {
-                member.replica?.append(step, after: count, to: applier.standby, at: now)
+            if member.takesPart, lifecycle.isLoaded {
+                let state: StandbyState = standby
+                member.replica?.append(step, after: count, to: state, at: now)
             }
         case .readSnapshot(let read): disk.submit(read, isServing: member.takesPart)
         case .transfer(let successor, let completion):
@@ -79,6 +82,27 @@ extension NodeLane where Machine: ~Copyable {
         case .changeMembers(let changes, let expected, let completion):
             changeMembers(changes, after: expected, completion, at: now)
         }
+    }
+
+    /// Proposes the commands of `await propose` as one batch, if none of them will have to be withdrawn.
+    @inline(never)
+    func proposeCalls(at now: Moment) {
+        let (calls, byteCount): ([CommandCall], Int) = commands.removeTaken()
+        guard member.isReady, member.replica?.sendsAtOnce(byteCount: byteCount) == true else {
+            for call in calls where !call.isFinished {
+                let request: Request = .submit(call.batch, Patience(call: call)) {
+                    $0.deliver(to: [call])
+                }
+                if member.hasYetToServe { keep(request, at: now) } else { take(request, at: now) }
+            }
+            return
+        }
+        var batch: ProposalBatch = ProposalBatch(
+            chunkBytes: min(128 << 10, member.configuration.options.entryBytes))
+        batch.reserveCapacity(byteCount)
+        let sent: [CommandCall] = calls.filter { $0.markSent() }
+        for call in sent { call.append(to: &batch) }
+        if !sent.isEmpty { submit(batch, Patience(), { $0.deliver(to: sent) }, at: now) }
     }
 
     /// Lets a request wait until the node has known a leader, if it needs one.

@@ -31,7 +31,7 @@ extension NodeLane where Machine: ~Copyable {
             }
             begin(origin, state)
         case .discardState: discardState()
-        case .rest(let state): applier.rest(on: state)
+        case .rest(let state): rest(on: state)
         case .tell(let event): observe(event)
         case .report(let health):
             if let cluster = member.replica?.identity.cluster {
@@ -39,7 +39,9 @@ extension NodeLane where Machine: ~Copyable {
             }
             healthObserver.withLock { $0 }?(health)
         case .correctClock:
-            if !applier.sessions.hasClients(at: clusterTime) {
+            if lifecycle.isLoaded,
+                !(blocking?.summary.hasSessions ?? applier.sessions.hasClients(at: clusterTime))
+            {
                 member.replica?.correctClock(sparingTimers: true, at: now)
             }
         case .carryOut(let output): carryOut(output)
@@ -55,6 +57,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func startTransport(_ introduction: Introduction, _ peers: [Peer]) {
+        (transport as? any DirectTransport)?.deliverOnSendingThread()
         do throws(RaftError) {
             try transport.start(as: introduction, peers: peers) { events in
                 if self.inbox.add(events) { self.wake() }
@@ -62,52 +65,6 @@ extension NodeLane where Machine: ~Copyable {
         } catch {
             member.couldNotStartTransport(error)
         }
-    }
-
-    /// Frees the state machine before another one is loaded.
-    private func discardState() {
-        applying.removeAll()
-        while let reader = readers.dequeue() { reader.failure(.unavailable) }
-        capturePace.reset()
-        lifecycle.discard(at: applier.index)
-        containment.recorder?.move(to: nil)
-        applier = Applier(environment)
-        // The log thread builds the next state, and the allocator would not give it this thread's free memory.
-        ProcessMemory.giveBack()
-    }
-
-    /// Begins to take part, or begins again after ``discardState()``.
-    private func begin(_ origin: Origin, _ state: (any RestoredState)?) {
-        lifecycle.beginLoading()
-        if let state = state as? Restored<Machine> {
-            applier = state.take()
-        } else {
-            if disk.valueDirectory.options != nil {
-                applier = Applier(environment, values: disk.valueDirectory)
-            }
-            do throws(RaftError) { try applier.begin(at: origin) } catch {
-                return member.fail(error)
-            }
-        }
-        lifecycle.finishLoading(
-            at: applier.index, hasValueFiles: applier.hasValueFiles, isOnDisk: applier.disk != nil)
-        applier.cursor = containment.recorder?.cursor
-        containment.recorder?.reached(applier.index)
-        restartHistory()
-        if let notify = observers.notify { look(notify) }
-    }
-
-    /// Records commands from the next entry that begins, if recording is on and a state machine is loaded.
-    func restartHistory() {
-        let index: LogIndex = applier.isHalfway ? applier.index.next : applier.index
-        guard let reason = lifecycle.historyGap(through: index) else { return }
-        applier.recordsCommands = true
-        history.restart(after: index, because: reason)
-    }
-
-    /// Shows the state to somebody who watches it.
-    func look(_ body: RaftNode<Machine>.ReadBody) {
-        body(applier.machine, ReadContext(appliedIndex: applier.index, now: applier.now))
     }
 
     private func submit(_ job: LogWriter.Job) {
@@ -124,6 +81,7 @@ extension NodeLane where Machine: ~Copyable {
 
     private func carryOut(_ output: ReplicaOutput) {
         if !output.containment.isEmpty { containment.perform(output.containment) }
+        timer?.heartbeats.note(output)
         // Frames first: the way to a follower's disk is longer than that to the own.
         if !output.frames.isEmpty { transport.send(output.frames) }
         for job in output.logJobs {
@@ -179,6 +137,7 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Lets somebody read the state, or wait behind those who read it in parts.
     func answer(_ reader: Reader) {
+        if isBlocking { return blocking?.add(reader) ?? () }
         if !readers.holdsState, reads(reader) { return }
         readers.enqueue(reader)
         member.replica?.holdReads()
@@ -201,15 +160,20 @@ extension NodeLane where Machine: ~Copyable {
         return false
     }
 
+    @inline(__always)
+    func takeCommitted() -> [LogEntry] {
+        let (entries, reads) = member.takeCommitted()
+        for read in reads { submit(read) }
+        return entries
+    }
+
     /// Applies committed entries, for as long as one turn should.
     /// - Returns: Whether there were any.
     func applySlice(at now: Moment) -> Bool {
         guard !waitsForValues else { return false }
         if applying.isEmpty {
             guard member.hasBacklog() else { return false }
-            let (entries, reads) = member.takeCommitted()
-            for read in reads { submit(read) }
-            applying.append(contentsOf: entries)
+            applying.append(contentsOf: takeCommitted())
         }
         guard !applying.isEmpty else { return false }
         guard member.takesPart, let stream = member.replica?.stream else {
@@ -221,6 +185,8 @@ extension NodeLane where Machine: ~Copyable {
         let recorder: CrashRecorder? = containment.recorder
         recorder?.enter()
         defer { recorder?.leave() }
+        timer?.begin(at: start)
+        defer { timer?.heartbeats.endSlice() }
         repeat {
             do throws(RaftError) {
                 try applyNext(awaiting: stream, recorder, at: now)
@@ -242,7 +208,8 @@ extension NodeLane where Machine: ~Copyable {
     var waitsForValues: Bool { lifecycle.hasValueFiles && applier.waitsForValues }
 
     /// Evicts and compacts values, and starts the disk work that they need.
-    func serveValues(at now: Moment) -> ValueWork {
+    func serveValues(at now: Moment) -> ValueWork? {
+        guard lifecycle.isLoaded else { return nil }
         if waitsForValues { member.replica?.awaitValues(at: moment) }
         let work: ValueWork = applier.serveValues(
             of: &member, isBeingRead: readers.holdsState, at: now)
@@ -316,6 +283,10 @@ extension NodeLane where Machine: ~Copyable {
 
     @inline(never)
     private func capture(_ need: Replica.SnapshotNeed, at now: Moment) -> MonotonicTime? {
+        guard lifecycle.isLoaded else {
+            capturePace.stop()
+            return nil
+        }
         var end = monotonicTime
         if need == .part {
             let isUrgent = applier.machine.isCaptureUrgent || member.isShortOfRoom
@@ -350,7 +321,7 @@ extension NodeLane where Machine: ~Copyable {
     /// Until when at most applying waits for the log or a capture; nil if it does not. Never within an entry: nobody could read.
     func applyingWaits(at now: Moment) -> MonotonicTime? {
         if let end = precedence.end { return end }
-        guard capturePace.isCapturing, !applier.isHalfway else { return nil }
+        guard capturePace.isCapturing, lifecycle.isLoaded, !applier.isHalfway else { return nil }
         return capturePace.holdsCommands(
             at: now.monotonic, isUrgent: applier.machine.isCaptureUrgent)
     }
@@ -368,6 +339,13 @@ extension NodeLane where Machine: ~Copyable {
         noteStatus(at: now)
         containment.recorder = nil
         guard disk.isStarted else { return member.closed(because: nil) }
+        guard let blocking else { return stopDisk() }
+        // The state machine closes its files while the directory is still locked.
+        blocking.abandon(because: .stopped)
+        blocking.thread.stop { self.loop.perform { self.stopDisk() } }
+    }
+
+    private func stopDisk() {
         disk.stop { [loop] failure in
             loop.perform {
                 self.member.closed(because: failure)

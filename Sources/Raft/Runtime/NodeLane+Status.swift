@@ -5,10 +5,13 @@ internal import SwiftRaftPlatform
 // What a node says of itself.
 extension NodeLane where Machine: ~Copyable {
     func status(at now: Moment) -> NodeStatus {
-        var status = member.status(
-            appliedIndex: lifecycle.discardedIndex ?? applier.index,
-            stateHash: lifecycle.discardedIndex == nil && !applier.isHalfway
-                ? applier.stateHash : nil, at: now)
+        var (index, hash): (LogIndex, UInt64?) = (lifecycle.discardedIndex ?? .zero, nil)
+        if let summary = blocking?.summary {
+            (index, hash) = (summary.index, summary.stateHash)
+        } else if lifecycle.isLoaded {
+            (index, hash) = (applier.index, applier.stateHash)
+        }
+        var status = member.status(appliedIndex: index, stateHash: hash, at: now)
         status.proposalTimes = proposalTimes.histogram
         status.logWriteTimes = disk.logWriteTimes
         status.turnTimes = turnTimes
@@ -20,6 +23,11 @@ extension NodeLane where Machine: ~Copyable {
     func noteStatus(at now: Moment) {
         let last = status(at: now)
         lastStatus.withLock { $0 = last }
+    }
+
+    var standby: StandbyState {
+        guard lifecycle.isLoaded else { return StandbyState() }
+        return blocking?.summary.standby ?? applier.standby
     }
 
     var clusterTime: ClusterTime { member.replica?.glanceAtClock(at: moment) ?? .zero }

@@ -57,13 +57,26 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     let disk: DiskWorkers
     var lostEntryMarker: LostEntryMarker
     let observe: @Sendable (NodeEvent) -> Void
-    let environment: Machine.Environment
 
     let inbox: NodeInbox<Request> = NodeInbox()
     var early = EarlyRequests<Request>()
 
     var member: Member
-    var applier: Applier<Machine>
+    let slot: MachineSlot<Machine>
+    /// With a ``blocking`` state machine, only its thread may use it.
+    @safe var applier: Applier<Machine> {
+        @inline(__always) unsafeAddress { unsafe UnsafePointer(slot.address) }
+        @inline(__always) unsafeMutableAddress { unsafe slot.address }
+    }
+    /// Set from the start on for ``ApplyScheduling/blocking``.
+    private(set) var blocking: BlockingDriver<Machine>?
+    let isBlocking: Bool = Machine.applyScheduling == .blocking
+    /// Set from the start on for ``ApplyScheduling/timed``.
+    private(set) var timer: SliceTimer?
+    let commands: CommandCalls = CommandCalls()
+    /// The requests for a snapshot that wait for the member's first one.
+    var waitingShipments:
+        [(request: ShippingRequest, completion: @Sendable (ShippingWork.Answer) -> Void)] = []
     var lifecycle: MachineLifecycle
     let containment: ContainmentDriver = ContainmentDriver()
     /// The recently executed commands. Consumers read it from any thread.
@@ -108,8 +121,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         lostEntryMarker = LostEntryMarker(in: fileSystem)
         let values: ValueDirectory = ValueDirectory(
             fileSystem, options: configuration.memoryBudget.map(ValueOptions.init))
-        applier = Applier(environment)
-        self.environment = environment
+        slot = MachineSlot(environment)
         history = CommandHistory(byteLimit: configuration.commandHistoryBytes)
         lifecycle = MachineLifecycle(recordsCommands: configuration.recordsCommandsFromStart)
         var configuration = configuration.fitting(fileSystem.space()?.capacity)
@@ -127,7 +139,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         let logOptions: WriteAheadLog.Options = WriteAheadLog.Options(configuration)
         disk = DiskWorkers(fileSystem, values: values, logOptions: logOptions, pools: diskPools)
         member = Member(
-            configuration, abilities: applier.abilities,
+            configuration, abilities: Abilities(machine: Machine.machineVersions),
             isCommand: Applier<Machine>.commandCheck, logOptions: logOptions,
             location: fileSystem.location, random: SplitMix64(seed: SystemRandom.uint64()),
             secret: SystemRandom.uint64())
@@ -144,6 +156,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     /// Tells whoever asked too late; from any thread.
     func refuseRequests() {
         for request in inbox.takeLateRequests() { refuse(request, .stopped, .stopped) }
+        commands.refuseAll()
     }
 
     func refuse(
@@ -186,9 +199,18 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             member.configuration, tag: UInt32(truncatingIfNeeded: SystemRandom.uint64()),
             inquire: { [transport] in transport.inquire(at: $0, about: $1) },
             announce: { [transport] in transport.announce($0) })
+        switch Machine.applyScheduling {
+        case .timed:
+            timer = SliceTimer(
+                HeartbeatRepeater(
+                    transport, interval: member.configuration.options.core.heartbeatInterval))
+        case .blocking: blocking = BlockingDriver(MachineThread(slot, disk.fileSystem))
+        case .stepped: break
+        }
         disk.startLog(
             member.configuration,
-            restore: Applier<Machine>.restoration(environment, values: disk.valueDirectory),
+            restore: blocking?.thread.restoration(disk.valueDirectory)
+                ?? Applier<Machine>.restoration(slot.environment, values: disk.valueDirectory),
             copyGuard: copyGuard
         ) { self.report($0) }
         carryOut(at: moment)
@@ -202,6 +224,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     func turn(now: UInt64) -> Turn {
         lastTurn = loop.turnCount
+        // Calls are taken first and proposed last, so that none overtakes a request that its task made before.
+        let hasCalls: Bool = commands.take()
         inbox.takeBatch()
         // The clocks are read when all is there that is answered by them: a lease that has ended since a read was asked
         // for, because the process stood still, must not count.
@@ -210,8 +234,10 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         // A state machine begins before anybody reads it.
         if member.hasActions { carryOut(at: now) }
         if inbox.hasRequests || early.hasKept || member.hasYetToServe { takeRequests(at: now) }
+        if hasCalls { proposeCalls(at: now) }
         member.endTurn(at: now)
         carryOut(at: now)
+        if isBlocking { return finishBlockingTurn(at: now) }
         precedence.decide(
             isAwaited: !pending.isEmpty || !readers.waiting.isEmpty, at: now.monotonic)
         // What was applied may have resolved commands and freed the way for others.
@@ -221,9 +247,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             member.endTurn(at: now)
             carryOut(at: now)
         }
-        if let recorder = containment.recorder, recorder.isMapped, member.isReady,
-            !applier.isHalfway
-        {
+        if let recorder = containment.recorder, recorder.isMapped, member.isReady, !isHalfway {
             recorder.unmap()
         }
         let nextCapture = capture(at: now)
@@ -248,9 +272,25 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 || valueWork?.hasMore == true)
     }
 
+    @inline(never)
+    private func finishBlockingTurn(at now: Moment) -> Turn {
+        member.damage.inbox.removeAll()
+        blocking?.proceed(for: self, at: now)
+        carryOut(at: now)
+        turnTimes.add(monotonicTime - now.monotonic)
+        var deadline: MonotonicTime? = member.nextDeadline(at: now)
+        if let first = early.deadline { deadline = min(deadline ?? first, first) }
+        return Turn(deadline: deadline?.nanoseconds)
+    }
+
+    /// Whether the event loop has applied a part of an entry.
+    var isHalfway: Bool { !isBlocking && lifecycle.isLoaded && applier.isHalfway }
+
     // Generic code looks up all its types on entry. So what an idle iteration skips must be a function that is not inlined.
     @inline(never)
-    private func freeDeferred() { lifecycle.mayHaveDeferredFrees = applier.clearLeftovers() }
+    private func freeDeferred() {
+        lifecycle.mayHaveDeferredFrees = lifecycle.isLoaded && applier.clearLeftovers()
+    }
 
     func ended(_ error: RaftError?) {
         loop.remove(self)
@@ -259,6 +299,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         refuseRequests()
         while let reader = readers.dequeue() { reader.failure(.stopped) }
         disk.failSnapshotReads()
+        retryShipments(at: moment)
+        timer?.heartbeats.stop()
         answerStatusRequests(lastStatus.withLock { $0 })
         for watcher in observers.takeWatchers() { watcher.onStop() }
         history.finish()

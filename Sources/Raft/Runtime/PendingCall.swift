@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftPlatform
+internal import Synchronization
 
 /// What a node's loop knows of a call that its caller may take back.
 protocol RevocableCall: AnyObject, Sendable {
@@ -11,80 +11,67 @@ protocol RevocableCall: AnyObject, Sendable {
     var number: UInt64? { get }
 }
 
-/// A caller that waits for one answer, from whoever is the first to have one. Thread-safe.
-final class PendingCall<Value: Sendable>: RevocableCall {
-    private enum State: Sendable {
-        /// The caller does not wait yet.
+/// Decides who ends an async call: the event loop, or a cancellation. It is not generic, because that would cost more than the call.
+@usableFromInline
+class PendingCall: RevocableCall, @unchecked Sendable {
+    private enum State: UInt8, AtomicRepresentable {
         case new
-        /// Nobody has taken the call up.
-        case waiting(CheckedContinuation<Value, Never>)
-        /// The loop has.
-        case begun(CheckedContinuation<Value, Never>, UInt64)
-        /// Answered before the caller waited.
-        case early(Value)
-        case answered
+        /// The caller waits, and the event loop has not taken the call.
+        case waiting
+        /// Only the event loop can withdraw it.
+        case begun
+        /// Nobody can withdraw it.
+        case sent
+        case finished
     }
 
-    private let state = Locked(State.new)
+    private let state: Atomic<State> = Atomic(.new)
+    /// Only the event loop uses it.
+    private var token: UInt64?
+    private var onCancel: (@Sendable (_ wasSent: Bool) -> Void)?
 
-    /// The caller waits from now on.
-    func arm(_ continuation: CheckedContinuation<Value, Never>) {
-        let early: Value? = state.withLock { state in
-            switch state {
-            case .new:
-                state = .waiting(continuation)
-                return nil
-            case .early(let value):
-                state = .answered
-                return value
-            case .waiting, .begun, .answered: preconditionFailure("armed twice")
-            }
-        }
-        if let early { continuation.resume(returning: early) }
+    @usableFromInline
+    init() {}
+
+    final var isFinished: Bool { state.load(ordering: .acquiring) == .finished }
+
+    final var number: UInt64? { isFinished ? nil : token }
+
+    private func change(_ old: State, to new: State) -> Bool {
+        state.compareExchange(expected: old, desired: new, ordering: .acquiringAndReleasing)
+            .exchanged
     }
 
-    func begin(as number: UInt64) -> Bool {
-        state.withLock { state in
-            guard case .waiting(let continuation) = state else { return false }
-            state = .begun(continuation, number)
-            return true
-        }
+    /// Call it once, when the caller begins to wait.
+    /// - Returns: False if the call was cancelled before, and has now ended.
+    final func arm(onCancel: @escaping @Sendable (_ wasSent: Bool) -> Void) -> Bool {
+        self.onCancel = onCancel
+        if change(.new, to: .waiting) { return true }
+        onCancel(false)
+        return false
     }
 
-    var number: UInt64? {
-        state.withLock { state in
-            guard case .begun(_, let number) = state else { return nil }
-            return number
-        }
+    final func begin(as number: UInt64) -> Bool {
+        token = number
+        return change(.waiting, to: .begun)
     }
 
-    /// Answers; does nothing if that has happened already.
-    func fulfil(_ value: Value) {
-        let continuation: CheckedContinuation<Value, Never>? = state.withLock { state in
-            switch state {
-            case .waiting(let continuation), .begun(let continuation, _):
-                state = .answered
-                return continuation
-            case .new, .early, .answered: return nil
-            }
-        }
-        continuation?.resume(returning: value)
+    /// - Returns: False if the call was cancelled before.
+    final func markSent() -> Bool { change(.waiting, to: .sent) }
+
+    /// Returns true, at most once, to whoever may resume the caller.
+    @usableFromInline
+    final func finish() -> Bool {
+        state.exchange(.finished, ordering: .acquiringAndReleasing) != .finished
     }
 
-    /// Takes the call back.
-    /// - Parameter value: The answer if the loop has not taken it up.
-    func revoke(_ value: Value) {
-        let continuation: CheckedContinuation<Value, Never>? = state.withLock { state in
-            switch state {
-            case .new:
-                state = .early(value)
-                return nil
-            case .waiting(let continuation):
-                state = .answered
-                return continuation
-            case .begun, .early, .answered: return nil
-            }
+    /// Ends the call, unless the event loop has to withdraw it.
+    final func cancel() {
+        if change(.new, to: .finished) { return }
+        if change(.waiting, to: .finished) {
+            onCancel?(false)
+        } else if change(.sent, to: .finished) {
+            onCancel?(true)
         }
-        continuation?.resume(returning: value)
     }
 }

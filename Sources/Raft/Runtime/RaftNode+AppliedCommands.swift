@@ -58,7 +58,7 @@ extension RaftNode where Machine: ~Copyable {
         // Requests are taken in order, so recording starts no later than the read is served.
         lane.request(.recordCommands)
         let (value, index) = try await read(consistency, timeout: timeout) { [lane] machine in
-            (body(machine), lane.applier.index)
+            (body(machine), lane.applier.durable?.replayEnd ?? lane.applier.index)
         }
         let position = CommandPosition(endOf: index)
         return (value, AppliedCommands(position: position, history: lane.history))

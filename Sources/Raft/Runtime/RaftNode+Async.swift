@@ -24,12 +24,11 @@ extension RaftNode where Machine: ~Copyable {
     /// - Complexity: One round trip from the leader to a majority and one disk sync on each of
     ///   those members, shared by all concurrent proposals. A follower adds one round trip to the
     ///   leader (§3.5, §10.2.1).
+    @inlinable
     public func propose(
         _ command: Machine.Command, timeout: Duration? = nil
     ) async throws(ProposalError) -> Applied<Machine.Output> {
-        var batch = ProposalBatch()
-        batch.append { Machine.write(command: command, to: &$0) }
-        return try await propose(batch, timeout)
+        try await propose(command, identity: nil, timeout)
     }
 
     /// Proposes a command in a client session (§6.3) and waits for its output.
@@ -45,12 +44,11 @@ extension RaftNode where Machine: ~Copyable {
     ///   - stamp: The command's identity in its session. See ``ClientSession``.
     ///   - timeout: How long to wait. Timeouts and cancellation work as for a plain command.
     /// - Throws: ``ProposalError``.
+    @inlinable
     public func propose(
         _ command: Machine.Command, as stamp: SessionStamp, timeout: Duration? = nil
     ) async throws(ProposalError) -> Applied<Machine.Output> {
-        var batch = ProposalBatch()
-        batch.append(as: stamp) { Machine.write(command: command, to: &$0) }
-        return try await propose(batch, timeout)
+        try await propose(command, identity: .stamp(stamp), timeout)
     }
 
     /// Proposes a command with an idempotency token and waits for its output.
@@ -63,24 +61,67 @@ extension RaftNode where Machine: ~Copyable {
     ///   - token: A token that you generate before the first attempt and reuse for retries.
     ///   - timeout: How long to wait. Timeouts and cancellation work as for a plain command.
     /// - Throws: ``ProposalError``.
+    @inlinable
     public func propose(
         _ command: Machine.Command, as token: CommandToken, timeout: Duration? = nil
     ) async throws(ProposalError) -> Applied<Machine.Output> {
-        var batch = ProposalBatch()
-        batch.append(as: token) { Machine.write(command: command, to: &$0) }
-        return try await propose(batch, timeout)
+        try await propose(command, identity: .token(token), timeout)
     }
 
-    /// - Parameter batch: Holds one command.
-    private func propose(
-        _ batch: ProposalBatch, _ timeout: Duration?
-    ) async throws(ProposalError) -> Applied<Machine.Output> {
-        let outcome = await outcome(timeout) { patience, done in
-            .submit(examined(batch), patience) { outcomes in
-                for result in outcomes.results { done(result.result) }
+    /// It is inlinable so that it is specialized in the state machine's module.
+    @inlinable
+    func propose(_ command: Machine.Command, identity: CommandCall.Identity?, _ timeout: Duration?)
+        async throws(ProposalError) -> Applied<Machine.Output>
+    {
+        var writer: ByteWriter = ByteWriter(capacity: 56)
+        Machine.write(command: command, to: &writer)
+        let isValid: Bool = Machine.canApply(ByteReader(writer.bytes), keepsOutput: identity != nil)
+        let call: CommandCall = CommandCall(writer, as: identity)
+        let result: Result<Applied<Machine.Output>, ProposalError> =
+            await withTaskCancellationHandler {
+                unsafe await withUnsafeContinuation { caller in
+                    unsafe start(call, isValid: isValid, timeout) { command, index in
+                        unsafe caller.resume(
+                            returning: command.assumingMemoryBound(
+                                to: AppliedCommand<Machine.Output>.self
+                            ).pointee.outcome.result(at: index))
+                    } onFailure: {
+                        unsafe caller.resume(returning: .failure($0))
+                    }
+                }
+            } onCancel: {
+                cancel(call, isRead: false)
             }
+        return try result.get()
+    }
+
+    @usableFromInline
+    func start(
+        _ call: CommandCall, isValid: Bool, _ timeout: Duration?,
+        deliver: @escaping CommandCall.Delivery,
+        onFailure: @escaping @Sendable (ProposalError) -> Void
+    ) {
+        guard unsafe call.arm(deliver: deliver, onFailure: onFailure) else { return }
+        guard isValid, timeout == nil, call.mayShareBatch else {
+            return submitAlone(call, isValid: isValid, timeout)
         }
-        return try outcome.get()
+        if lane.commands.add(call) { lane.wake() }
+        if lane.inbox.isClosed { lane.commands.refuseAll() }
+    }
+
+    @inline(never)
+    private func submitAlone(_ call: CommandCall, isValid: Bool, _ timeout: Duration?) {
+        lane.request(
+            .submit(
+                isValid ? call.batch : examined(call.batch),
+                patience(timeout.map(Interval.init), call)
+            ) { $0.deliver(to: [call]) })
+    }
+
+    @usableFromInline
+    func cancel(_ call: PendingCall, isRead: Bool) {
+        call.cancel()
+        lane.request(isRead ? .withdrawRead(call) : .withdrawProposal(call))
     }
 
     /// Opens a client session.
@@ -125,26 +166,23 @@ extension RaftNode where Machine: ~Copyable {
     private func operate(
         _ operation: SessionOperation, _ timeout: Duration?
     ) async throws(ProposalError) -> SessionID {
-        try await outcome(timeout) { .operate(operation, $0, $1) }.get()
-    }
-
-    /// What comes of the request that `body` makes.
-    private func outcome<Value: Sendable>(
-        _ timeout: Duration?,
-        _ body: (
-            NodeLane<Machine>.Patience, @escaping @Sendable (Result<Value, ProposalError>) -> Void
-        ) -> NodeLane<Machine>.Request
-    ) async -> Result<Value, ProposalError> {
-        let call = PendingCall<Result<Value, ProposalError>>()
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                call.arm(continuation)
-                lane.request(body(patience(timeout.map(Interval.init), call)) { call.fulfil($0) })
+        let call: PendingCall = PendingCall()
+        let result: Result<SessionID, ProposalError> = await withTaskCancellationHandler {
+            await withCheckedContinuation { caller in
+                guard
+                    call.arm(onCancel: { _ in
+                        caller.resume(returning: .failure(.rejected(.cancelled)))
+                    })
+                else { return }
+                lane.request(
+                    .operate(operation, patience(timeout.map(Interval.init), call)) {
+                        if call.finish() { caller.resume(returning: $0) }
+                    })
             }
         } onCancel: {
-            call.revoke(.failure(.rejected(.cancelled)))
-            lane.request(.withdrawProposal(call))
+            cancel(call, isRead: false)
         }
+        return try result.get()
     }
 
     /// Reads a value from the state machine.
@@ -159,28 +197,42 @@ extension RaftNode where Machine: ~Copyable {
     /// - Throws: ``ReadError``.
     /// - Complexity: One round of heartbeats, shared by all concurrent reads, and no log write
     ///   (§6.4). With ``CoreOptions/usesLeases``, a read on the leader needs no messages.
+    @inlinable
     public func read<Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         _ body: @escaping @Sendable (borrowing Machine) -> Value
     ) async throws(ReadError) -> Value {
-        let call = PendingCall<Result<Value, ReadError>>()
-        let outcome = await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                call.arm(continuation)
-                let reader = NodeLane<Machine>.Reader { [self] machine, _ in
-                    let value = body(machine)
-                    call.fulfil(isStateSound ? .success(value) : .failure(.unavailable))
+        let call: PendingCall = PendingCall()
+        let result: Result<Value, ReadError> = await withTaskCancellationHandler {
+            unsafe await withUnsafeContinuation { caller in
+                start(call, consistency, timeout) { [self] machine, _ in
+                    let value: Value = body(machine)
+                    if call.finish() {
+                        unsafe caller.resume(
+                            returning: isStateSound ? .success(value) : .failure(.unavailable))
+                    }
                     return true
-                } failure: {
-                    call.fulfil(.failure($0))
+                } onFailure: {
+                    unsafe caller.resume(returning: .failure($0))
                 }
-                lane.request(.read(consistency, patience(timeout.map(Interval.init), call), reader))
             }
         } onCancel: {
-            call.revoke(.failure(.cancelled))
-            lane.request(.withdrawRead(call))
+            cancel(call, isRead: true)
         }
-        return try outcome.get()
+        return try result.get()
+    }
+
+    @usableFromInline
+    func start(
+        _ call: PendingCall, _ consistency: ReadConsistency, _ timeout: Duration?,
+        body: @escaping @Sendable (borrowing Machine, ReadContext) -> Bool,
+        onFailure: @escaping @Sendable (ReadError) -> Void
+    ) {
+        guard call.arm(onCancel: { _ in onFailure(.cancelled) }) else { return }
+        let reader: NodeLane<Machine>.Reader = .init(body: body) {
+            if call.finish() { onFailure($0) }
+        }
+        lane.request(.read(consistency, patience(timeout.map(Interval.init), call), reader))
     }
 
     /// Returns the node's current status.
@@ -190,36 +242,4 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Changes the group's membership and waits until the change is committed.
-    ///
-    /// See ``changeMembers(_:after:completion:)`` for details.
-    /// - Parameters:
-    ///   - changes: One or more changes, which are applied together.
-    ///   - index: The expected value of ``NodeStatus/configuredAt``, or `nil` to skip that check.
-    /// - Throws: ``MembershipError``.
-    @discardableResult
-    public func changeMembers(
-        _ changes: MembershipChange..., after index: LogIndex? = nil
-    ) async throws(MembershipError) -> MembershipOutcome {
-        let result = await withCheckedContinuation { continuation in
-            changeMembers(changes, after: index) { continuation.resume(returning: $0) }
-        }
-        return try result.get()
-    }
-
-    /// Transfers leadership to another member and waits until that member is the leader.
-    ///
-    /// See ``transferLeadership(to:completion:)`` for details.
-    /// - Parameter successor: The new leader, or `nil` for the member that can take over soonest.
-    /// - Throws: ``TransferError``.
-    /// - Returns: The id of the new leader.
-    @discardableResult
-    public func transferLeadership(
-        to successor: MemberID? = nil
-    ) async throws(TransferError) -> MemberID {
-        let result = await withCheckedContinuation { continuation in
-            transferLeadership(to: successor) { continuation.resume(returning: $0) }
-        }
-        return try result.get()
-    }
 }

@@ -58,7 +58,7 @@ extension RaftNode where Machine: ~Copyable {
     /// - Parameter body: Called once on the event loop, possibly before this method returns. The status may have no state hash.
     public func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
         precondition(eventLoop.isCurrent, "promptStatus was called outside the node's event loop")
-        guard lane.applier.isHalfway, lane.member.replica?.health.symptom != nil else {
+        guard lane.isHalfway, lane.member.replica?.health.symptom != nil else {
             return status(body)
         }
         body(lane.status(at: lane.moment))

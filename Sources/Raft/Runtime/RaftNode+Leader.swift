@@ -11,6 +11,8 @@ extension RaftNode where Machine: ~Copyable {
     /// runs again in the next term that this member leads. If it throws, it runs again after
     /// `retryDelay`. Calls of `body` never overlap, so it must end promptly when it is cancelled.
     ///
+    /// On a standby, `body` waits for the promotion. It is cancelled if the group becomes a standby.
+    ///
     /// A leader learns late that it was replaced, so `body` can run on two members at once, with
     /// different terms. See <doc:LeaderSideEffects> for how to make that safe.
     /// - Parameters:
@@ -24,12 +26,24 @@ extension RaftNode where Machine: ~Copyable {
         onError: @escaping @Sendable (any Error) -> Void = { _ in },
         _ body: @escaping @Sendable (Term) async throws -> Void
     ) async {
+        await whileLeading(retryDelay, onError) { term in
+            repeat {
+                try await self.awaitStandby(false)
+            } while try await !self.runAsPrimary { try await self.lead(term, body) }
+        }
+    }
+
+    /// Runs `body` in each term that this member leads, also on a standby.
+    func whileLeading(
+        _ retryDelay: Duration, _ onError: @escaping @Sendable (any Error) -> Void,
+        _ body: @escaping @Sendable (Term) async throws -> Void
+    ) async {
         for await elected in roles where elected.role == .leader {
             await withDiscardingTaskGroup { work in
                 work.addTask {
                     while !Task.isCancelled {
                         do {
-                            return try await self.lead(elected.term, body)
+                            return try await body(elected.term)
                         } catch {
                             if !Task.isCancelled { onError(error) }
                             try? await Task.sleep(
@@ -44,11 +58,36 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
+    private func awaitStandby(_ isStandby: Bool) async throws {
+        while (try? await standbyState())?.isStandby != isStandby {
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// - Returns: False if `body` did not run to its end, because the group is a standby.
+    private func runAsPrimary(_ body: @escaping @Sendable () async throws -> Bool) async throws
+        -> Bool
+    {
+        try await withThrowingTaskGroup { tasks in
+            tasks.addTask { try await body() }
+            tasks.addTask {
+                try await self.awaitStandby(true)
+                return false
+            }
+            defer { tasks.cancelAll() }
+            return try await tasks.next() ?? true
+        }
+    }
+
     /// Runs `body` on an up-to-date state, unless this member no longer leads in `term`.
-    private func lead(_ term: Term, _ body: (Term) async throws -> Void) async throws {
-        try await read { _ in }
+    /// - Returns: False if that state is a standby's.
+    private func lead(_ term: Term, _ body: (Term) async throws -> Void) async throws -> Bool {
+        guard try await read(.linearizable, { [lane] _ in !lane.applier.standby.isStandby }) else {
+            return false
+        }
         let status = await status()
-        guard status.role == .leader, status.term == term, !Task.isCancelled else { return }
+        guard status.role == .leader, status.term == term, !Task.isCancelled else { return true }
         try await body(term)
+        return true
     }
 }

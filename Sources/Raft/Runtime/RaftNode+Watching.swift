@@ -26,7 +26,7 @@ extension RaftNode where Machine: ~Copyable {
         let (values, found) = AsyncStream.makeStream(
             of: Value.self, bufferingPolicy: .bufferingOldest(1))
         let watch = startWatching { [lane] machine, _ in
-            guard lane.lifecycle.isLoaded, let value = body(machine),
+            guard let value = body(machine),
                 lane.applier.stateFailure == nil
             else { return }
             found.yield(value)

@@ -28,7 +28,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// A callback that receives a batch's results in one or more parts, each result exactly once.
     public typealias ProposalCompletion =
         @Sendable ([ProposalResult<Machine.Output>]) -> Void
-    /// A closure that reads the state on the node's event loop. It must return quickly.
+    /// A closure that reads the state: on the event loop, where it must return quickly, or on a blocking state machine's thread.
     public typealias ReadBody = @Sendable (borrowing Machine, ReadContext) -> Void
 
     /// The id of this member.
@@ -57,7 +57,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         transport: any Transport, fileSystem: any FileSystem, loop: EventLoop? = nil,
         observe: @escaping @Sendable (NodeEvent) -> Void = { _ in }
     ) throws(RaftError) {
-        if let problem = configuration.problem ?? Machine.machineVersions.problem {
+        if let problem = configuration.problem ?? Machine.problem(with: configuration) {
             throw RaftError(.invalidConfiguration, problem)
         }
         let nodeLoop: EventLoop
@@ -264,13 +264,17 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         lane.readAtOnce(consistency, .init(body: body, failure: failure))
     }
 
-    /// Whether all disk reads by the state machine have succeeded. Event loop only.
+    /// Whether all disk reads by the state machine have succeeded. Use it only on the event loop or in a read.
     ///
     /// Check this property after you read the state machine in a callback. If it is `false`,
     /// discard the result: the state machine may have treated unreadable data as absent.
     public var isStateSound: Bool {
-        precondition(loop.isCurrent, "the state was asked about on another thread than the loop's")
-        return lane.applier.stateFailure == nil
+        guard loop.isCurrent else {
+            precondition(
+                lane.isBlocking, "the state was asked about on another thread than the loop's")
+            return lane.applier.stateFailure == nil
+        }
+        return lane.isBlocking || !lane.lifecycle.isLoaded || lane.applier.stateFailure == nil
     }
 
     /// The transport that connects this member to its peers: that of its host, if it has one.
@@ -304,14 +308,18 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
 
     /// Synchronously reads this member's local state, which may be arbitrarily stale.
     ///
-    /// Call this method only on the event loop.
+    /// Call this method only on the event loop, and not for an ``ApplyScheduling/blocking`` state machine.
+    /// While no state is loaded, it creates and shows an instance in the initial state.
     /// - Parameter body: Reads the state. It must not call the node.
     public func glance<Result>(_ body: (borrowing Machine) -> Result) -> Result {
         precondition(loop.isCurrent, "a glance from another thread than the loop's")
+        precondition(
+            !lane.isBlocking,
+            "a blocking state machine cannot be read on the event loop; use read(.stale)")
         return body(lane.applier.machine)
     }
 
-    /// Observes this member's state now and after every applied entry, in log order.
+    /// Observes this member's state as soon as it is loaded, and after every applied entry, in log order.
     ///
     /// Use this method to react to commands locally, whichever member proposed them.
     ///
@@ -350,46 +358,6 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             .readSnapshot(
                 SnapshotRead(job: .lend(index, from: offset, count: count), completion: completion))
         )
-    }
-
-    /// Transfers leadership to another member (§3.10).
-    ///
-    /// You can call this method on any member. Commands wait during the transfer, as in an
-    /// election.
-    /// - Parameters:
-    ///   - successor: The new leader, or `nil` for the member that can take over soonest.
-    ///   - completion: Called once on the event loop with the new leader or an error, within two
-    ///     election timeouts.
-    public func transferLeadership(
-        to successor: MemberID? = nil,
-        completion: @escaping @Sendable (Result<MemberID, TransferError>) -> Void
-    ) {
-        lane.request(.transfer(successor, completion))
-    }
-
-    /// Changes the group's membership using joint consensus (§4.3).
-    ///
-    /// You can call this method on any member. Once started, the change completes automatically,
-    /// even if the leader changes: new members catch up, they become voters, and then departing
-    /// members are removed and stop. ``NodeStatus/configuration`` shows the progress.
-    /// - Parameters:
-    ///   - changes: One or more changes, which are applied together.
-    ///   - index: The expected value of ``NodeStatus/configuredAt``. Nothing is changed if the
-    ///     membership has changed since that index. Pass `nil` to skip the check.
-    ///   - completion: Called once on the event loop when the change is committed or has failed.
-    public func changeMembers(
-        _ changes: [MembershipChange], after index: LogIndex? = nil,
-        completion: @escaping @Sendable (Result<MembershipOutcome, MembershipError>) -> Void
-    ) {
-        lane.request(.changeMembers(changes, after: index, completion))
-    }
-
-    /// The latest configuration known to this member, or `nil` if it is not part of a group.
-    ///
-    /// Access this property only on the event loop.
-    public var configuration: Configuration? {
-        precondition(loop.isCurrent, "the members were asked for on another thread than the loop's")
-        return lane.member.replica?.core.configuration
     }
 
     /// Passes the node's current status to a callback.

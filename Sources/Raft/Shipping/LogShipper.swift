@@ -103,6 +103,12 @@ extension Member {
 }
 
 extension Applier where Machine: ~Copyable {
+    /// True if the state is a value, or in the library's files, so that creating an instance cannot affect another.
+    static var allowsSecondInstance: Bool {
+        Machine.applyScheduling != .blocking
+            && (Machine._tiering != nil || Machine.Capture.self == Machine.self)
+    }
+
     /// The sessions and the state machine before the first entry, as a snapshot would have them.
     package static func initialState(_ environment: Machine.Environment, at origin: Origin)
         -> [UInt8]?

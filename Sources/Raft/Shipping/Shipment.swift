@@ -17,6 +17,9 @@ public struct Shipment: Sendable, Hashable {
     /// The snapshot at index zero is the initial state. It has no file, so its bytes are here. Read any other
     /// snapshot with ``RaftNode/readSnapshot(at:from:count:completion:)``.
     public let bytes: [UInt8]
+
+    /// Creates a shipment that has arrived over your own connection.
+    public init(index: LogIndex, bytes: [UInt8]) { (self.index, self.bytes) = (index, bytes) }
 }
 
 /// The reason why a member cannot answer a ``ShippingRequest``.

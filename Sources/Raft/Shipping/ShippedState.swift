@@ -61,7 +61,7 @@ public struct ShippedState<Machine: StateMachine & ~Copyable>: ~Copyable {
             throw RaftError(
                 .logDamaged, "expected entry \(index.next), but got entry \(entry.index)")
         }
-        if let command = entry.skippedCommand, !applier.sessions.skipped.contains(command) {
+        if let command = entry.skippedCommand, !applier.skipped.contains(command) {
             lateSkips.append(command)
         }
         try applier.applyAtOnce(entry, shipped.precautions)

@@ -55,15 +55,15 @@ package struct CompletedCopy: Sendable {
     private let body: Range<Int>
     private var offset: Int = 0
 
-    /// - Returns: nil unless the table has a complete copy.
-    init?(_ table: SessionTable) {
-        var state: StandbyState = table.standby
+    /// - Returns: nil unless the group has a complete copy.
+    init?(_ metadata: ReplicatedMetadata) {
+        var state: StandbyState = metadata.standby
         guard state.position != nil, let copy = state.copy, var found = try? copy.verified() else {
             return nil
         }
         state.install(at: found.source)
         (found.header.skipped, found.header.streams, found.header.hasStandbyState) = (
-            table.skipped, table.streams, true
+            metadata.skipped, metadata.sessions.streams, true
         )
         var writer: ByteWriter = ByteWriter()
         found.header.write(to: &writer)

@@ -9,11 +9,11 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
 
     private let entry: LogEntry
     private let step: StandbyStep?
-    private let holder: SessionHolder
+    private let holder: ApplierState
     /// The source's entry of which a part is applied.
     private var begun: Applier<Machine>.Begun?
 
-    init(_ entry: LogEntry, _ holder: SessionHolder) {
+    init(_ entry: LogEntry, _ holder: ApplierState) {
         (self.entry, self.holder, step) = (entry, holder, StandbyStep(entry))
     }
 
@@ -53,12 +53,12 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
     private func begin(_ step: StandbyStep, _ applier: inout Applier<Machine>) throws(RaftError)
         -> Applied?
     {
-        guard holder.table.standby.isStandby else {
+        guard holder.standby.isStandby else {
             // The group's own standbys apply the entry as a tick.
             holder.table.begin(.tick, at: entry.time)
             applier.machine.advance(to: entry.time)
             if step.action == .stop {
-                holder.table.standby.isStandby = true
+                holder.standby.isStandby = true
                 Machine._standby?.stop(&applier.machine, step.bytes)
             }
             return try finish(&applier)
@@ -66,14 +66,14 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         switch step.action {
         case .annotate, .stop, .install: break
         case .copy:
-            holder.table.standby.addToCopy(step, at: entry.index, supporting: applier.versions)
-        case .discard: holder.table.standby.discard()
+            holder.standby.addToCopy(step, at: entry.index, supporting: applier.versions)
+        case .discard: holder.standby.discard()
         case .receive:
-            holder.table.standby.receive(step.bytes, supporting: applier.versions)
+            holder.standby.receive(step.bytes, supporting: applier.versions)
             return try proceed(&applier)
         case .promote:
-            holder.table.standby.discard()
-            (holder.table.standby.isStandby, holder.table.standby.source) = (false, nil)
+            holder.standby.discard()
+            (holder.standby.isStandby, holder.standby.source) = (false, nil)
             holder.table.skipSessionIDs(salt: entry.checksum)
             holder.table.begin(.termStart, at: entry.time)
             applier.machine.adopt(applier.versions.machine)
@@ -85,9 +85,9 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
     }
 
     private func finish(_ applier: inout Applier<Machine>) throws(RaftError) -> Applied {
-        holder.table.standby.stepCount += 1
-        if let note = step?.note { holder.table.standby.note = note }
-        if step?.action == .install { holder.completedCopy = CompletedCopy(applier.savedSessions) }
+        holder.standby.stepCount += 1
+        if let note = step?.note { holder.standby.note = note }
+        if step?.action == .install { holder.completedCopy = CompletedCopy(applier.metadata) }
         return try applier.finish(entry, [], through: nil, hasSessions: true)
     }
 
@@ -102,8 +102,9 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         -> [AppliedCommand<Machine.Output>]
     {
         var outputs: [AppliedCommand<Machine.Output>] = []
-        let context: ApplyContext = context(of: applier)
+        var context: ApplyContext = context(of: applier)
         for record in try CommandRecord.all(in: entry) {
+            defer { context.offset += 1 }
             var outcome: CommandOutcome<Machine.Output> = .refused(.rejected(.malformed))
             var payload: ByteReader = record.payload
             if !holder.table.streams.admit(record.stream, record.sequence) {
@@ -124,7 +125,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
 
     /// - Returns: Whether the step's entries are all applied.
     private func applySlice(_ applier: inout Applier<Machine>) throws(RaftError) -> Bool {
-        guard var source = holder.table.standby.source, let step else { return true }
+        guard var source = holder.standby.source, let step else { return true }
         // Without a cursor, a crash belongs to no command, so the standby can never skip one.
         let (cursor, records): (CommandCursor?, Bool) = (
             applier.cursor.take(), exchange(&applier.recordsCommands, with: false)
@@ -132,7 +133,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         swapPosition(of: &applier, with: &source)
         defer {
             swapPosition(of: &applier, with: &source)
-            (applier.cursor, applier.recordsCommands, holder.table.standby.source) = (
+            (applier.cursor, applier.recordsCommands, holder.standby.source) = (
                 cursor, records, source
             )
             applier.values?.files.failedValue?.requiredBy = entry.index
@@ -141,11 +142,11 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         if applier.isHalfway, try applier.proceedWithEntry() == nil { return false }
         var steps: Int = applier.steps
         while steps > 0 {
-            guard let next = holder.table.standby.next(through: LogIndex(step.number)) else {
+            guard let next = holder.standby.next(through: LogIndex(step.number)) else {
                 return true
             }
-            if let command = next.skipDecision, !holder.table.skipped.contains(command) {
-                holder.table.standby.failure =
+            if let command = next.skipDecision, !holder.skipped.contains(command) {
+                holder.standby.failure =
                     "the source has skipped command \(command) after shipping it"
             }
             guard
@@ -154,6 +155,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
             else { return false }
             // An entry without commands can expire many keys.
             steps -= 16 + next.entry.bytes.count / 128
+            if holder.hasTime?() == false { break }
         }
         return false
     }
@@ -163,23 +165,21 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         swap(&applier.now, &source.time)
         swap(&applier.versions, &source.versions)
         swap(&holder.table.streams, &source.streams)
-        swap(&holder.table.skipped, &source.skipped)
+        swap(&holder.skipped, &source.skipped)
         swap(&applier.begun, &begun)
     }
 }
 
 extension Applier where Machine: ~Copyable {
-    package var standby: StandbyState { holder.table.standby }
+    package var standby: StandbyState { holder.standby }
 
     /// The copy that has to replace this applier before the next entry.
     package var completedCopy: CompletedCopy? { holder.completedCopy }
 
-    /// The session table as a snapshot has it.
-    package var savedSessions: SessionTable {
-        var table: SessionTable = holder.table
-        if table.standby.isStandby {
-            table.standby.localState = Machine._standby?.localState(machine) ?? []
-        }
-        return table
+    /// The metadata as a snapshot has it.
+    package var metadata: ReplicatedMetadata {
+        var standby: StandbyState = holder.standby
+        if standby.isStandby { standby.localState = Machine._standby?.localState(machine) ?? [] }
+        return ReplicatedMetadata(sessions: holder.table, skipped: holder.skipped, standby: standby)
     }
 }

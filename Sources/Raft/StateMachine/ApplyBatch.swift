@@ -10,7 +10,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     public typealias Output = Machine.Output
 
     /// Information about the entry that contains the commands.
-    public let context: ApplyContext
+    public private(set) var context: ApplyContext
     /// The outcomes that callers are waiting for, in log order.
     public var outputs: [AppliedCommand<Output>] { kept }
     /// The error if a committed command failed to decode. The member must stop instead of skipping
@@ -30,13 +30,15 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// The members' own streams: lent for as long as the entry takes, as every command needs them.
     var streams = MemberStreams()
     /// All else that makes retries harmless; only commands that may be repeats come by here.
-    private let sessions: SessionHolder
+    private let sessions: ApplierState
     private var reader: ByteReader
     @usableFromInline private(set) var remaining: UInt32
     /// How many commands there are behind those that ``lookAhead()`` has shown.
     @usableFromInline var unshown: UInt32
     /// The slice ends with the command that reaches this place.
     private var sliceEnd: Int
+    /// Commands before this position begin without a look at the clock.
+    private var untimedEnd: Int
     /// Nil if every outcome is wanted.
     private let awaitedStream: StreamID?
     /// The stream whose outputs reach `finish`; nil for all streams, as while recording.
@@ -63,14 +65,14 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     ) {
         self.init(
             to: [], entry, awaiting: stream, version: version, steps: 1 << 40,
-            sessions: SessionHolder(SessionTable()))
+            sessions: ApplierState(ReplicatedMetadata(sessions: SessionTable())))
     }
 
     /// Prepares the commands of an entry; the streams of these sessions are still to be lent.
     /// - Parameter outputs: None yet.
     init(
         to outputs: [AppliedCommand<Output>], _ entry: LogEntry, awaiting stream: StreamID?,
-        version: MachineVersion, steps: Int, sessions: SessionHolder
+        version: MachineVersion, steps: Int, sessions: ApplierState
     ) {
         self.sessions = sessions
         kept = outputs
@@ -83,6 +85,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         awaitedStream = stream
         finishedStream = stream
         sliceEnd = reader.position + steps * Self.bytesPerStep
+        untimedEnd = sessions.hasTime == nil ? sliceEnd : reader.position + 1
     }
 
     /// As many bytes of small commands take a step, about.
@@ -117,6 +120,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     mutating func goOn() {
         isContinued = true
         sliceEnd = reader.position + context.steps * Self.bytesPerStep
+        untimedEnd = sessions.hasTime == nil ? sliceEnd : reader.position + 1
     }
 
     /// Some of the next commands, if those that were shown before are done.
@@ -138,9 +142,10 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     /// Returns the next command to apply, or `nil` at the end of the entry or the current slice.
     public mutating func next() -> CommandHead? {
-        while remaining > 0, reader.position < sliceEnd, failure == nil {
+        while remaining > 0, reader.position < untimedEnd || hasTime(), failure == nil {
             let offset: UInt32 = count &- remaining
             cursor?.move(to: offset)
+            context.offset = offset
             remaining -= 1
             do throws(DecodingFailure) {
                 let record = try CommandHead(from: &reader, awaiting: finishedStream)
@@ -155,6 +160,11 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             }
         }
         return nil
+    }
+
+    @inline(never)
+    private mutating func hasTime() -> Bool {
+        reader.position < sliceEnd && sessions.hasTime?() == true
     }
 
     /// Returns the bytes of a command that ``next()->CommandHead?`` returned.
@@ -231,7 +241,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     @usableFromInline
     mutating func keep(_ output: ByteWriter, of command: CommandHead) {
-        let reply: [UInt8]? = output.failure == nil ? output.bytes : nil
+        cache(output.failure == nil ? output.bytes : nil, of: command)
+    }
+
+    /// The size of the longest output that is cached for retries.
+    var maximumReplyBytes: Int { sessions.table.limits.replyBytes }
+
+    mutating func cache(_ reply: [UInt8]?, of command: CommandHead) {
         if command.form == .ofToken {
             sessions.table.tokens.keep(reply)
         } else {

@@ -41,14 +41,14 @@ public enum ClockAlarm: Sendable, Hashable, CustomStringConvertible {
         case .jumpRefused(let milliseconds):
             "the wall clocks are \(milliseconds) ms ahead of the log, which exceeds the clock jump "
                 + "limit, so cluster time was not moved; make the members' clocks agree, and run "
-                + "kvcli clock correct (RaftNode.correctClock in the library)"
+                + "RaftNode.correctClock"
         case .wallClockIsOff(let milliseconds):
             "this machine's wall clock is \(milliseconds.magnitude) ms "
                 + (milliseconds < 0 ? "behind" : "ahead of")
                 + " cluster time; check its time synchronization"
                 + (milliseconds < 0
                     ? ""
-                    : ". If the clock is right, run kvcli clock correct (RaftNode.correctClock in the library)")
+                    : ". If the clock is right, run RaftNode.correctClock")
         }
     }
 }

@@ -43,9 +43,13 @@ package struct CommandInspector: Sendable {
     /// The label of the command at a position; nil if it cannot be decoded.
     package var label: @Sendable (ByteReader, CommandPosition) -> CommandLabel? = { _, _ in nil }
 
+    /// Whether state checksums cover the cached replies.
+    var comparesReplies: Bool = true
+
     package init() {}
 
     package init<Machine: StateMachine & ~Copyable>(_: Machine.Type) {
+        comparesReplies = Machine.hasStableOutputs
         requiredVersion = { bytes in
             var reader: ByteReader = bytes
             return (try? Machine.requiredVersion(of: Machine.readCommand(from: &reader))) ?? .first

@@ -106,3 +106,18 @@ extension StateMachine where Self: ~Copyable, Output: Codable & WireCodable {
         try Output(from: &reader)
     }
 }
+
+extension StateMachine where Self: ~Copyable {
+    /// See ``CommandCheck``.
+    @inlinable
+    static func canApply(_ bytes: ByteReader, keepsOutput: Bool) -> Bool {
+        var reader: ByteReader = bytes
+        do throws(DecodingFailure) {
+            let command: Command = try readCommand(from: &reader)
+            return reader.remaining == 0 && (!keepsOutput || mayBeRepeated(command))
+                && requiredVersion(of: command) <= machineVersions.upperBound
+        } catch {
+            return false
+        }
+    }
+}

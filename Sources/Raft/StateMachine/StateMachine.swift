@@ -13,8 +13,13 @@
 /// Commands, outputs and the state are written to disk and sent to other members. `Codable` types
 /// need no extra code for this. See ``ByteWriter/encode(_:)`` for how such types can evolve.
 ///
-/// A state machine is created, used and destroyed on one thread. It needs no locks, does not have
-/// to be `Sendable`, and may be `~Copyable`.
+/// Only ``init(_:)`` and ``apply(_:_:)`` are required. The other requirements have defaults, and are grouped by purpose.
+///
+/// The library stores the state, and rebuilds it at every start. If your state is in a database or in
+/// files of its own, adopt ``DurableStateMachine`` instead.
+///
+/// An instance is used by one thread at a time. It needs no locks, does not have to be `Sendable`, and
+/// may be `~Copyable`. <doc:LifeCycle> says when instances are created, and on which threads.
 ///
 /// The state must depend only on the commands. Do not use random numbers, the iteration order of a
 /// `Set` or `Dictionary`, or any clock other than ``ApplyContext/now``.
@@ -28,16 +33,32 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// The external values that the state machine is created with, such as limits or directories.
     associatedtype Environment: Sendable = Void
 
-    /// The range of ``MachineVersion`` values that this program supports. The default is 1 only.
-    ///
-    /// Members are upgraded one at a time. When you change what commands do, add a version, and
-    /// keep the old behavior until ``adopt(_:)`` or ``ApplyContext/version`` reports that the new
-    /// version is active. You can drop the lowest version once no log or snapshot written under it
-    /// will be read again.
-    static var machineVersions: ClosedRange<MachineVersion> { get }
+    // MARK: Required
 
     /// Creates the state machine in its initial state, before any command.
+    ///
+    /// A node calls it after it has locked its data directory, if there is no snapshot.
     init(_ environment: Environment)
+
+    /// Applies one committed command. Every command must produce an output.
+    /// - Parameters:
+    ///   - command: The command, decoded from the log.
+    ///   - context: The entry's cluster time and position in the log.
+    /// - Returns: The output for the client.
+    mutating func apply(_ command: consuming Command, _ context: ApplyContext) -> Output
+
+    // MARK: Snapshots, unless the state is Codable
+
+    /// Returns an immutable view of the state. It runs between commands, so it should be fast.
+    mutating func capture() -> Capture
+
+    /// Serializes a capture. Equal states must produce equal bytes.
+    ///
+    /// A `Codable` capture has a default implementation.
+    /// - Parameters:
+    ///   - capture: A capture taken earlier.
+    ///   - writer: The destination.
+    static func write(_ capture: Capture, to writer: inout ByteWriter)
 
     /// Restores the state machine from a serialized capture.
     ///
@@ -53,127 +74,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// - Throws: If the bytes are not a valid capture.
     init(restoring reader: inout ByteReader, _ environment: Environment) throws(DecodingFailure)
 
-    /// Applies one committed command. Every command must produce an output.
-    /// - Parameters:
-    ///   - command: The command, decoded from the log.
-    ///   - context: The entry's cluster time and position in the log.
-    /// - Returns: The output for the client.
-    mutating func apply(_ command: consuming Command, _ context: ApplyContext) -> Output
-
-    /// Starts applying a committed command, and may pause before it is complete.
-    ///
-    /// Implement this method if commands can take more than a few milliseconds: a member neither
-    /// sends nor answers heartbeats while its state machine runs. The default implementation
-    /// applies the whole command with ``apply(_:_:)``.
-    /// - Parameters:
-    ///   - command: The command, decoded from the log.
-    ///   - context: The entry's cluster time and the step budget.
-    /// - Returns: The output, or `nil` if work remains after about ``ApplyContext/steps`` steps.
-    ///   The member then calls ``proceed(_:)`` until it returns the output. Until then, no reads
-    ///   are served and no other command is applied.
-    mutating func begin(_ command: consuming Command, _ context: ApplyContext) -> Output?
-
-    /// Continues the paused command or, if there is none, performs deferred work.
-    /// - Parameter steps: The approximate step budget. See ``ApplyContext/steps``.
-    /// - Returns: The command's output once it is complete, and otherwise `nil`.
-    mutating func proceed(_ steps: Int) -> Output?
-
-    /// Whether there is deferred work that no client waits for or observes, such as freeing memory.
-    ///
-    /// While this is `true`, the member calls ``proceed(_:)`` in every event-loop iteration.
-    var hasLeftovers: Bool { get }
-
-    /// Whether ``beginCapture()`` may be called now.
-    ///
-    /// By default, a capture waits until ``hasLeftovers`` is `false`. Implement this property if
-    /// deferred work need not delay a snapshot, because a steady load could otherwise prevent
-    /// snapshots indefinitely.
-    var canBeginCapture: Bool { get }
-
-    /// Previews commands just before they are applied. The default implementation does nothing.
-    ///
-    /// A state machine that is larger than the CPU caches can use this method to prefetch the data
-    /// for several commands in parallel.
-    /// - Parameter commands: The upcoming commands. They differ between members and may include
-    ///   duplicates, so the state must not depend on them.
-    func prefetch(for commands: UpcomingCommands)
-
-    /// Returns whether a command may carry a session stamp or token. The default is `true`.
-    ///
-    /// The output of such a command is cached for retries as part of the replicated state. Return
-    /// `false` for a command whose output can differ between members, as a read's can.
-    static func mayBeRepeated(_ command: borrowing Command) -> Bool
-
-    /// Returns the lowest machine version that can run a command. The default is the first.
-    ///
-    /// Until all members support that version, the command is rejected as
-    /// ``ProposalError/Rejection/malformed``. The other commands of its batch still run.
-    static func requiredVersion(of command: borrowing Command) -> MachineVersion
-
-    /// Names a command at which members crash, and says whether it may be skipped.
-    ///
-    /// See <doc:CrashingCommands>.
-    static func label(of command: borrowing Command) -> CommandLabel
-
-    /// Fails a command that the group has decided to skip. It is called instead of ``apply(_:_:)``.
-    /// - Parameters:
-    ///   - command: The command that crashed the members. Do not execute it.
-    ///   - context: The entry's cluster time and position in the log.
-    /// - Returns: An output that reports the failure, also to retries. With `nil`, the default,
-    ///   callers get ``ProposalError/Rejection/malformed``.
-    mutating func skip(_ command: consuming Command, _ context: ApplyContext) -> Output?
-
-    /// Activates a machine version.
-    ///
-    /// The version is in ``machineVersions`` and is never lower than in the previous call. The
-    /// member calls this method before the first entry, and between entries when the version
-    /// increases. Migrate the state here. It is not called on a restored state machine, whose
-    /// capture already reflects the version.
-    mutating func adopt(_ version: MachineVersion)
-
-    /// Provides a secret number that is the same on all members and unknown outside the group.
-    ///
-    /// Use it to seed hash tables whose keys come from untrusted clients. The group's first leader
-    /// generates it. The member calls this method at most once, before the first command. The
-    /// default implementation does nothing.
-    ///
-    /// A group has no secret if it was bootstrapped by a release that predates secrets, or from a
-    /// backup, whose state has its own.
-    /// - Parameters:
-    ///   - secret: A number from the system's random source.
-    ///   - version: The active machine version. Members that run an older one cannot use the
-    ///     secret.
-    mutating func take(secret: UInt64, in version: MachineVersion)
-
-    /// Whether the member should call ``take(_:)`` after the current entry's commands. The default is `false`.
-    var wantsCachedOutputs: Bool { get }
-
-    /// Provides a copy of the outputs that the group keeps for retries.
-    ///
-    /// Afterwards ``wantsCachedOutputs`` must be `false`.
-    /// - Parameter outputs: The outputs, which are the same on all members.
-    mutating func take(_ outputs: CachedOutputs)
-
-    /// Advances time before the commands of each entry. For a tick, this is the only call.
-    /// - Parameter now: The entry's cluster time, which never decreases between calls.
-    mutating func advance(to now: ClusterTime)
-
-    /// The time by which ``advance(to:)`` should next be called, or `nil` if there is no deadline.
-    ///
-    /// If the deadline passes and no other entry was appended, the leader appends a tick. To spread
-    /// the work that is due at `now` over several entries, return `now` itself.
-    var nextDeadline: ClusterTime? { get }
-
-    /// Returns an immutable view of the state. It runs between commands, so it should be fast.
-    mutating func capture() -> Capture
-
-    /// Serializes a capture. Equal states must produce equal bytes.
-    ///
-    /// A `Codable` capture has a default implementation.
-    /// - Parameters:
-    ///   - capture: A capture taken earlier.
-    ///   - writer: The destination.
-    static func write(_ capture: Capture, to writer: inout ByteWriter)
+    // MARK: Encoding, unless commands and outputs are Codable
 
     /// Serializes a command.
     ///
@@ -198,6 +99,99 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// - Throws: If the bytes are not a valid output.
     static func readOutput(from reader: inout ByteReader) throws(DecodingFailure) -> Output
 
+    // MARK: Timers
+
+    /// Advances time before the commands of each entry. For a tick, this is the only call.
+    /// - Parameter now: The entry's cluster time, which never decreases between calls.
+    mutating func advance(to now: ClusterTime)
+
+    /// The time by which ``advance(to:)`` should next be called, or `nil` if there is no deadline.
+    ///
+    /// If the deadline passes and no other entry was appended, the leader appends a tick. To spread
+    /// the work that is due at `now` over several entries, return `now` itself.
+    var nextDeadline: ClusterTime? { get }
+
+    // MARK: Upgrades
+
+    /// The range of ``MachineVersion`` values that this program supports. The default is 1 only.
+    ///
+    /// Members are upgraded one at a time. When you change what commands do, add a version, and
+    /// keep the old behavior until ``adopt(_:)`` or ``ApplyContext/version`` reports that the new
+    /// version is active. You can drop the lowest version once no log or snapshot written under it
+    /// will be read again.
+    static var machineVersions: ClosedRange<MachineVersion> { get }
+
+    /// Returns the lowest machine version that can run a command. The default is the first.
+    ///
+    /// Until all members support that version, the command is rejected as
+    /// ``ProposalError/Rejection/malformed``. The other commands of its batch still run.
+    static func requiredVersion(of command: borrowing Command) -> MachineVersion
+
+    /// Activates a machine version.
+    ///
+    /// The version is in ``machineVersions`` and is never lower than in the previous call. The
+    /// member calls this method before the first entry, and between entries when the version
+    /// increases. Migrate the state here. It is not called on a restored state machine, whose
+    /// capture already reflects the version.
+    mutating func adopt(_ version: MachineVersion)
+
+    // MARK: Hashing
+
+    /// A hash of the whole state, if one is readily available. Members compare it at equal indexes.
+    var stateHash: UInt64? { get }
+
+    /// Provides a secret number that is the same on all members and unknown outside the group.
+    ///
+    /// Use it to seed hash tables whose keys come from untrusted clients. The group's first leader
+    /// generates it. The member calls this method at most once, before the first command. The
+    /// default implementation does nothing.
+    ///
+    /// A group has no secret if it was bootstrapped by a release that predates secrets, or from a
+    /// backup, whose state has its own.
+    /// - Parameters:
+    ///   - secret: A number from the system's random source.
+    ///   - version: The active machine version. Members that run an older one cannot use the
+    ///     secret.
+    mutating func take(secret: UInt64, in version: MachineVersion)
+
+    // MARK: Slow commands
+
+    /// How the node keeps slow commands from delaying its heartbeats. The default is ``ApplyScheduling/timed``.
+    static var applyScheduling: ApplyScheduling { get }
+
+    /// Starts applying a committed command, and may pause before it is complete.
+    ///
+    /// Implement this method to split a long command, so that the event loop goes on
+    /// replicating between its parts. The default implementation
+    /// applies the whole command with ``apply(_:_:)``.
+    /// - Parameters:
+    ///   - command: The command, decoded from the log.
+    ///   - context: The entry's cluster time and the step budget.
+    /// - Returns: The output, or `nil` if work remains after about ``ApplyContext/steps`` steps.
+    ///   The member then calls ``proceed(_:)`` until it returns the output. Until then, no reads
+    ///   are served and no other command is applied.
+    mutating func begin(_ command: consuming Command, _ context: ApplyContext) -> Output?
+
+    /// Continues the paused command or, if there is none, performs deferred work.
+    /// - Parameter steps: The approximate step budget. See ``ApplyContext/steps``.
+    /// - Returns: The command's output once it is complete, and otherwise `nil`.
+    mutating func proceed(_ steps: Int) -> Output?
+
+    /// Whether there is deferred work that no client waits for or observes, such as freeing memory.
+    ///
+    /// While this is `true`, the member calls ``proceed(_:)`` in every event-loop iteration.
+    var hasLeftovers: Bool { get }
+
+    /// Previews commands just before they are applied. The default implementation does nothing.
+    ///
+    /// A state machine that is larger than the CPU caches can use this method to prefetch the data
+    /// for several commands in parallel.
+    /// - Parameter commands: The upcoming commands. They differ between members and may include
+    ///   duplicates, so the state must not depend on them.
+    func prefetch(for commands: UpcomingCommands)
+
+    // MARK: Incremental snapshots
+
     /// Starts an incremental capture, which ``writeCapture(_:to:)`` writes while commands continue.
     ///
     /// Implement this method if the state is too large to copy at once. Only one incremental
@@ -217,23 +211,64 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     ///   - writer: The destination.
     mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
 
+    /// Ends the incremental capture, either early or after its last part.
+    mutating func endCapture()
+
+    /// Whether ``beginCapture()`` may be called now.
+    ///
+    /// By default, a capture waits until ``hasLeftovers`` is `false`. Implement this property if
+    /// deferred work need not delay a snapshot, because a steady load could otherwise prevent
+    /// snapshots indefinitely.
+    var canBeginCapture: Bool { get }
+
     /// Whether the incremental capture retains so much data that it is about to be overrun.
     ///
     /// If so, the member spends more time on the capture. The default is `false`. This property is
     /// read in every event-loop iteration during a capture, so it must be O(1).
     var isCaptureUrgent: Bool { get }
 
-    /// Ends the incremental capture, either early or after its last part.
-    mutating func endCapture()
+    // MARK: Retries
 
-    /// A hash of the whole state, if one is readily available. Members compare it at equal indexes.
-    var stateHash: UInt64? { get }
+    /// Returns whether a command may carry a session stamp or token. The default is `true`.
+    ///
+    /// The output of such a command is cached for retries as part of the replicated state. Return
+    /// `false` for a command whose output can differ between members, as a read's can.
+    static func mayBeRepeated(_ command: borrowing Command) -> Bool
+
+    /// Whether the member should call ``take(_:)`` after the current entry's commands. The default is `false`.
+    var wantsCachedOutputs: Bool { get }
+
+    /// Provides a copy of the outputs that the group keeps for retries.
+    ///
+    /// Afterwards ``wantsCachedOutputs`` must be `false`.
+    /// - Parameter outputs: The outputs, which are the same on all members.
+    mutating func take(_ outputs: CachedOutputs)
+
+    // MARK: Crashing commands
+
+    /// Names a command at which members crash, and says whether it may be skipped.
+    ///
+    /// See <doc:CrashingCommands>.
+    static func label(of command: borrowing Command) -> CommandLabel
+
+    /// Fails a command that the group has decided to skip. It is called instead of ``apply(_:_:)``.
+    /// - Parameters:
+    ///   - command: The command that crashed the members. Do not execute it.
+    ///   - context: The entry's cluster time and position in the log.
+    /// - Returns: An output that reports the failure, also to retries. With `nil`, the default,
+    ///   callers get ``ProposalError/Rejection/malformed``.
+    mutating func skip(_ command: consuming Command, _ context: ApplyContext) -> Output?
+
+    // MARK: Library hooks
 
     /// Applies the commands of one entry. Do not implement this method; see ``ApplyBatch``.
     mutating func applyBatch(_ batch: inout ApplyBatch<Self>)
 
     /// Support for ``DiskStateMachine``, or `nil` for other types. Do not implement this property.
     static var _disk: _DiskSupport<Self>? { get }
+
+    /// Support for ``Durable``, or `nil` for other types. Do not implement this property.
+    static var _durable: _DurableSupport<Self>? { get }
 
     /// Support for ``TieredStateMachine``, or `nil` for other types. Do not implement this property.
     static var _tiering: _TieringSupport<Self>? { get }
@@ -245,120 +280,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// - Throws: If the command can no longer be represented. The data directory is then left
     ///   unchanged.
     static func _migrateCommand(_ bytes: [UInt8]) throws(DecodingFailure) -> [UInt8]
-}
 
-extension StateMachine where Self: ~Copyable {
-    /// Returns `nil`, because the state is in memory.
-    public static var _disk: _DiskSupport<Self>? { nil }
-
-    /// Returns `nil`, because the state has no value files.
-    public static var _tiering: _TieringSupport<Self>? { nil }
-
-    /// Returns the bytes unchanged.
-    public static func _migrateCommand(_ bytes: [UInt8]) throws(DecodingFailure) -> [UInt8] {
-        bytes
-    }
-
-    /// Version 1 only.
-    public static var machineVersions: ClosedRange<MachineVersion> { .first ... .first }
-
-    /// Returns `true` for every command.
-    public static func mayBeRepeated(_ command: borrowing Command) -> Bool { true }
-
-    /// Does nothing, which suits a state machine that has one version or uses
-    /// ``ApplyContext/version``.
-    public mutating func adopt(_ version: MachineVersion) {}
-
-    /// Returns `false`, so the state is captured at once by ``capture()``.
-    @inlinable
-    public mutating func beginCapture() -> Bool { false }
-
-    /// Writes nothing, because no incremental capture is ever started.
-    @inlinable
-    public mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
-    { .overrun }
-
-    /// Always `false`, because no data is retained for a capture.
-    @inlinable
-    public var isCaptureUrgent: Bool { false }
-
-    /// Does nothing, because no data is retained for a capture.
-    @inlinable
-    public mutating func endCapture() {}
-
-    /// Ignores the secret.
-    public mutating func take(secret: UInt64, in version: MachineVersion) {}
-
-    /// Does nothing, which suits a state machine without timers.
-    public mutating func advance(to now: ClusterTime) {}
-
-    /// Always `nil`, which suits a state machine without timers.
-    public var nextDeadline: ClusterTime? { nil }
-
-    /// Always `nil`, so the member hashes a serialized capture when it needs a hash.
-    public var stateHash: UInt64? { nil }
-
-    /// Applies the whole command.
-    @inlinable
-    public mutating func begin(
-        _ command: consuming Command, _ context: ApplyContext
-    ) -> Output? {
-        apply(command, context)
-    }
-
-    /// Traps. It is never called unless a command pauses or leaves deferred work.
-    public mutating func proceed(_ steps: Int) -> Output? {
-        preconditionFailure("a machine that leaves something to do has to implement proceed(_:)")
-    }
-
-    /// Does nothing.
-    @inlinable
-    public func prefetch(for commands: UpcomingCommands) {}
-
-    /// Always `false`, because commands leave no deferred work.
-    @inlinable
-    public var hasLeftovers: Bool { false }
-
-    /// Whether there is no deferred work.
-    @inlinable
-    public var canBeginCapture: Bool { !hasLeftovers }
-
-    /// Decodes and applies, in order, all commands of an entry or one slice of them.
-    ///
-    /// This method is inlinable so that it is specialized in the state machine's module. That costs
-    /// 2 ns per command, compared with 24 ns for a generic call across modules.
-    @inlinable
-    public mutating func applyBatch(_ batch: inout ApplyBatch<Self>) {
-        if !batch.isContinued {
-            advance(to: batch.context.now)
-        } else if let begun = batch.begun {
-            guard let output = proceed(batch.context.steps) else { return }
-            batch.begun = nil
-            if begun.isAwaited { batch.finish(begun, with: output) }
-        }
-        while true {
-            if let upcoming = batch.lookAhead() { prefetch(for: upcoming) }
-            guard let next = batch.next() else { return }
-            var reader = batch.payload(of: next)
-            do throws(DecodingFailure) {
-                let command = try Self.readCommand(from: &reader)
-                try reader.finish()
-                guard let output = begin(command, batch.context) else {
-                    batch.begun = next
-                    return
-                }
-                if next.isAwaited { batch.finish(next, with: output) }
-            } catch {
-                batch.stop(at: next, error)
-                return
-            }
-        }
-    }
-}
-
-extension StateMachine where Capture == Self {
-    /// Returns a copy of the state machine, which must have value semantics.
-    public mutating func capture() -> Self { self }
 }
 
 /// The progress of an incremental capture.

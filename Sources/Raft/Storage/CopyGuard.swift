@@ -95,16 +95,15 @@ package struct CopyGuard: Sendable {
 
     /// What to do with a copy of a data directory.
     static func advice(for location: String) -> String {
-        "To make an independent cluster from a copy, run kvd recover --data-dir \(location) (DisasterRecovery in the library)"
+        "To make an independent cluster from a copy, run DisasterRecovery in \(location)"
     }
 
     private static func refusal(_ finding: String) -> RaftError {
         RaftError(
             .directoryUnusable,
             "\(finding). Starting from it could lose votes and acknowledged writes. Use the directory "
-                + "that the member last ran with. If that is lost, start with an empty directory and --join "
-                + "(TCPTransport.join in the library). "
-                + "If the other members have no majority, run kvd recover (DisasterRecovery in the library)"
+                + "that the member last ran with. If that is lost, start with an empty directory and TCPTransport.join.  "
+                + "If the other members have no majority, run DisasterRecovery"
         )
     }
 }

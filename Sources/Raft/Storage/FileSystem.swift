@@ -140,6 +140,11 @@ public struct FileHandle: Hashable, Sendable {
     public init(rawValue: Int32) { self.rawValue = rawValue }
 }
 
+/// Another name for ``FileHandle``, for files that also import Foundation.
+///
+/// To make the plain name mean Foundation's class there, add `import class Foundation.FileHandle`.
+public typealias RaftFileHandle = FileHandle
+
 /// How a file is opened.
 public enum FileOpenMode: Sendable {
     /// Opens an existing file for reading.

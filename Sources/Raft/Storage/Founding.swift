@@ -124,7 +124,7 @@ package struct Founding: Hashable, Sendable {
         throw .damage(
             path, at: 0,
             "it is missing, although there is a log (\(Storage.segmentPath(first)))"
-                + (hasBackup ? ". If kvd recover was interrupted, run it again" : ""))
+                + (hasBackup ? ". If DisasterRecovery was interrupted, run it again" : ""))
     }
 
     private func encoded() -> [UInt8] {

@@ -36,7 +36,10 @@ package struct RecoveryArchive {
         let names = try fileSystem.list("")
         // Without its start record, the archived directory would pass for an old copy.
         let companions =
-            [Founding.path, KnownMembers.path, CrashFile.path, SavedCommands.directory]
+            [
+                Founding.path, KnownMembers.path, CrashFile.path, SavedCommands.directory,
+                DurableLocation.marker, DurableLocation.name,
+            ]
             + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
             names.contains)

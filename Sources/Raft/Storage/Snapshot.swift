@@ -130,6 +130,7 @@ struct SnapshotHead {
 package struct SavedState: Sendable {
     package let snapshot: Snapshot
     package let origin: Origin
+    let cluster: ClusterID
     /// The sessions and the state machine, still on disk.
     package let body: StoredState
 
@@ -146,6 +147,7 @@ package struct SavedState: Sendable {
     init(
         _ file: StoredFile, _ pages: PageChecksums, at path: String, of identity: Identity
     ) throws(RaftError) {
+        cluster = identity.cluster
         let end = pages.count + 4 - Snapshot.trailerLength
         let start: Int
         (origin, start) = try Self.head(of: file, end, at: path, of: identity)
@@ -155,6 +157,7 @@ package struct SavedState: Sendable {
 
     /// The same for a manifest, whose value files are checked too.
     init(_ manifest: Manifest, at path: String, of identity: Identity) throws(RaftError) {
+        cluster = identity.cluster
         let localFile: StoredFile = StoredFile(manifest, .local)
         let localEnd: Int = manifest.byteCount(of: .local) - Snapshot.trailerLength
         let start: Int
@@ -191,7 +194,7 @@ package struct SavedState: Sendable {
 package protocol RestoredState: AnyObject, Sendable {
     /// When the machine wants to be woken.
     var deadline: ClusterTime? { get }
-    /// See ``SessionTable/skipped``.
+    /// See ``ReplicatedMetadata/skipped``.
     var skipped: [CommandPosition] { get }
 }
 

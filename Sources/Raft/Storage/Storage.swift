@@ -152,9 +152,9 @@ extension RaftError {
         return RaftError(
             code,
             "\(message). This member cannot repair the damage, so it does not start. No data was "
-                + "changed. If the other members have a majority, replace this one: start kvd with an empty "
-                + "data directory and --join (TCPTransport.join in the library). Otherwise use kvd "
-                + "recover (DisasterRecovery in the library), or restore a backup")
+                + "changed. If the other members have a majority, replace this one: start with an empty "
+                + "data directory and TCPTransport.join. Otherwise use DisasterRecovery, or restore a backup"
+        )
     }
 
     /// Stored bytes that only another version of this program can read.

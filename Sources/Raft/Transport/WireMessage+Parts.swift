@@ -2,7 +2,7 @@
 
 /// Terms and indexes from elsewhere are less than this: nobody gets that far, and arithmetic on them cannot
 /// overflow.
-private let endOfCounting: UInt64 = 1 << 62
+let endOfCounting: UInt64 = 1 << 62
 
 extension Term {
     init(from reader: inout ByteReader) throws(DecodingFailure) {

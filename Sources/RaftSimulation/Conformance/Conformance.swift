@@ -33,9 +33,9 @@ public enum Conformance {
         for number in 0..<count {
             examination.pass(number, of: count)
             examination.apply(next)
-            if let failure = examination.docket.failure { return failure }
+            if examination.docket.failure != nil { break }
         }
-        return nil
+        return examination.machines.lifeCycleFailure ?? examination.docket.failure
     }
 
     /// Checks that a state machine without an environment is deterministic across members and
@@ -58,7 +58,7 @@ public enum Conformance {
 /// A log made for a machine, and the machines that the simulated world would have for it.
 private struct MachineExamination<Machine: StateMachine & ~Copyable> {
     let docket = Docket()
-    private let machines: Machines<Machine>
+    let machines: Machines<Machine>
     private var random: SplitMix64
     private var index = LogIndex.zero
     private var time = ClusterTime(milliseconds: 1_800_000_000_000)

@@ -24,6 +24,9 @@ final class Docket {
 
     func report(to docket: Docket, from place: String) { parent = (place, docket) }
 
+    /// Reports the cause of the failure so far, if there is one, in its place.
+    func replace(with cause: SimulationFailure) { (failure, isClosed) = (cause, true) }
+
     func close() { isClosed = true }
 
     /// How every state machine of the run applies an entry.

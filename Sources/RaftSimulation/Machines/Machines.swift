@@ -124,7 +124,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
 
     var inspector: CommandInspector { CommandInspector(Machine.self) }
 
-    func skipped(on member: Int) -> [CommandPosition] { stations[member].applier.sessions.skipped }
+    func skipped(on member: Int) -> [CommandPosition] { stations[member].applier.skipped }
 
     func forgetSkip(of command: CommandPosition, on member: Int) {
         stations[member].applier.forgetSkip(of: command)
@@ -270,9 +270,9 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         var writer = ByteWriter()
         Machine.write(applier.machine.capture(), to: &writer)
         applier.versions.machine.write(to: &writer)
-        var sessions: SessionTable = applier.sessions
-        sessions.skipped = []
-        sessions.write(to: &writer)
+        var metadata: ReplicatedMetadata = applier.metadata
+        metadata.skipped = []
+        metadata.write(to: &writer)
         guard applier.stateFailure == nil else { return 0 }
         return UInt64(CRC32C.checksum(writer.bytes, in: 0..<writer.bytes.count))
     }

@@ -38,7 +38,7 @@ extension Machines where Machine: ~Copyable {
 
     func capturedState(_ member: Int) -> CapturedState {
         var writer: ByteWriter = ByteWriter()
-        stations[member].applier.savedSessions.write(to: &writer)
+        stations[member].applier.metadata.write(to: &writer)
         return CapturedState(
             machineHash: stations[member].applier.machine.stateHash, sessions: writer.bytes)
     }

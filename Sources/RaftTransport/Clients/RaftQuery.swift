@@ -11,7 +11,8 @@ public import Raft
 /// let balance = RaftQuery("balance") { (bank: Bank, account: String) in bank.balances[account] }
 /// ```
 /// The closure runs on the node's event loop, so it must return quickly. Its argument comes from a
-/// client, so it must not trap on any value.
+/// client, so it must not trap on any value. If it does, the member crashes, and the client gets an
+/// error instead of trying the next member.
 public final class RaftQuery<
     Machine: StateMachine & ~Copyable, Argument: Codable & Sendable, Answer: Codable & Sendable
 >: AnyRaftQuery<Machine>, @unchecked Sendable {
@@ -21,13 +22,37 @@ public final class RaftQuery<
     ///   - body: Computes the answer from the state and the argument.
     public init(_ name: String, _ body: @escaping @Sendable (borrowing Machine, Argument) -> Answer)
     {
-        super.init(name: name) { bytes throws(DecodingFailure) in
+        super.init(name: name, prepare: Self.preparation(name, body))
+    }
+
+    /// Creates a query that can fail.
+    /// - Parameters:
+    ///   - name: The name that identifies the query on the wire.
+    ///   - body: Computes the answer from the state and the argument.
+    /// - Throws: Nothing. The client gets an error of `body` as ``RaftClientError/Code/invalidRequest``, with its description.
+    @_disfavoredOverload
+    public init(
+        _ name: String,
+        throwing body: @escaping @Sendable (borrowing Machine, Argument) throws -> Answer
+    ) {
+        super.init(name: name, prepare: Self.preparation(name, body))
+    }
+
+    private static func preparation(
+        _ name: String, _ body: @escaping @Sendable (borrowing Machine, Argument) throws -> Answer
+    ) -> @Sendable ([UInt8]) throws(DecodingFailure) -> Prepared {
+        { bytes throws(DecodingFailure) in
             var reader = ByteReader(bytes)
             let argument: Argument = try reader.decode()
             try reader.finish()
             let read: Read = { machine, index in
                 var writer = ByteWriter()
-                writer.encode(body(machine, argument))
+                do { writer.encode(try body(machine, argument)) } catch {
+                    return .failure(
+                        .invalid,
+                        "query '\(name)' has failed: "
+                            + String(decoding: "\(error)".utf8.prefix(1000), as: UTF8.self))
+                }
                 if let failure = writer.failure {
                     return .failure(
                         .invalid, "the answer to query '\(name)' cannot be encoded: \(failure)")

@@ -12,11 +12,19 @@ final class InMemoryInbox: Sendable {
     }
 
     private let state: Locked<State>
-    private let worker: Worker<Void>
+    /// nil if events are delivered on the sending thread.
+    private let worker: Worker<Void>?
+    private let deliver: @Sendable ([TransportEvent]) -> Void
 
-    init(member: MemberID, deliver: @escaping @Sendable ([TransportEvent]) -> Void) {
+    init(member: MemberID, isDirect: Bool, deliver: @escaping @Sendable ([TransportEvent]) -> Void)
+    {
         let state = Locked(State())
         self.state = state
+        self.deliver = deliver
+        guard !isDirect else {
+            worker = nil
+            return
+        }
         // One job is enough to have everything taken that waits; a second may come during delivery.
         worker = Worker(name: "raft-member-\(member)", capacity: 2) { _ in
             let events = state.withLock { state in
@@ -32,6 +40,7 @@ final class InMemoryInbox: Sendable {
 
     /// Queues events; frames beyond the limit are dropped.
     func post(_ events: [TransportEvent]) {
+        guard let worker else { return deliver(events) }
         let wasEmpty = state.withLock { state in
             guard !state.isStopped else { return false }
             let wasEmpty = state.events.isEmpty
@@ -55,6 +64,6 @@ final class InMemoryInbox: Sendable {
             state.isStopped = true
             state.events = []
         }
-        worker.stop(drain: false)
+        worker?.stop(drain: false)
     }
 }

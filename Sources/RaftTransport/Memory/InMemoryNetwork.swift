@@ -59,12 +59,13 @@ public final class InMemoryNetwork: Sendable {
 
     /// Adds a member; false if there is one of that id.
     func join(
-        _ introduction: Introduction, peers: [MemberID],
+        _ introduction: Introduction, peers: [MemberID], isDirect: Bool,
         deliver: @escaping @Sendable ([TransportEvent]) -> Void
     ) -> Bool {
         state.withLock { state in
             guard state.station(of: introduction.member) == nil else { return false }
-            let inbox = InMemoryInbox(member: introduction.member, deliver: deliver)
+            let inbox = InMemoryInbox(
+                member: introduction.member, isDirect: isDirect, deliver: deliver)
             let doorkeeper = Doorkeeper(own: introduction, peers: peers)
             state.stations.append(Station(doorkeeper: doorkeeper, inbox: inbox))
             state.connectAll()

@@ -15,6 +15,7 @@ public final class InMemoryTransport: Transport {
 
     private let network: InMemoryNetwork
     private let life = Locked(Life.created)
+    private let isDirect: Locked<Bool> = Locked(false)
 
     init(network: InMemoryNetwork) { self.network = network }
 
@@ -37,7 +38,10 @@ public final class InMemoryTransport: Transport {
             guard case .created = life else {
                 throw RaftError(.transport, "a transport can be started only once")
             }
-            guard network.join(introduction, peers: ids, deliver: deliver) else {
+            guard
+                network.join(
+                    introduction, peers: ids, isDirect: isDirect.withLock({ $0 }), deliver: deliver)
+            else {
                 throw RaftError(.transport, "member \(member) is already on this network")
             }
             life = .started(member)
@@ -87,4 +91,8 @@ public final class InMemoryTransport: Transport {
             }
         }
     }
+}
+
+extension InMemoryTransport: DirectTransport {
+    package func deliverOnSendingThread() { isDirect.withLock { $0 = true } }
 }

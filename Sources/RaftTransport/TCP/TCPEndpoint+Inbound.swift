@@ -138,8 +138,8 @@ extension TCPEndpoint {
         var refusal: TransportRefusal = TransportRefusal(
             .other,
             "member \(id) advertises \(address), but its logged address is \(logged), and no member has called it. "
-                + "If you have moved it, run kvcli member move \(id) \(address) (MembershipChange.move in the library). "
-                + "If the logged address is right, put it in --initial-cluster or --advertise-peer-address"
+                + "If you have moved it, apply MembershipChange.move to \(id) \(address). "
+                + "If the logged address is right, put it in NodeConfiguration.initialMembers or the advertised address"
         )
         refusal.isMisplaced = true
         report(.refused(id, refusal))

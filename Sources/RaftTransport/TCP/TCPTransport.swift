@@ -345,6 +345,8 @@ public final class TCPTransport: Transport {
             // In this order: the loop runs what it was given before it ends.
             let loop = loop
             loop.perform { loop.stop() }
+            // A member that starts again must not find this transport still answering.
+            if !loop.isCurrent { loop.join() }
         }
     }
 }

@@ -3,28 +3,12 @@
 import Raft
 
 extension NodeEvent {
-    /// The level of the event's log line. A warning is something that an operator should look into.
-    var level: Log.Level {
-        switch self {
-        case .snapshotTaken: .debug
-        case .recovered, .waitingForMembers, .beginsWithBackup, .initialMembersIgnored,
-            .membersChanged,
-            .removed, .joined, .ready, .roleChanged, .diskAnswers, .diskHasRoom, .snapshotGivenUp,
-            .snapshotInstalled, .stateMissing, .machineVersionRose, .clock(.setByWallClocks),
-            .clock(.cleared):
-            .info
-        case .refused, .diskTrouble, .diskSilent, .diskFillsUp, .diskFull, .clock(.raised): .warning
-        case .statesDiffer: .error
-        }
-    }
+    var level: Log.Level { Log.Level(rawValue: logLevel.rawValue) ?? .error }
 }
 
 extension ContainmentEvent {
     var level: Log.Level {
-        switch kind {
-        case .halted, .skipped, .rebuilding: .error
-        case .retrying, .repeatRejected, .versionTooLow, .undecodable: .warning
-        }
+        Log.Level(rawValue: logLevel.rawValue) ?? .error
     }
 }
 

@@ -57,13 +57,16 @@ final class Log: Sendable {
             case .json:
                 "{\"time\":\"\(time)\",\"level\":\"\(level.rawValue)\",\(record.jsonMembers)}\n"
             }
-        Console.write(line, to: .standardError)
+        Console.write(level >= .warning ? OperatorTerms.translate(line) : line, to: .standardError)
     }
 
     /// Writes the one line that says why the process exits.
     func writeExit(_ code: Int32, _ reason: String) {
         switch style.withLock({ $0.format }) {
-        case .text: Console.write("kvd: \(LogRecord.printable(reason))\n", to: .standardError)
+        case .text:
+            Console.write(
+                "kvd: \(LogRecord.printable(OperatorTerms.translate(reason)))\n", to: .standardError
+            )
         case .json: write(.error, "exiting", ["error": reason, "exit_code": code])
         }
     }

@@ -32,6 +32,8 @@ final class ReplicaWiring: @unchecked Sendable {
         in process: Process
     ) {
         (self.node, self.backEnd, self.group, self.process) = (node, backEnd, group, process)
+        // Until a state is loaded, the back end answers from an empty store.
+        node.eventLoop.perform { [self] in node.glance { self.backEnd.applied($0, at: .zero) } }
         // A weak reference would slow every entry. The node releases its watchers when it stops.
         node.watch { [self] store, context in
             self.backEnd.applied(store, at: context.appliedIndex)

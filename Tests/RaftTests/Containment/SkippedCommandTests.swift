@@ -50,18 +50,18 @@ import Testing
         #expect(try apply(batch, to: &applier, skipping: [1, 2]) == errors)
 
         var restored = try applier.restored((), sessions: SessionLimits())
-        #expect(restored.sessions.skipped.map(\.description) == ["2.1", "2.2"])
+        #expect(restored.skipped.map(\.description) == ["2.1", "2.2"])
         #expect(try apply(batch, to: &restored) == errors)
         #expect(restored.machine.total == 6)
     }
 
     @Test func `a cluster that is restored from a backup inherits no pending skip`() throws {
-        var (table, writer) = (SessionTable(), ByteWriter())
+        var (table, writer) = (ReplicatedMetadata(sessions: SessionTable()), ByteWriter())
         table.skipped = [CommandPosition(index: LogIndex(2), offset: 1)]
         table.write(to: &writer)
         var reader = ByteReader(
             try SessionTable.forAnotherGroup(writer.bytes, in: ClusterID(high: 1, low: 2)))
-        #expect(try SessionTable(from: &reader).skipped.isEmpty)
+        #expect(try ReplicatedMetadata(from: &reader, SessionLimits()).skipped.isEmpty)
     }
 
     @Test func `the default label names the case without its values`() {

@@ -64,7 +64,7 @@ import Testing
                 let log = try StoredCounter.start(on: disk)
                 #expect(log.isWhole && log.lastIndex == LogIndex(8))
             } catch let error as RaftError {
-                #expect(error.message.contains("If kvd recover was interrupted, run it again"))
+                #expect(error.message.contains("If DisasterRecovery was interrupted, run it again"))
                 refusals += 1
             } catch is Violation {
                 #expect(try StoredCounter.state(in: Backup.path, on: disk).total == 36)

@@ -42,7 +42,7 @@ import Testing
 
     @Test func `what is cancelled before there is a leader leaves room for others`() {
         var early = EarlyRequests<Int>()
-        let calls = (0..<3).map { _ in PendingCall<Int>() }
+        let calls = (0..<3).map { _ in PendingCall() }
         func keep(_ number: Int) -> Bool {
             early.keep(number, of: calls[number], until: nil, byteCount: 5, limit: 10)
         }

@@ -119,6 +119,8 @@ struct TestGroup: Sendable {
         var configuration = NodeConfiguration(
             member: peer.id, initialMembers: isFounder ? peers : [])
         configuration.segmentBytes = 256 << 10
+        // On a busy machine, a scrub would add files that the tests do not expect.
+        configuration.scrubInterval = nil
         configuration.options.core.setElectionTimeout(.milliseconds(150))
         if peer.id == steadfast {
             configuration.options.core.electionTimeoutMaximum = .seconds(3600)

@@ -29,7 +29,7 @@ extension RaftNode where Machine: ~Copyable {
     /// This member's record of following another cluster. Read it only on the event loop.
     public var standby: StandbyState {
         precondition(lane.loop.isCurrent, "the standby state was read outside the event loop")
-        return lane.applier.standby
+        return lane.standby
     }
 
     /// Returns this member's record of following another cluster, as of its last applied entry.
@@ -55,13 +55,39 @@ extension NodeLane where Machine: ~Copyable {
         _ request: ShippingRequest, _ completion: @escaping @Sendable (ShippingWork.Answer) -> Void,
         at now: Moment
     ) {
+        let hasInitialState: Bool = Applier<Machine>.allowsSecondInstance
+        if case .snapshot = request, !hasInitialState, member.takesPart, member.isReady,
+            member.replica?.snapshotIndex == .zero
+        {
+            if member.replica?.isTakingSnapshot == false { member.replica?.wantSnapshot() }
+            return waitingShipments.append((request, completion))
+        }
         switch member.ship(
-            request, at: now, initialState: { Applier<Machine>.initialState(environment, at: $0) })
+            request, at: now,
+            initialState: {
+                hasInitialState ? Applier<Machine>.initialState(slot.environment, at: $0) : nil
+            })
         {
         case .done(let answer): completion(answer)
         case .read(let job, let finish):
             disk.submit(
                 SnapshotRead(job: job) { completion(finish($0)) }, isServing: member.takesPart)
+        }
+    }
+
+    /// Answers the requests that wait for the first snapshot, once that is written or has failed.
+    @inline(never)
+    func retryShipments(at now: Moment) {
+        let hasSnapshot: Bool = member.replica?.snapshotIndex ?? .zero > .zero
+        guard hasSnapshot || !member.takesPart || member.replica?.isTakingSnapshot == false else {
+            return
+        }
+        for (request, completion) in exchange(&waitingShipments, with: []) {
+            if hasSnapshot {
+                ship(request, completion, at: now)
+            } else {
+                completion(.failure(.unavailable))
+            }
         }
     }
 }

@@ -44,9 +44,8 @@ final class CrashRecorder: @unchecked Sendable {
     func reached(_ index: LogIndex) { self[.applied] = max(self[.applied], index.rawValue) }
 
     func setHorizon(_ index: LogIndex?) {
-        enter()
         self[.horizon] = index?.rawValue ?? .max
-        leave()
+        note.confirm()
     }
 
     /// Ends the mapping. Call it between entries.

@@ -111,7 +111,7 @@ public final class RaftHost: Sendable {
         group: GroupID, _ configuration: NodeConfiguration, environment: Machine.Environment,
         fileSystem: any FileSystem, observe: @escaping @Sendable (NodeEvent) -> Void = { _ in }
     ) throws(RaftError) -> RaftNode<Machine> {
-        if let problem = Machine.machineVersions.problem {
+        if let problem = Machine.problem(with: configuration) {
             throw RaftError(.invalidConfiguration, problem)
         }
         let configuration = try Self.adapt(configuration, to: group)

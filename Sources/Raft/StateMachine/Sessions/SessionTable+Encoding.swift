@@ -3,13 +3,13 @@
 // The table as bytes; equal tables give equal bytes.
 extension SessionTable {
 
-    /// Writes everything a member that has not seen the log needs to go on as the others do.
+    /// Writes the table of a group that has skipped no command and has never been a standby.
     package func write(to writer: inout ByteWriter) {
-        let header: SessionHeader = SessionHeader(
-            skipped: skipped, nextSession: nextSession, graceEnd: graceEnd, lastSweep: lastSweep,
-            time: time, streams: streams, hasStandbyState: standby.stepCount > 0)
-        header.write(to: &writer)
-        if header.hasStandbyState { writer.write(counted: standby.encoded) }
+        ReplicatedMetadata(sessions: self).write(to: &writer)
+    }
+
+    /// Writes what follows the ``SessionHeader`` and the ``StandbyState``.
+    func writeBody(to writer: inout ByteWriter) {
         let ended = ended.all
         writer.write(UInt32(ended.count))
         for (session, highest) in ended {
@@ -27,14 +27,19 @@ extension SessionTable {
     package init(
         from reader: inout ByteReader, _ limits: SessionLimits = SessionLimits()
     ) throws(DecodingFailure) {
+        self = try ReplicatedMetadata(from: &reader, limits).sessions
+    }
+
+    /// Reads what ``writeBody(to:)`` wrote.
+    init(_ header: SessionHeader, body reader: inout ByteReader, _ limits: SessionLimits)
+        throws(DecodingFailure)
+    {
         self.init(limits)
         let offset = reader.position
-        let header: SessionHeader = try SessionHeader(from: &reader)
-        (skipped, streams) = (header.skipped, header.streams)
+        streams = header.streams
         restore(
             nextSession: header.nextSession, graceEnd: header.graceEnd, lastSweep: header.lastSweep,
             time: header.time)
-        if header.hasStandbyState { standby = try StandbyState(reader.readCounted()) }
         for _ in 0..<(try reader.read(UInt32.self)) {
             try restore(ended: SessionID(try reader.read()), highest: try reader.read(), offset)
         }

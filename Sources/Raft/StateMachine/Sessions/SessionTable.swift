@@ -52,9 +52,6 @@ package struct SessionTable: Sendable {
     var streams = MemberStreams()
     /// Commands that have names instead of a session.
     var tokens: TokenTable
-    /// The skipped commands whose decisions have not been applied yet. A state that lacks one has executed the command.
-    package var skipped: [CommandPosition] = []
-    var standby: StandbyState = StandbyState()
     private(set) var nextSession: UInt64 = 1
     /// By slot; nil where there is none.
     private var slots: [Session?] = []
@@ -71,8 +68,10 @@ package struct SessionTable: Sendable {
     private(set) var time = ClusterTime.zero
     /// How many bytes the sessions take.
     private(set) var byteCount = 0
-    /// The sum of what ``SessionDigest`` makes of each session and each reply.
+    /// The sum of what ``SessionDigest`` makes of each session.
     private var digest: UInt64 = 0
+    /// The same for each reply.
+    private var replyDigest: UInt64 = 0
     /// Where the command under way belongs.
     private var underWay: (slot: Int, sequence: UInt64, index: LogIndex)?
 
@@ -96,16 +95,19 @@ package struct SessionTable: Sendable {
     /// A number that differs between tables that differ, nearly certainly.
     /// - Complexity: O(members)
     @inline(__always)
-    package var hash: UInt64 {
-        var hash = SessionDigest(digest, nextSession, UInt64(slotOfSession.count))
+    package var hash: UInt64 { digest(withReplies: true).value }
+
+    @inline(__always)
+    func digest(withReplies: Bool) -> SessionDigest {
+        var hash = SessionDigest(
+            digest &+ (withReplies ? replyDigest : 0), nextSession, UInt64(slotOfSession.count))
         hash.add(UInt64(bitPattern: graceEnd.milliseconds))
         hash.add(UInt64(bitPattern: lastSweep.milliseconds))
         hash.add(UInt64(bitPattern: time.milliseconds))
         hash.add(ended.digest)
-        hash.add(tokens.digest)
+        hash.add(withReplies ? tokens.digest : UInt64(tokens.count))
         streams.add(to: &hash)
-        if standby.stepCount > 0 { hash.add(standby.stepCount) }
-        return hash.value
+        return hash
     }
 
     /// The sessions, least recently used first.
@@ -348,24 +350,11 @@ package struct SessionTable: Sendable {
 
     private mutating func count(_ reply: Reply, of session: SessionID) {
         byteCount += reply.byteCount
-        digest &+= reply.digest(of: session)
+        replyDigest &+= reply.digest(of: session)
     }
 
     private mutating func discount(_ reply: Reply, of session: SessionID) {
         byteCount -= reply.byteCount
-        digest &-= reply.digest(of: session)
+        replyDigest &-= reply.digest(of: session)
     }
-}
-
-/// Holds the one table of a member, so that it can be lent without being moved.
-final class SessionHolder {
-    var table: SessionTable
-    /// Set by a standby's `install` step.
-    var completedCopy: CompletedCopy?
-
-    init(_ table: SessionTable) { self.table = table }
-
-    /// See ``SessionTable/hash``. Here, and not in generic code, that would copy the table for it.
-    @inline(never)
-    func hash() -> UInt64 { table.hash }
 }

@@ -11,6 +11,8 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         let ticket: ServiceWork.Ticket
         let consistency: ReadConsistency
         let read: AnyRaftQuery<Machine>.Read
+        /// The position of its name among all names.
+        let number: Int
     }
 
     /// The queries that share one read of the node.
@@ -20,11 +22,14 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         fileprivate let byteLimit: Int
 
         /// Answers the first queries, at least one.
-        package func run(on machine: borrowing Machine, at index: LogIndex) -> [ServiceReply] {
+        package func run(
+            on machine: borrowing Machine, at index: LogIndex,
+            watching: (_ query: Int, () -> ServiceReply) -> ServiceReply = { $1() }
+        ) -> [ServiceReply] {
             var replies: [ServiceReply] = []
             var byteCount: Int = 0
             for query in queries where byteCount < byteLimit {
-                let reply: ServiceReply = query.read(machine, index)
+                let reply: ServiceReply = watching(query.number) { query.read(machine, index) }
                 if case .answer(let bytes, _) = reply { byteCount += bytes.count }
                 replies.append(reply)
             }
@@ -66,11 +71,13 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
 
     private let table: QueryTable<Machine>
     private let batchBytes: Int
+    private let names: [String]
     private var levels: [Level] = [Level(), Level(), Level()]
 
     /// - Parameter batchBytes: A batch ends with the answer that reaches this size.
     package init(_ table: QueryTable<Machine>, batchBytes: Int = 1 << 20) {
         self.table = table
+        names = table.names
         self.batchBytes = batchBytes
     }
 
@@ -84,7 +91,9 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
             let id: Int = request.ticket.connection
             if levels[level].waiting[id] == nil { levels[level].order.append(id) }
             levels[level].waiting[id, default: Queue()].append(
-                Query(ticket: request.ticket, consistency: request.consistency, read: read))
+                Query(
+                    ticket: request.ticket, consistency: request.consistency, read: read,
+                    number: names.firstIndex(of: request.name) ?? 0))
         }
         var batches: [Batch] = []
         for level in levels.indices where !levels[level].order.isEmpty {
@@ -115,6 +124,23 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         let order: [Int] = levels[level].order.filter { levels[level].waiting[$0] != nil }
         levels[level].order = order.filter { !served.contains($0) } + order.filter(served.contains)
         levels[level].isRunning = false
+    }
+
+    /// Ends all waiting queries after one has crashed the node. Clients retry them on another member, except those with its name if it `isBlamed`.
+    package mutating func abandon(
+        afterCrashOf number: Int, isBlamed: Bool, _ engine: inout ServiceEngine
+    ) {
+        let crash: ServiceReply = .failure(
+            .invalid,
+            "a call of query '\(names[number])' has crashed the member; correct the query or its argument before you try again"
+        )
+        for level in exchange(&levels, with: Array(repeating: Level(isRunning: true), count: 3)) {
+            for query in level.order.flatMap({ level.waiting[$0]?.elements ?? [] }) {
+                engine.finish(
+                    query.ticket,
+                    isBlamed && query.number == number ? crash : ServiceReply(ReadError.stopped))
+            }
+        }
     }
 
     private static func level(of consistency: ReadConsistency) -> Int {

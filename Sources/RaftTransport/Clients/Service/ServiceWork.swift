@@ -115,6 +115,8 @@ package struct QueryTable<Machine: StateMachine & ~Copyable>: Sendable {
         }
     }
 
+    var names: [String] { queries.keys.sorted() }
+
     package init(_ query: AnyRaftQuery<Machine>) { queries[query.name] = query }
 
     /// Returns the read for a request. If the request is invalid, answers it and returns `nil`.

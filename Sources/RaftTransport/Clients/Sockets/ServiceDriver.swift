@@ -24,10 +24,12 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private let demand: CertificateDemand
     private var queries: QueryScheduler<Machine>
     private let completions = Mailbox<Completion>()
+    private let crashNotice: CrashNotice
     private var taken: [Completion] = []
     private var engine: ServiceEngine
     private var sockets: [Int: BufferedSocket] = [:]
     private var lastConnection = 0
+    private var hasAbandonedQueries: Bool = false
 
     init(
         _ node: RaftNode<Machine>, _ listener: ServiceListener, secret: ClientSecret?,
@@ -39,6 +41,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             throw RaftError(.transport, "cannot create an event loop: \(error)")
         }
         self.node = node
+        crashNotice = CrashNotice(for: loop)
         self.listener = listener
         self.tls = tls
         self.queries = QueryScheduler(queries)
@@ -82,6 +85,8 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
 
     func turn(now _: UInt64) -> Turn {
+        // It is read first, so that this iteration takes all answers from before the crash.
+        let culprit: Int? = crashNotice.culprit
         for id in engine.backlog.connections {
             engine.unsent(sockets[id]?.unsentBytes ?? 0, on: id, at: now)
         }
@@ -89,7 +94,12 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         // The answers must count as unsent before further requests are scheduled.
         flush()
         submit(engine.takeWork(at: now))
+        if let culprit {
+            queries.abandon(afterCrashOf: culprit, isBlamed: !hasAbandonedQueries, &engine)
+        }
         flush()
+        if culprit != nil { crashNotice.markDelivered() }
+        hasAbandonedQueries = culprit != nil
         return Turn(deadline: engine.deadline?.nanoseconds)
     }
 
@@ -126,7 +136,9 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         }
         for batch in queries.schedule(work.queries, &engine) {
             node.read(batch.consistency) { [self] machine, context in
-                let replies: [ServiceReply] = batch.run(on: machine, at: context.appliedIndex)
+                let replies: [ServiceReply] = batch.run(on: machine, at: context.appliedIndex) {
+                    crashNotice.watching($0, $1)
+                }
                 post(.answers(batch, node.isStateSound ? replies : batch.failing(.unavailable)))
             } failure: {
                 self.post(.answers(batch, batch.failing($0)))
@@ -145,7 +157,8 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             case .commands(let tickets, let outcomes):
                 engine.finish(tickets, outcomes.results, of: Machine.self)
             case .reply(let ticket, let reply): engine.finish(ticket, reply)
-            case .answers(let batch, let replies): queries.finish(batch, replies, &engine)
+            case .answers(let batch, let replies):
+                if !hasAbandonedQueries { queries.finish(batch, replies, &engine) }
             case .status(let status): engine.update(status)
             }
         }

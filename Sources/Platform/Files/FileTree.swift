@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Glibc
+
+/// Operations on a directory with everything in it. They follow no symbolic link below the directory.
+package enum FileTree {
+    /// Creates a private directory in `$TMPDIR` or `/tmp`.
+    package static func makeTemporary() throws(SystemError) -> String {
+        let pattern: String = (Process.environment["TMPDIR"] ?? "/tmp") + "/swift-raft-XXXXXX"
+        var name: [CChar] = Array(pattern.utf8CString)
+        guard mkdtemp(&name) != nil else {
+            throw SystemError(call: "mkdtemp", errno: errno, subject: pattern)
+        }
+        return String(
+            decoding: name.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    }
+
+    /// Removes the contents. The directory itself stays, because it may be a mount point.
+    package static func empty(_ directory: String) throws(SystemError) {
+        for (name, type) in try contents(directory).reversed() {
+            if type == S_IFDIR {
+                try Files.removeDirectory(directory + name)
+            } else {
+                try Files.unlink(directory + name)
+            }
+        }
+    }
+
+    /// Removes as much of a temporary directory as possible.
+    package static func discard(_ directory: String) {
+        try? empty(directory)
+        try? Files.removeDirectory(directory)
+    }
+
+    /// Makes all contents durable. No file may be in use, because closing one releases the process's POSIX locks on it.
+    package static func sync(_ directory: String) throws(SystemError) {
+        for (name, type) in try contents(directory) where type == S_IFREG || type == S_IFDIR {
+            let file: FileDescriptor = try Files.open(directory + name)
+            defer { file.close() }
+            try Files.fsync(file)
+        }
+        try Files.syncDirectory(directory)
+    }
+
+    /// Copies files and directories into an existing directory.
+    package static func copy(_ directory: String, to destination: String) throws(SystemError) {
+        for (name, type) in try contents(directory) {
+            if type == S_IFDIR { try Files.makeDurableDirectory(destination + name) }
+            guard type == S_IFREG else { continue }
+            let file: FileDescriptor = try Files.open(destination + name, [.write, .create])
+            defer { file.close() }
+            try Files.pwrite(file, Files.readAll(directory + name, limit: 1 << 32), at: 0)
+        }
+    }
+
+    /// Each name starts with a slash, and comes after that of its parent.
+    private static func contents(_ directory: String) throws(SystemError) -> [(
+        name: String, type: mode_t
+    )] {
+        var (found, parents): ([(name: String, type: mode_t)], [String]) = ([], [""])
+        while let parent = parents.popLast() {
+            for child in try Files.list(directory + parent) where child != "lost+found" {
+                let name: String = "\(parent)/\(child)"
+                var status: stat = stat()
+                try systemCall("lstat", directory + name) { lstat(directory + name, &status) }
+                found.append((name, status.st_mode & S_IFMT))
+                if status.st_mode & S_IFMT == S_IFDIR { parents.append(name) }
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Identifies the commands that a state has executed. Unlike a log index, it stays valid in a backup and on a standby.
+struct ExecutionCount: Equatable {
+    private(set) var count: UInt64 = 0
+    /// A hash of the commands' positions, terms and times.
+    private var digest: UInt64 = 0
+
+    mutating func add(_ context: ApplyContext) {
+        count += 1
+        digest =
+            SessionDigest(
+                digest, context.index.rawValue, UInt64(context.offset), context.term.rawValue,
+                UInt64(bitPattern: context.now.milliseconds)
+            ).value
+    }
+}
+
+extension ExecutionCount: WireCodable {
+    private static var format: UInt8 { 1 }
+
+    /// Reads the format in 1 byte, the count in 8 and the hash in 8.
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        guard try reader.read(UInt8.self) == Self.format else {
+            throw DecodingFailure(
+                "a durable state in format \(Self.format)", at: reader.position - 1)
+        }
+        (count, digest) = (try reader.read(), try reader.read())
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(Self.format)
+        writer.write(count)
+        writer.write(digest)
+    }
+}
+
+/// The metadata under key 0 of a ``DurableStateMachine``: its properties in order, followed by their CRC32C.
+struct DurableHeader {
+    var executed: ExecutionCount
+    let cluster: ClusterID
+    /// The last entry that the state reflects. A transaction never ends within an entry.
+    var index: LogIndex
+    /// The keys from ``firstKey`` on have the cached replies of all commands after this many.
+    var repliesAfter: UInt64
+    /// The keys from here up to ``firstKey`` have yet to be deleted.
+    var oldestKey: Int64 = 1
+    var firstKey: Int64 = 1
+    var nextKey: Int64 = 1
+
+    /// Whether the state is that of a snapshot, or a later one that has all replies since.
+    func continues(_ snapshot: ExecutionCount, at location: DurableLocation) -> Bool {
+        guard cluster == location.cluster else { return false }
+        return executed == snapshot
+            || repliesAfter <= snapshot.count && snapshot.count < executed.count
+                && location.snapshot < index
+    }
+
+    var encoded: [UInt8] {
+        var writer: ByteWriter = ByteWriter(capacity: 80)
+        executed.write(to: &writer)
+        for number in [cluster.high, cluster.low, index.rawValue, repliesAfter] {
+            writer.write(number)
+        }
+        for key in [oldestKey, firstKey, nextKey] { writer.write(key) }
+        return writer.sealed
+    }
+}
+
+extension DurableHeader {
+    /// Returns nil if the bytes are missing, damaged or in another format. The member then rebuilds the state.
+    init?(_ bytes: [UInt8]?) {
+        guard var reader = ByteReader(sealed: bytes),
+            let header = try? DurableHeader(
+                executed: ExecutionCount(from: &reader),
+                cluster: ClusterID(high: reader.read(), low: reader.read()),
+                index: LogIndex(reader.read()), repliesAfter: reader.read(),
+                oldestKey: reader.read(), firstKey: reader.read(), nextKey: reader.read())
+        else { return nil }
+        self = header
+    }
+}
+
+extension ByteWriter {
+    /// The bytes, followed by their CRC32C.
+    var sealed: [UInt8] {
+        var copy: ByteWriter = self
+        copy.write(CRC32C.checksum(bytes, in: bytes.indices))
+        return copy.bytes
+    }
+}
+
+extension ByteReader {
+    /// Reads ``ByteWriter/sealed`` bytes; nil if their checksum is wrong.
+    init?(sealed bytes: [UInt8]?) {
+        guard let bytes, ByteWriter(bytes.dropLast(4)).sealed == bytes else { return nil }
+        self.init(bytes, in: 0..<bytes.count - 4)
+    }
+}

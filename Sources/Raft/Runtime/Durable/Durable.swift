@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Runs a ``DurableStateMachine`` wherever a ``StateMachine`` is expected, as in `RaftNode<Durable<Database>>`.
+///
+/// Use only ``machine``. The library calls everything else. Outside a node with a ``POSIXFileSystem``, each
+/// instance keeps its files in a temporary directory under `$TMPDIR`.
+public final class Durable<Machine: DurableStateMachine>: StateMachine {
+    /// The state machine's command.
+    public typealias Command = Machine.Command
+    /// The state machine's output.
+    public typealias Output = Machine.Output
+    /// The state machine's environment.
+    public typealias Environment = Machine.Environment
+
+    private let store: DurableStore<Machine>
+    /// The snapshot in progress, and its header until that is written.
+    private var snapshot: (nextPart: SnapshotParts, header: ExecutionCount?)?
+
+    /// The state machine, for reading. It throws if the state machine has failed.
+    public var machine: Machine {
+        get throws(RaftError) {
+            if store.failure == nil, let machine = store.machine { return machine }
+            throw store.failure ?? RaftError(.inputOutput, "the state machine is not open")
+        }
+    }
+
+    private init(store: DurableStore<Machine>) { self.store = store }
+
+    deinit { snapshot = nil }
+
+    /// Creates the initial state in a temporary directory.
+    public convenience init(_ environment: Environment) {
+        self.init(store: DurableStore(at: nil, environment))
+    }
+
+    /// Restores a snapshot into a temporary directory.
+    public convenience init(restoring reader: inout ByteReader, _ environment: Environment)
+        throws(DecodingFailure)
+    {
+        try self.init(restoring: &reader, at: nil, environment)
+    }
+
+    /// A snapshot is an ``ExecutionCount``, followed by optional byte strings up to the first that is nil.
+    private convenience init(
+        restoring reader: inout ByteReader, at location: DurableLocation?,
+        _ environment: Environment
+    ) throws(DecodingFailure) {
+        let executed: ExecutionCount = try ExecutionCount(from: &reader)
+        let store: DurableStore<Machine> = DurableStore(
+            at: location, environment, snapshot: executed
+        ) { directory in
+            try Machine.restore(
+                { try reader.remaining > 0 && Bool(from: &reader) ? reader.readCounted() : nil },
+                into: directory, environment)
+        }
+        _ = try reader.skip(reader.remaining)
+        self.init(store: store)
+    }
+
+    /// Always ``ApplyScheduling/blocking``.
+    public static var applyScheduling: ApplyScheduling { .blocking }
+
+    /// The state machine's versions.
+    public static var machineVersions: ClosedRange<MachineVersion> { Machine.machineVersions }
+
+    /// Returns the version that the state machine needs for a command.
+    public static func requiredVersion(of command: Command) -> MachineVersion {
+        Machine.requiredVersion(of: command)
+    }
+
+    /// The state machine's hash, unless its state is ahead of the applied index.
+    public var stateHash: UInt64? { store.replayEnd == nil ? try? machine.stateHash : nil }
+
+    /// The hooks through which the library opens and commits the state.
+    public static var _durable: _DurableSupport<Durable>? {
+        _DurableSupport(
+            open: { Durable(store: DurableStore(at: $0, $1)) },
+            restore: { reader, location, environment throws(DecodingFailure) in
+                try Durable(restoring: &reader, at: location, environment)
+            },
+            control: { $0.store })
+    }
+
+    // MARK: Commands
+
+    /// Applies and commits one command in a test, and traps if that fails. A node never calls it.
+    public func apply(_ command: Command, _ context: ApplyContext) -> Output {
+        let output: Output? = store.apply(command, context)
+        store.commitIfTemporary()
+        guard let output, store.failure == nil else {
+            preconditionFailure(store.failure?.message ?? "")
+        }
+        return output
+    }
+
+    /// Applies those commands of an entry that the state does not reflect yet.
+    public func applyBatch(_ batch: inout ApplyBatch<Durable>) {
+        while let head = batch.next() {
+            do throws(DecodingFailure) { try apply(head, of: &batch) } catch {
+                batch.stop(at: head, error)
+            }
+            // The applier reports the store's failure instead.
+            if store.failure != nil {
+                batch.stop(at: head, DecodingFailure("a working state machine", at: 0))
+            }
+        }
+        store.commitIfTemporary()
+    }
+
+    private func apply(_ head: CommandHead, of batch: inout ApplyBatch<Durable>)
+        throws(DecodingFailure)
+    {
+        guard store.replayEnd == nil else {
+            let reply: [UInt8]? = store.replay(head, batch.context)
+            if head.keepsOutput { batch.cache(reply, of: head) }
+            return
+        }
+        var reader: ByteReader = batch.payload(of: head)
+        let command: Command = try Self.readCommand(from: &reader)
+        try reader.finish()
+        guard let output = store.apply(command, batch.context) else { return }
+        if head.keepsOutput {
+            var writer: ByteWriter = ByteWriter()
+            Self.write(output: output, to: &writer)
+            store.keep(
+                writer.failure == nil && writer.bytes.count <= batch.maximumReplyBytes
+                    ? writer.bytes : nil)
+        }
+        if head.isAwaited { batch.finish(head, with: output) }
+    }
+
+    // MARK: Snapshots
+
+    /// False while the state is ahead of the applied index.
+    public var canBeginCapture: Bool { store.replayEnd == nil }
+
+    /// Starts the state machine's snapshot.
+    public func beginCapture() -> Bool {
+        snapshot = store.beginSnapshot().map { ($0, store.executed) }
+        return true
+    }
+
+    /// Writes the next part of that snapshot.
+    public func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress {
+        guard let nextPart = snapshot?.nextPart else { return .overrun }
+        guard steps > 0 else { return .more }
+        snapshot?.header.take()?.write(to: &writer)
+        guard let part = store.attempt(to: "read its snapshot", { _ in try nextPart() }) else {
+            return .overrun
+        }
+        (part != nil).write(to: &writer)
+        guard let part else {
+            snapshot = nil
+            return .done
+        }
+        writer.write(counted: part)
+        return .more
+    }
+
+    /// Releases that snapshot.
+    public func endCapture() { snapshot = nil }
+
+    /// Returns a whole snapshot for the simulator. A node never calls it.
+    public func capture() -> ByteWriter {
+        var writer: ByteWriter = ByteWriter()
+        // The state machine has one snapshot at a time, so the rest of an incremental one moves to memory.
+        var rest: Queue<[UInt8]> = Queue()
+        store.attempt(to: "read its snapshot") { _ in
+            while let part = try snapshot?.nextPart() { rest.append(part) }
+        }
+        let paused: (SnapshotParts, ExecutionCount?)? = snapshot.take().map {
+            ({ rest.popFirst() }, $0.header)
+        }
+        _ = beginCapture()
+        while writeCapture(1, to: &writer) == .more {}
+        snapshot = paused
+        return writer
+    }
+
+    /// Writes a whole snapshot.
+    public static func write(_ capture: ByteWriter, to writer: inout ByteWriter) {
+        writer.write(raw: capture.bytes)
+    }
+}
+
+extension RaftNode {
+    /// Reads a value from a ``DurableStateMachine``, between two of its transactions.
+    /// - Parameters:
+    ///   - consistency: The consistency level of the read.
+    ///   - timeout: How long to wait for the read to start, as for any read.
+    ///   - body: Computes the value on the state machine's thread. It may block, but commands wait meanwhile.
+    /// - Throws: ``ReadError``, or the error of `body`, which does not stop the member.
+    public func query<Store, Value: Sendable>(
+        _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
+        _ body: @escaping @Sendable (Store) throws -> Value
+    ) async throws -> Value where Machine == Durable<Store> {
+        try await read(consistency, timeout: timeout) { durable -> Result<Value, any Error> in
+            do { return .success(try body(durable.machine)) } catch { return .failure(error) }
+        }.get()
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Opens a ``DurableStateMachine``, runs its transactions, and keeps from it the commands that it has already committed.
+final class DurableStore<Machine: DurableStateMachine>: DurableControl {
+    private(set) var failure: RaftError?
+    private(set) var replayEnd: LogIndex?
+    private(set) var executed: ExecutionCount
+    private(set) var machine: Machine?
+    private var directory: MachineDirectory?
+    /// nil in a temporary directory, which is never opened again.
+    private var journal: ReplyJournal?
+    private var index: LogIndex
+    private var isInTransaction: Bool = false
+
+    /// Opens the existing state if it continues the snapshot, and otherwise replaces it.
+    /// - Parameters:
+    ///   - location: nil for a temporary directory.
+    ///   - restore: Fills an empty directory from the snapshot.
+    init(
+        at location: DurableLocation?, _ environment: Machine.Environment,
+        snapshot: ExecutionCount = ExecutionCount(), restore: (String) throws -> Void = { _ in }
+    ) {
+        (executed, index) = (snapshot, location?.snapshot ?? .zero)
+        do {
+            let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
+            self.directory = directory
+            if let location, directory.isComplete, try resume(directory, at: location, environment)
+            {
+                return
+            }
+            try directory.empty()
+            try restore(directory.path)
+            try directory.sync()
+            let machine: Machine = try Machine(directory: directory.path, environment)
+            self.machine = machine
+            guard let location else { return }
+            try beginJournal(in: machine, at: location)
+            try directory.markComplete()
+        } catch {
+            fail("open its state", error)
+        }
+    }
+
+    // The state machine closes its files before their directory is removed.
+    deinit { machine = nil }
+
+    @inline(never)
+    private func resume(
+        _ directory: MachineDirectory, at location: DurableLocation,
+        _ environment: Machine.Environment
+    ) throws -> Bool {
+        let found: Machine = try Machine(directory: directory.path, environment)
+        guard let header = DurableHeader(try found.metadata(for: 0)),
+            header.continues(executed, at: location)
+        else { return false }
+        (machine, journal) = (found, ReplyJournal(header))
+        if header.executed != executed { replayEnd = header.index }
+        return true
+    }
+
+    private func beginJournal(in machine: Machine, at location: DurableLocation) throws {
+        var header: DurableHeader = DurableHeader(
+            executed: executed, cluster: location.cluster, index: index,
+            repliesAfter: executed.count)
+        // A snapshot may bring the metadata of the member that took it.
+        if let other = DurableHeader(try machine.metadata(for: 0)) {
+            (header.oldestKey, header.firstKey, header.nextKey) = (
+                other.oldestKey, other.nextKey, other.nextKey
+            )
+        }
+        journal = ReplyJournal(header)
+        try machine.beginTransaction()
+        try machine.commit(metadata: [(0, header.encoded)])
+    }
+
+    /// Calls the state machine, unless it has failed before.
+    func attempt<Value>(to action: @autoclosure () -> String, _ body: (Machine) throws -> Value)
+        -> Value?
+    {
+        guard failure == nil, let machine else { return nil }
+        do { return try body(machine) } catch { fail(action(), error) }
+        return nil
+    }
+
+    private func fail(_ action: String, _ error: any Error) {
+        failure = RaftError(
+            .inputOutput,
+            "the state machine cannot \(action): \(error). Check the disk, then restart the member"
+                + (directory.map {
+                    ". If its files are damaged, delete \($0.path), and the member rebuilds them"
+                } ?? ""))
+    }
+
+    private func noteMismatch() {
+        failure =
+            failure
+            ?? RaftError(
+                .logDamaged, "the state machine's files do not match the log, so they are rebuilt")
+    }
+
+    // MARK: Commands
+
+    /// - Returns: nil if the state machine has failed.
+    func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
+        executed.add(context)
+        return attempt(to: "apply command \(context.position)") { machine in
+            if !exchange(&isInTransaction, with: true) { try machine.beginTransaction() }
+            return try machine.apply(command, context)
+        }
+    }
+
+    /// Stores the reply of the last command in its transaction.
+    func keep(_ reply: [UInt8]?) { journal?.add(reply, of: executed) }
+
+    /// Counts a command that the state already reflects, and returns its stored reply.
+    func replay(_ command: CommandHead, _ context: ApplyContext) -> [UInt8]? {
+        executed.add(context)
+        guard command.keepsOutput else { return nil }
+        let found: [UInt8]??? = attempt(to: "read its metadata") { machine -> [UInt8]?? in
+            guard var journal else { return .none }
+            defer { self.journal = journal }
+            return try journal.reply(of: executed, load: machine.metadata)
+        }
+        if case .some(.some(let reply)) = found { return reply }
+        noteMismatch()
+        return nil
+    }
+
+    func finishEntry(_ index: LogIndex) {
+        self.index = index
+        guard index == replayEnd else { return }
+        replayEnd = nil
+        // For example, the group has decided to skip a command that this state has executed.
+        if executed != journal?.header.executed { noteMismatch() }
+    }
+
+    func commit() {
+        guard exchange(&isInTransaction, with: false) else { return }
+        attempt(to: "commit") {
+            try $0.commit(metadata: journal?.commit(executed, through: index) ?? [])
+        }
+    }
+
+    /// Outside a member, nobody else calls ``commit()``.
+    func commitIfTemporary() { if journal == nil { commit() } }
+
+    // MARK: Snapshots
+
+    func beginSnapshot() -> SnapshotParts? {
+        journal?.beginSnapshot(at: index)
+        return attempt(to: "take a snapshot") { try $0.snapshot() }
+    }
+
+    func noteSnapshot(at index: LogIndex) { journal?.noteSnapshot(at: index) }
+
+    func invalidate() { try? directory?.markIncomplete() }
+}

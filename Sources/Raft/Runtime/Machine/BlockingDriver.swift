@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// Hands a node's work to its ``MachineThread``, and the results back. Confined to the event loop.
+///
+/// One job runs at a time. Meanwhile entries and reads stay in the replica, whose limits and timeouts apply to them.
+final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
+    typealias Node = NodeLane<Machine>
+
+    let thread: MachineThread<Machine>
+    /// As of the last job.
+    private(set) var summary: MachineSummary = MachineSummary()
+    private var isBusy: Bool = false
+    /// Rises when a state is discarded, so that the result of its last job is ignored.
+    private var generation: Int = 0
+    private var entries: [(entry: LogEntry, precautions: Precautions?)] = []
+    private var readers: [Node.Reader] = []
+    /// True after a job of reads, so that reads and entries take turns.
+    private var hasRead: Bool = false
+    /// The entry after which commands are recorded; nil while they are not.
+    private var historyStart: LogIndex?
+
+    /// A leader accepts no commands while the next entry to apply is older than this.
+    private static var maximumLagMilliseconds: Int64 { 5000 }
+
+    init(_ thread: MachineThread<Machine>) { self.thread = thread }
+
+    func begin(at origin: Origin, isRestored: Bool, for node: Node) {
+        guard let cluster = node.member.replica?.cluster, let checksums = node.member.replica?.marks
+        else { return }
+        run(for: node) { [thread] in
+            thread.begin(at: origin, isRestored: isRestored, in: cluster, checksums: checksums)
+        } then: { [self] _ in
+            node.lifecycle.finishLoading(
+                at: summary.visibleIndex, hasValueFiles: false, isOnDisk: false)
+            node.containment.recorder?.reached(summary.visibleIndex)
+            if let notify = node.observers.notify { show(to: notify) }
+        }
+    }
+
+    func add(_ reader: Node.Reader) { readers.append(reader) }
+
+    /// Gives a watcher its first call.
+    func show(to body: @escaping RaftNode<Machine>.ReadBody) {
+        add(
+            Node.Reader { machine, context in
+                body(machine, context)
+                return true
+            } failure: { _ in
+            })
+        hasRead = false
+    }
+
+    /// Forgets all work for the current state.
+    func abandon(because error: ReadError) {
+        (generation, isBusy, entries, historyStart, summary.stateHash) = (
+            generation + 1, false, [], nil, nil
+        )
+        for reader in exchange(&readers, with: []) { reader.failure(error) }
+    }
+
+    /// Starts the next job, unless one is running.
+    func proceed(for node: Node, at now: Moment) {
+        guard node.member.takesPart else { return }
+        limitBacklog(of: node)
+        guard !isBusy else { return }
+        if let recorder = node.containment.recorder, recorder.isMapped, node.member.isReady {
+            recorder.unmap()
+        }
+        if historyStart == nil,
+            let reason = node.lifecycle.historyGap(through: summary.visibleIndex)
+        {
+            historyStart = summary.visibleIndex
+            node.history.restart(after: summary.visibleIndex, because: reason)
+        }
+        if entries.isEmpty, node.member.hasBacklog() {
+            entries = node.takeCommitted().map {
+                ($0, node.member.replica?.precautions(for: $0.index))
+            }
+        }
+        let need: Replica.SnapshotNeed? = snapshotWork(of: node)
+        hasRead = (!readers.isEmpty || need != nil) && (!hasRead || entries.isEmpty)
+        if hasRead {
+            read(need, for: node)
+        } else if !entries.isEmpty {
+            apply(for: node, at: now)
+        }
+    }
+
+    private func limitBacklog(of node: Node) {
+        let isBackedUp: Bool =
+            entries.first.map {
+                node.clusterTime.milliseconds - $0.entry.time.milliseconds
+                    > Self.maximumLagMilliseconds
+            } ?? false
+        node.member.replica?.applyQueue.isBackedUp = isBackedUp
+    }
+
+    private func snapshotWork(of node: Node) -> Replica.SnapshotNeed? {
+        switch node.member.snapshotNeed() {
+        case .begin: summary.canBeginSnapshot ? .begin : nil
+        case .part: .part
+        case .nothing: summary.isTakingSnapshot ? .nothing : nil
+        case .room: nil
+        }
+    }
+
+    /// Serves the reads, and takes a part of the snapshot.
+    private func read(_ need: Replica.SnapshotNeed?, for node: Node) {
+        let waiting: [Node.Reader] = exchange(&readers, with: [])
+        run(for: node) { [thread] () -> CapturedPart? in
+            for reader in waiting { thread.serve(reader) }
+            return need.flatMap(thread.capture)
+        } then: { [self] part in
+            // The disk may have failed the snapshot meanwhile.
+            if let part, part.isFirst || node.member.replica?.snapshots.local.isInProgress == true {
+                node.member.replica?.addToSnapshot(part)
+                if part.progress == .overrun { node.observe(.snapshotGivenUp) }
+            }
+            if !entries.isEmpty { node.member.replica?.holdReads() } else { hasRead = false }
+        }
+    }
+
+    private func apply(for node: Node, at start: Moment) {
+        guard let stream = node.member.replica?.stream,
+            let snapshotIndex = node.member.replica?.snapshotIndex
+        else { return }
+        let batch: MachineThread<Machine>.Batch = .init(
+            entries: entries, stream: stream, snapshotIndex: snapshotIndex,
+            recordsCommands: historyStart != nil,
+            recorder: node.containment.recorder, notify: node.observers.notify)
+        // This lets a leader notice that its state machine hangs while those of the others go on.
+        node.member.replica?.awaitValues(at: start)
+        run(for: node) { [thread] in
+            thread.apply(batch)
+        } then: { [self] steps in
+            let now: Moment = node.moment
+            node.member.replica?.measureApplying(Interval(nanoseconds: 0), at: now)
+            // A durable state needs no snapshot to keep a restart short.
+            if Machine._durable == nil {
+                node.member.replica?.hasApplied(for: now.monotonic - start.monotonic)
+            }
+            entries.removeFirst(steps.count)
+            for (queued, step) in zip(batch.entries, steps) {
+                finish(queued.entry, step, for: node, at: now)
+            }
+            limitBacklog(of: node)
+        }
+    }
+
+    private func finish(
+        _ entry: LogEntry, _ step: MachineThread<Machine>.Step, for node: Node, at now: Moment
+    ) {
+        let result: Applier<Machine>.Applied = step.applied
+        if result.wantsSnapshot { node.member.replica?.machineWantsSnapshot() }
+        node.member.applied(
+            entry, own: result.lastSequence, deadline: result.deadline,
+            digest: { _ in step.digest }, at: now)
+        if let action = entry.standbyAction, let (state, copy) = step.standby {
+            node.member.replica?.applied(action, state, copy, at: now)
+        }
+        if let recorded = result.recorded, entry.index > historyStart ?? entry.index {
+            node.history.append(recorded)
+        }
+        guard let last = result.lastSequence else { return }
+        node.proposalTimes.ended(through: last, at: now.monotonic)
+        node.pending.finish(result.outputs, at: entry.index)
+    }
+
+    /// Runs `job` on the thread, and then `finish` on the event loop unless the state machine has failed.
+    private func run<Value: Sendable>(
+        for node: Node, _ job: @escaping @Sendable () -> Value,
+        then finish: @escaping @Sendable (Value) -> Void
+    ) {
+        isBusy = true
+        node.member.replica?.holdReads()
+        thread.perform { [self, started = generation] in
+            let value: Value = job()
+            let latest: MachineSummary = thread.summary
+            node.loop.perform { [self] in
+                guard started == generation, node.member.takesPart else { return }
+                if let failure = latest.failure {
+                    let stops: Bool = Machine._durable != nil && failure.code == .inputOutput
+                    return stops ? node.member.fail(failure) : node.member.couldNotApply(failure)
+                }
+                (isBusy, summary) = (false, latest)
+                node.member.replica?.releaseHeldReads()
+                finish(value)
+            }
+        }
+    }
+}

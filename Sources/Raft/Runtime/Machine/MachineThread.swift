@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+internal import Synchronization
+
+/// What the event loop knows of a state machine that runs on another thread.
+struct MachineSummary: Sendable {
+    var index: LogIndex = .zero
+    /// The last entry that the state reflects. After a restart, a durable state is ahead of ``index``.
+    var visibleIndex: LogIndex = .zero
+    var stateHash: UInt64?
+    var standby: StandbyState = StandbyState()
+    var hasSessions: Bool = false
+    var canBeginSnapshot: Bool = false
+    var isTakingSnapshot: Bool = false
+    var failure: RaftError?
+}
+
+/// The thread that creates, uses and destroys a blocking state machine. The methods under "Jobs" run only there.
+final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
+    /// The entries to apply, and what the event loop knows about them.
+    struct Batch: Sendable {
+        let entries: [(entry: LogEntry, precautions: Precautions?)]
+        let stream: StreamID
+        let snapshotIndex: LogIndex
+        let recordsCommands: Bool
+        let recorder: CrashRecorder?
+        let notify: RaftNode<Machine>.ReadBody?
+    }
+
+    /// The result of one entry.
+    struct Step: Sendable {
+        let applied: Applier<Machine>.Applied
+        let digest: StateDigest?
+        /// Set if the entry is a ``StandbyStep``.
+        let standby: (state: StandbyState, copy: CompletedCopy?)?
+    }
+
+    /// Tells the member of a state that stays on this thread.
+    private final class Loaded: RestoredState {
+        let deadline: ClusterTime?
+        let skipped: [CommandPosition]
+
+        init(deadline: ClusterTime? = nil, skipped: [CommandPosition] = []) {
+            (self.deadline, self.skipped) = (deadline, skipped)
+        }
+    }
+
+    private let slot: MachineSlot<Machine>
+    /// nil unless the member's files are on a real disk.
+    private let dataDirectory: String?
+    private let worker: Worker<@Sendable () -> Void> = Worker(name: "raft-machine", capacity: .max)
+    { jobs in for job in jobs { job() } }
+    private let isStopping: Atomic<Bool> = Atomic(false)
+    /// Follows the replica's, to know after which entries that needs a checksum.
+    private var checksums: StateMarks?
+    private var failure: RaftError?
+
+    /// After this time a batch ends with the current entry, so that its callers and the reads need not wait longer.
+    private static var batchNanoseconds: UInt64 { 20_000_000 }
+
+    @safe private var applier: Applier<Machine> {
+        @inline(__always) unsafeAddress { unsafe UnsafePointer(slot.address) }
+        @inline(__always) unsafeMutableAddress { unsafe slot.address }
+    }
+
+    init(_ slot: MachineSlot<Machine>, _ fileSystem: any FileSystem) {
+        self.slot = slot
+        dataDirectory = (fileSystem as? POSIXFileSystem)?.location
+    }
+
+    /// - Returns: False if the thread has stopped.
+    @discardableResult
+    func perform(_ job: @escaping @Sendable () -> Void) -> Bool { worker.submit(job) }
+
+    /// Destroys the state machine after its current command, and ends the thread.
+    func stop(onStopped: @escaping @Sendable () -> Void) {
+        isStopping.store(true, ordering: .relaxed)
+        perform { self.slot.clear() }
+        worker.stop(drain: true, onStopped: onStopped)
+    }
+
+    /// Makes the log thread wait while this one restores the state machine.
+    func restoration(_ values: ValueDirectory) -> Restoration {
+        Restoration(values: values) { [self] snapshot throws(RaftError) in
+            let (saved, done): (SavedState, Gate) = (snapshot, Gate())
+            let result: Locked<Result<Loaded, RaftError>> = Locked(.success(Loaded()))
+            let isQueued: Bool = perform {
+                let loaded: Result<Loaded, RaftError> = Result { () throws(RaftError) in
+                    try self.restore(saved)
+                }
+                result.withLock { $0 = loaded }
+                done.open()
+            }
+            if isQueued { done.wait() }
+            return try result.withLock { $0 }.get()
+        }
+    }
+
+    // MARK: Jobs
+
+    private var abilities: Abilities { Abilities(machine: Machine.machineVersions) }
+
+    private func restore(_ saved: SavedState) throws(RaftError) -> Loaded {
+        slot.clear()
+        guard !isStopping.load(ordering: .relaxed) else { return Loaded() }
+        slot.fill(
+            try Applier.restore(
+                saved, slot.environment, sessions: SessionLimits(), abilities: abilities,
+                steps: 256, values: nil, durableDirectory: dataDirectory))
+        return Loaded(
+            deadline: applier.standby.isStandby ? nil : applier.machine.nextDeadline,
+            skipped: applier.skipped)
+    }
+
+    /// Creates the state machine, unless it has just been restored.
+    func begin(at origin: Origin, isRestored: Bool, in cluster: ClusterID, checksums: StateMarks) {
+        (self.checksums, failure) = (checksums, nil)
+        if !isRestored {
+            slot.clear()
+            if let durable = Machine._durable, let dataDirectory {
+                let location: DurableLocation = DurableLocation(
+                    dataDirectory: dataDirectory, cluster: cluster, snapshot: .zero)
+                slot.fill(
+                    Applier(
+                        durable.open(location, slot.environment),
+                        ReplicatedMetadata(sessions: SessionTable()), abilities: abilities,
+                        steps: 256))
+            } else {
+                slot.fill(Applier(slot.environment))
+            }
+            do throws(RaftError) { try applier.begin(at: origin) } catch { failure = error }
+        }
+        applier.holder.hasTime = { [unowned self] in !isStopping.load(ordering: .relaxed) }
+    }
+
+    /// Destroys a state that is outdated or wrong.
+    func discard() {
+        if !slot.isEmpty { applier.durable?.invalidate() }
+        slot.clear()
+    }
+
+    func rest(on state: StoredState) { applier.rest(on: state) }
+
+    var summary: MachineSummary {
+        MachineSummary(
+            index: applier.index, visibleIndex: context.appliedIndex, stateHash: applier.stateHash,
+            standby: applier.standby,
+            hasSessions: applier.holder.table.count + applier.holder.table.tokens.count > 0,
+            canBeginSnapshot: applier.machine.canBeginCapture,
+            isTakingSnapshot: applier.capturing != nil, failure: failure ?? applier.stateFailure)
+    }
+
+    private var context: ReadContext {
+        ReadContext(appliedIndex: applier.durable?.replayEnd ?? applier.index, now: applier.now)
+    }
+
+    func serve(_ reader: NodeLane<Machine>.Reader) {
+        repeat {
+            guard !isStopping.load(ordering: .relaxed) else { return reader.failure(.stopped) }
+        } while !reader.body(applier.machine, context)
+    }
+
+    func capture(_ need: Replica.SnapshotNeed) -> CapturedPart? {
+        defer { while applier.clearLeftovers() {} }
+        let end: UInt64 = SystemClock.monotonicNanoseconds() + Self.batchNanoseconds
+        return applier.capture(need) { $0 >= 1 << 20 || SystemClock.monotonicNanoseconds() >= end }
+    }
+
+    /// Applies and commits the first entries of a batch. After a failure, none of them has a result.
+    func apply(_ batch: Batch) -> [Step] {
+        let end: UInt64 = SystemClock.monotonicNanoseconds() + Self.batchNanoseconds
+        (applier.cursor, applier.recordsCommands) = (batch.recorder?.cursor, batch.recordsCommands)
+        applier.durable?.noteSnapshot(at: batch.snapshotIndex)
+        batch.recorder?.enter()
+        defer { batch.recorder?.leave() }
+        var steps: [Step] = []
+        do throws(RaftError) {
+            for (entry, precautions) in batch.entries {
+                guard let step = try apply(entry, precautions, of: batch) else { return [] }
+                steps.append(step)
+                if SystemClock.monotonicNanoseconds() >= end { break }
+            }
+            try commit()
+        } catch {
+            failure = error
+            return []
+        }
+        while applier.clearLeftovers() {}
+        return steps
+    }
+
+    /// - Returns: nil if the node has stopped within the entry.
+    private func apply(_ entry: LogEntry, _ precautions: Precautions?, of batch: Batch)
+        throws(RaftError) -> Step?
+    {
+        let isReplayed: Bool = applier.durable?.replayEnd != nil
+        batch.recorder?.move(to: CommandPosition(endOf: entry.index))
+        defer { batch.recorder?.move(to: nil) }
+        var applied: Applier<Machine>.Applied? = try applier.apply(
+            entry, awaiting: batch.stream, precautions)
+        while applied == nil, !isStopping.load(ordering: .relaxed) {
+            applied = try applier.proceed()
+        }
+        guard let applied else { return nil }
+        batch.recorder?.reached(entry.index)
+        applier.durable?.finishEntry(entry.index)
+        var digest: StateDigest?
+        if let mayTakeLong = checksums?.isDue(at: entry.time) {
+            try commit()
+            digest = applier.digest(mayTakeLong: mayTakeLong)
+        }
+        if let notify = batch.notify, !isReplayed, precautions?.isUnwatched != true {
+            try commit()
+            notify(applier.machine, context)
+        }
+        return Step(
+            applied: applied, digest: digest,
+            standby: entry.standbyAction == nil ? nil : (applier.standby, applier.completedCopy))
+    }
+
+    private func commit() throws(RaftError) {
+        applier.durable?.commit()
+        if let failure = applier.stateFailure { throw failure }
+    }
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Derives a standby's next step from its state and its source.
+struct StandbyDriver {
+    let source: any ShippingSource
+    /// The snapshot that this driver is copying. It does not continue the copy of another, whose source may have had other bytes.
+    var snapshot: Shipment?
+
+    private static var partBytes: Int { 1 << 20 }
+
+    /// - Returns: nil if there is nothing to do now.
+    mutating func step(after state: StandbyState) async throws -> StandbyStep? {
+        guard state.isStandby else { return nil }
+        if state.failure != nil { return .discard }
+        if state.copiedBytes != nil, state.position != nil { return .install }
+        if state.hasEnded { return nil }
+        guard let cluster = try await source.clusterID() else { throw ShippingError.unavailable }
+        let note: [UInt8] = Array("\(cluster)".utf8)
+        guard state.note.isEmpty || state.note == note else {
+            throw RaftError(
+                .foreignCluster,
+                "the source belongs to cluster \(cluster), but this standby follows another one. To replace its state, call becomeStandby() again"
+            )
+        }
+        guard let position = state.position else {
+            var step: StandbyStep = try await copy(from: state.copiedBytes)
+            step.note = note
+            return step
+        }
+        do {
+            let shipment: Shipment = try await source.ship(
+                .entries(after: position.index, offset: position.offset, count: Self.partBytes))
+            return shipment.bytes.isEmpty ? nil : .receive(shipment.bytes)
+        } catch ShippingError.compacted {
+            return .discard
+        }
+    }
+
+    private mutating func copy(from offset: Int?) async throws -> StandbyStep {
+        if offset == nil { snapshot = try await source.ship(.snapshot(notAfter: LogIndex(.max))) }
+        guard let snapshot else { return .discard }
+        let part: [UInt8]? =
+            snapshot.index == .zero
+            ? Array(snapshot.bytes.dropFirst(offset ?? 0).prefix(Self.partBytes))
+            : try await source.readSnapshot(
+                at: snapshot.index, from: offset ?? 0, count: Self.partBytes)
+        return part.map { .copy($0, isLast: $0.count < Self.partBytes) } ?? .discard
+    }
+}
+
+extension RaftNode where Machine: ~Copyable {
+    /// Makes the group a standby: it rejects commands, and ``follow(_:retryDelay:onError:)`` replaces its state.
+    ///
+    /// Call it on the leader, once. On a standby, it forgets the source, so that a new copy follows.
+    /// - Throws: ``ProposalError/Rejection/noLeader`` if this member does not lead, ``ProposalError/outcomeUnknown`` if it ceases to, or ``ReadError``.
+    public func becomeStandby() async throws {
+        try await change { state in
+            guard !state.isStandby || !state.note.isEmpty else { return nil }
+            var step: StandbyStep = state.isStandby ? .discard : .stop()
+            step.note = []
+            return step
+        }
+    }
+
+    /// Makes a standby execute commands again, from the state that it has now. Call it on the leader.
+    /// - Throws: As ``becomeStandby()``.
+    public func promote() async throws { try await change { $0.isStandby ? .promote() : nil } }
+
+    /// Copies the source's state and log while this member leads a standby. Call it on every member.
+    ///
+    /// It returns when the node stops or the task is cancelled. It keeps the source's cluster id in ``StandbyState/note``.
+    /// - Parameters:
+    ///   - source: A member of the cluster to follow.
+    ///   - retryDelay: How long to wait after an error.
+    ///   - onError: Called with each error.
+    public func follow(
+        _ source: any ShippingSource, retryDelay: Duration = .seconds(1),
+        onError: @escaping @Sendable (any Error) -> Void = { _ in }
+    ) async {
+        await whileLeading(retryDelay, onError) { _ in
+            var driver: StandbyDriver = StandbyDriver(source: source)
+            while true {
+                let state: StandbyState = try await self.standbyState()
+                guard let step = try await driver.step(after: state) else {
+                    try await Task.sleep(for: .milliseconds(20))
+                    continue
+                }
+                repeat {
+                    self.submit(step, after: state.stepCount)
+                    try await Task.sleep(for: .milliseconds(5))
+                } while (try? await self.standbyState())?.stepCount ?? 0 <= state.stepCount
+                if let failure = state.failure { throw RaftError(.undecodableEntry, failure) }
+            }
+        }
+    }
+
+    /// Submits steps until the state needs none.
+    private func change(_ next: (StandbyState) -> StandbyStep?) async throws {
+        try await read { _ in }
+        var failure: ProposalError = .rejected(.noLeader)
+        while case let state = try await standbyState(), let step = next(state) {
+            guard await status().role == .leader else { throw failure }
+            submit(step, after: state.stepCount)
+            failure = .outcomeUnknown
+            try await Task.sleep(for: .milliseconds(1))
+        }
+    }
+}

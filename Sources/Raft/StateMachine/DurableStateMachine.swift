@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A state machine that keeps its state in files of its own, such as an embedded database.
+///
+/// Run it as `RaftNode<Durable<YourMachine>>`. The node gives it a directory, and opens, uses and releases one instance at
+/// a time, on a thread that may block. After a restart, it applies only the commands after its last ``commit(metadata:)``.
+///
+/// Throw only for a fault of this member, such as an I/O error: the member then stops. Return an invalid command's
+/// error in its output. See <doc:DurableStates>.
+public protocol DurableStateMachine: AnyObject, SendableMetatype {
+    /// A client request.
+    associatedtype Command: Codable & Sendable
+    /// The result of a command, including any failure that is the same on all members.
+    associatedtype Output: Codable & Sendable
+    /// The external values that the state machine is opened with.
+    associatedtype Environment: Sendable = Void
+
+    // MARK: Required
+
+    /// Opens the state as of its last commit, or creates the initial state in an empty directory.
+    /// - Parameters:
+    ///   - directory: The path under which to keep all files. The library may empty it while no instance is open.
+    ///   - environment: The external values that the state machine needs.
+    /// - Throws: If the files cannot be opened.
+    init(directory: String, _ environment: Environment) throws
+
+    /// Applies one command in the open transaction.
+    /// - Parameters:
+    ///   - command: A command that the state does not reflect yet.
+    ///   - context: The command's cluster time and position in the log.
+    /// - Throws: If this member cannot apply it. The instance is then released without a commit.
+    func apply(_ command: Command, _ context: ApplyContext) throws -> Output
+
+    /// Commits the open transaction and the library's metadata, atomically.
+    ///
+    /// The metadata holds the position in the log and the replies for retries. A power cut may undo the latest
+    /// transactions, but never a part of one.
+    /// - Parameter metadata: The values to store. Delete a key whose value is `nil`. Other keys keep their values.
+    /// - Throws: If the transaction cannot be committed.
+    func commit(metadata: [(key: Int64, value: [UInt8]?)]) throws
+
+    /// Returns the value that was last committed for a key, or `nil` if there is none.
+    /// - Throws: If it cannot be read.
+    func metadata(for key: Int64) throws -> [UInt8]?
+
+    /// Starts a snapshot of the current state. It may include the metadata.
+    ///
+    /// The node calls the result between later transactions, whose changes must not appear in it. It releases the
+    /// result before it starts another snapshot, and before it releases the state machine.
+    /// - Throws: If the state cannot be read.
+    func snapshot() throws -> SnapshotParts
+
+    /// Creates the files of a state from a snapshot. The library then syncs and opens them.
+    /// - Parameters:
+    ///   - nextPart: Returns the same parts as the result of ``snapshot()`` did.
+    ///   - directory: An empty directory.
+    ///   - environment: The external values that the state machine needs.
+    /// - Throws: If the files cannot be written.
+    static func restore(
+        _ nextPart: SnapshotParts, into directory: String, _ environment: Environment) throws
+
+    // MARK: Optional
+
+    /// Opens a transaction, for any number of commands and one commit. The default implementation does nothing.
+    /// - Throws: If the transaction cannot be opened.
+    func beginTransaction() throws
+
+    /// A hash of the state without the metadata, which members compare. It is read after every commit. The default is `nil`.
+    var stateHash: UInt64? { get }
+
+    /// See ``StateMachine/machineVersions``. The active version is ``ApplyContext/version``.
+    static var machineVersions: ClosedRange<MachineVersion> { get }
+
+    /// See ``StateMachine/requiredVersion(of:)``.
+    static func requiredVersion(of command: Command) -> MachineVersion
+}
+
+/// Returns the next part of a snapshot, or `nil` after the last one. Each part is held in memory, so keep it near a megabyte or below.
+public typealias SnapshotParts = () throws -> [UInt8]?
+
+extension DurableStateMachine {
+    /// Does nothing.
+    public func beginTransaction() throws {}
+
+    /// Always `nil`, so members do not compare their states.
+    public var stateHash: UInt64? { nil }
+
+    /// Version 1 only.
+    public static var machineVersions: ClosedRange<MachineVersion> { .first ... .first }
+
+    /// Returns the first version, so every command is accepted.
+    public static func requiredVersion(of command: Command) -> MachineVersion { .first }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a group replicates beside its state machine. It precedes the state in a snapshot.
+package struct ReplicatedMetadata: Sendable {
+    package var sessions: SessionTable
+    /// The skipped commands whose decisions have not been applied yet. A state that lacks one has executed the command.
+    package var skipped: [CommandPosition] = []
+    var standby: StandbyState = StandbyState()
+
+    package func write(to writer: inout ByteWriter) {
+        let header: SessionHeader = SessionHeader(
+            skipped: skipped, nextSession: sessions.nextSession, graceEnd: sessions.graceEnd,
+            lastSweep: sessions.lastSweep,
+            time: sessions.time, streams: sessions.streams, hasStandbyState: standby.stepCount > 0)
+        header.write(to: &writer)
+        if header.hasStandbyState { writer.write(counted: standby.encoded) }
+        sessions.writeBody(to: &writer)
+    }
+}
+
+extension ReplicatedMetadata {
+    init(from reader: inout ByteReader, _ limits: SessionLimits) throws(DecodingFailure) {
+        let header: SessionHeader = try SessionHeader(from: &reader)
+        skipped = header.skipped
+        if header.hasStandbyState { standby = try StandbyState(reader.readCounted()) }
+        sessions = try SessionTable(header, body: &reader, limits)
+    }
+}
+
+/// The part of an ``Applier`` that is not generic. It is a class, so that an ``ApplyBatch`` can change it in place.
+final class ApplierState {
+    var table: SessionTable
+    /// See ``ReplicatedMetadata/skipped``.
+    var skipped: [CommandPosition]
+    var standby: StandbyState
+    /// Set by a standby's `install` step.
+    var completedCopy: CompletedCopy?
+    /// Returns whether the current slice may begin another command; nil if only steps limit a slice.
+    var hasTime: (() -> Bool)?
+
+    init(_ metadata: ReplicatedMetadata) {
+        (table, skipped, standby) = (metadata.sessions, metadata.skipped, metadata.standby)
+    }
+
+    /// It is not inlined, because generic code would copy the table.
+    @inline(never)
+    func hash(withReplies: Bool) -> UInt64 {
+        var hash: SessionDigest = table.digest(withReplies: withReplies)
+        if standby.stepCount > 0 { hash.add(standby.stepCount) }
+        return hash.value
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import RaftTransport
+import SwiftRaftPlatform
+
+/// Real nodes of any state machine, with default timeouts.
+final class MachineGroup<Machine: StateMachine>: @unchecked Sendable {
+    let directory: TemporaryDirectory
+    var configure: (inout NodeConfiguration) -> Void = { _ in }
+    let events = Locked<[NodeEvent]>([])
+    private let network = InMemoryNetwork()
+    private let addresses: [String]
+    private let environment: Machine.Environment
+    private var lives: [Int: (node: RaftNode<Machine>, task: Task<Void, any Error>)] = [:]
+
+    init(members: Int = 1, _ environment: Machine.Environment) throws {
+        directory = try TemporaryDirectory()
+        addresses = (1...members).map { "member-\($0)" }
+        self.environment = environment
+    }
+
+    deinit { for life in lives.values { life.node.stop() } }
+
+    func path(_ member: Int = 1) -> String { "\(directory.path)/\(member)" }
+
+    func make(_ member: Int = 1, on files: (any FileSystem)? = nil) throws -> RaftNode<Machine> {
+        var configuration = NodeConfiguration(member: member, of: addresses)
+        configuration.segmentBytes = 64 << 10
+        configure(&configuration)
+        return try RaftNode(
+            configuration, environment: environment, transport: network.makeTransport(),
+            fileSystem: files ?? POSIXFileSystem(directory: path(member))
+        ) { [events] event in
+            events.withLock { $0.append(event) }
+        }
+    }
+
+    @discardableResult
+    func start(_ member: Int = 1, on files: (any FileSystem)? = nil) throws -> RaftNode<Machine> {
+        let node = try make(member, on: files)
+        lives[member] = (
+            node,
+            Task { [directory] in
+                defer { withExtendedLifetime(directory) {} }
+                try await node.run()
+            }
+        )
+        return node
+    }
+
+    func startAll() async throws -> [RaftNode<Machine>] {
+        let nodes = try addresses.indices.map { try start($0 + 1) }
+        for node in nodes { try await node.ready() }
+        return nodes
+    }
+
+    func stop(_ member: Int = 1) async throws {
+        lives[member]?.node.stop()
+        try await lives.removeValue(forKey: member)?.task.value
+    }
+}
+
+extension RaftNode {
+    func awaitSnapshot() async throws {
+        let index = await status().appliedIndex
+        takeSnapshot()
+        try await waitUntil { await status().snapshotIndex >= index }
+    }
+}
