@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Examples/ReplicatedSQLite has every row once after kills, power cuts and a replacement."""
+
+# [test]
+# topic = "library"
+# tier = "nightly"
+# needs = ["binaries", "root", "loop-devices"]
+# seconds = 60
+# arguments.nightly = "--kills 20 --cuts 2"
+
+import contextlib
+import random
+import subprocess
+import tempfile
+from pathlib import Path
+
+import _harness  # noqa: F401
+import power
+from cluster import expect
+from sharded import expect_equal
+from power_outage import cut
+from script import run, say
+from sqlite_cluster import EXAMPLE, Cluster, build
+
+
+def kill_members(cluster, count):
+    for number in range(count):
+        victims = random.sample(cluster.members, 3 if number % 10 == 9 else 1)
+        for member in victims:
+            member.kill()
+        for member in victims:
+            member.start()
+        cluster.await_rows(random.randrange(40, 400))
+    say(f"{count} rounds of kill -9")
+
+
+def cut_power(cluster, disks, count):
+    real = 0
+    for number in range(count):
+        for disk in disks:
+            disk.plant()
+        cluster.await_rows(500)
+        real += cut(cluster, disks, random.sample(range(3), 3 - number % 2))
+        for member in cluster.members:
+            member.start()
+    expect(real > 0, "no power cut lost unsynced data")
+    say(f"{real} power cuts lost unsynced data")
+
+
+def body(options):
+    files = [EXAMPLE / "Package.swift", *EXAMPLE.glob("Sources/*/*")]
+    lines = sum(path.read_text().count("\n") for path in files)
+    expect(lines < 400, f"the example has {lines} lines")
+    power.enter_namespace()
+    power.require_loop_device()
+    with tempfile.TemporaryDirectory(prefix="raft-sqlite-") as name, contextlib.ExitStack() as end:
+        check = build(Path(name) / "check", Path(__file__).with_name("sqlite_conformance.swift"))
+        expect_equal(subprocess.check_output(check, text=True), "passed\n", "Conformance")
+        disks = [power.Disk(name, f"disk-{number}") for number in range(3)]
+        for disk in disks:
+            end.callback(disk.unmount)
+            disk.mount()
+        program = build(Path(name) / "rsqlite")
+        cluster = end.enter_context(Cluster(program, [d.mountpoint / "data" for d in disks]))
+        # The padding fills the log, so that snapshots and compaction meet the faults too.
+        with cluster.inserting("length(?2)", 4000):
+            kill_members(cluster, options.kills)
+            cut_power(cluster, disks, options.cuts)
+            cluster.await_rows(16_000, 120)
+            cluster.members[0].replace()
+            cluster.await_rows(500)
+        cluster.check_rows()
+        say(f"{cluster.sent} rows, each once on every member; the example has {lines} lines")
+
+
+def options(parser):
+    parser.add_argument("--kills", type=int, default=100)
+    parser.add_argument("--cuts", type=int, default=6)
+
+
+if __name__ == "__main__":
+    run(__doc__, body, options, limit=900)
