@@ -18,6 +18,8 @@ protocol DurableControl: AnyObject {
     var failure: RaftError? { get }
     /// While the member replays entries that the state already reflects, the last of them.
     var replayEnd: LogIndex? { get }
+    /// The size of the replies that the next snapshot would remove from the metadata.
+    var replyBytes: Int { get }
     /// Call it after every entry.
     func finishEntry(_ index: LogIndex)
     /// Commits the open transaction, if there is one.

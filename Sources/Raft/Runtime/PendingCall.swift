@@ -9,6 +9,9 @@ protocol RevocableCall: AnyObject, Sendable {
     func begin(as number: UInt64) -> Bool
     /// The number that the loop took it up by.
     var number: UInt64? { get }
+
+    /// True once the caller no longer waits.
+    var isFinished: Bool { get }
 }
 
 /// Decides who ends an async call: the event loop, or a cancellation. It is not generic, because that would cost more than the call.
@@ -27,15 +30,13 @@ class PendingCall: RevocableCall, @unchecked Sendable {
 
     private let state: Atomic<State> = Atomic(.new)
     /// Only the event loop uses it.
-    private var token: UInt64?
+    private(set) final var number: UInt64?
     private var onCancel: (@Sendable (_ wasSent: Bool) -> Void)?
 
     @usableFromInline
     init() {}
 
     final var isFinished: Bool { state.load(ordering: .acquiring) == .finished }
-
-    final var number: UInt64? { isFinished ? nil : token }
 
     private func change(_ old: State, to new: State) -> Bool {
         state.compareExchange(expected: old, desired: new, ordering: .acquiringAndReleasing)
@@ -52,8 +53,9 @@ class PendingCall: RevocableCall, @unchecked Sendable {
     }
 
     final func begin(as number: UInt64) -> Bool {
-        token = number
-        return change(.waiting, to: .begun)
+        guard change(.waiting, to: .begun) else { return false }
+        self.number = number
+        return true
     }
 
     /// - Returns: False if the call was cancelled before.
@@ -65,10 +67,10 @@ class PendingCall: RevocableCall, @unchecked Sendable {
         state.exchange(.finished, ordering: .acquiringAndReleasing) != .finished
     }
 
-    /// Ends the call, unless the event loop has to withdraw it.
-    final func cancel() {
+    /// Ends the call, unless it is a proposal that the event loop has to withdraw.
+    final func cancel(isRead: Bool) {
         if change(.new, to: .finished) { return }
-        if change(.waiting, to: .finished) {
+        if change(.waiting, to: .finished) || isRead && change(.begun, to: .finished) {
             onCancel?(false)
         } else if change(.sent, to: .finished) {
             onCancel?(true)

@@ -120,7 +120,8 @@ extension RaftNode where Machine: ~Copyable {
 
     @usableFromInline
     func cancel(_ call: PendingCall, isRead: Bool) {
-        call.cancel()
+        guard !call.isFinished else { return }
+        call.cancel(isRead: isRead)
         lane.request(isRead ? .withdrawRead(call) : .withdrawProposal(call))
     }
 

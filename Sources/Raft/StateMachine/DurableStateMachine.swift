@@ -35,7 +35,7 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     ///
     /// The metadata holds the position in the log and the replies for retries. A power cut may undo the latest
     /// transactions, but never a part of one.
-    /// - Parameter metadata: The values to store. Delete a key whose value is `nil`. Other keys keep their values.
+    /// - Parameter metadata: The values to store. Delete a key whose value is `nil`, if it exists. Other keys keep their values.
     /// - Throws: If the transaction cannot be committed.
     func commit(metadata: [(key: Int64, value: [UInt8]?)]) throws
 

@@ -102,7 +102,7 @@ package struct CopyGuard: Sendable {
         RaftError(
             .directoryUnusable,
             "\(finding). Starting from it could lose votes and acknowledged writes. Use the directory "
-                + "that the member last ran with. If that is lost, start with an empty directory and TCPTransport.join.  "
+                + "that the member last ran with. If that is lost, start with an empty directory and TCPTransport.join. "
                 + "If the other members have no majority, run DisasterRecovery"
         )
     }

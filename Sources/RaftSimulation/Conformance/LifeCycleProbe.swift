@@ -70,7 +70,9 @@ extension Machines where Machine: ~Copyable {
     /// Runs the ``LifeCycleProbe`` after the last entry. What it finds is the cause of any earlier failure.
     var lifeCycleFailure: SimulationFailure? {
         // The probe could meet a command that the run has skipped.
-        guard front == nil, workload.script == nil, log.docket.skipped.isEmpty else { return nil }
+        guard !isDurable, front == nil, workload.script == nil, log.docket.skipped.isEmpty else {
+            return nil
+        }
         return LifeCycleProbe<Machine>(environment, entries: log.entries).failure
     }
 }

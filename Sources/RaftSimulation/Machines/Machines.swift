@@ -41,6 +41,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     private var codecs: CodecJudge
     let workload: SimulationWorkload<Machine>
     private let hasInvariants: Bool
+    let isDurable: Bool = Machine._durable != nil
     let staysOnDisk = Machine._disk != nil
     /// Whether reading a member's state can fail.
     private let readsFromDisk: Bool
@@ -154,6 +155,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         _ entry: LogEntry, on member: Int, awaiting stream: StreamID
     ) throws(RaftError) -> AppliedEntry? {
         let station = stations[member]
+        if isDurable, let failure = station.applier.stateFailure { throw failure }
         let isBegun = station.applier.isHalfway
         let result =
             isBegun
@@ -205,6 +207,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func commit(_ entry: LogEntry) throws(RaftError) -> ReferenceEntry {
+        if let failure = reference.applier.stateFailure { throw failure }
         let wasStandby: Bool = reference.applier.standby.isStandby
         let sourceIndex: LogIndex? = wasStandby ? reference.applier.standby.appliedIndex : nil
         var applied: Applier<Machine>.Applied? = try reference.applier.apply(
@@ -383,12 +386,6 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         }
         return writer.bytes
     }
-}
-
-/// Where a member's server is found without looking the type of its machine up.
-final class ServerSeat {
-    var server: SimulatedConnections?
-    var calls: NodeCalls?
 }
 
 extension ProposalBatch {

@@ -330,8 +330,8 @@ public final class TCPTransport: Transport {
 
     /// Permanently closes all connections and the listening socket.
     ///
-    /// When called outside the event loop, this method returns immediately and the sockets close in
-    /// the next iteration. A delivery that is in progress still completes.
+    /// It waits until the sockets are closed. Only outside a shared event loop does it return immediately,
+/// and the sockets close in the next iteration. A delivery that is in progress still completes.
     public func stop() {
         guard let last = shared.end() else { return }
         let endpoint = endpoint

@@ -6,7 +6,9 @@ import RaftSimulation
 @main enum Check {
     static func main() {
         let statements = [
-            "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, value UNIQUE)",
+            "CREATE TABLE t (id INTEGER PRIMARY KEY, value UNIQUE)",
+            "CREATE TABLE w (id INTEGER PRIMARY KEY AUTOINCREMENT)",
+            "INSERT INTO w VALUES (9223372036854775807), (NULL)",
             "INSERT INTO t (value) VALUES (#) RETURNING id",
             "INSERT OR FAIL INTO t (value) VALUES (100 + #), (#)",
             "INSERT OR ROLLBACK INTO t (value) VALUES (#)", "DELETE FROM t WHERE value = #",

@@ -17,9 +17,9 @@ from pathlib import Path
 import _harness  # noqa: F401
 import power
 from cluster import expect
-from sharded import expect_equal
 from power_outage import cut
 from script import run, say
+from sharded import expect_equal
 from sqlite_cluster import EXAMPLE, Cluster, build
 
 

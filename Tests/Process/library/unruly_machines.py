@@ -16,8 +16,8 @@ from pathlib import Path
 
 import _harness  # noqa: F401
 from cluster import compile_with_library, expect, free_ports, wait_until
-from sharded import expect_equal
 from script import run, say
+from sharded import expect_equal
 
 
 def command(program, name):

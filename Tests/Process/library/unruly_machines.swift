@@ -11,7 +11,7 @@ where Command == UInt32, Output == Int, Environment == Void {}
 
 extension Sleeper {
     func apply(_ microseconds: UInt32, _: ApplyContext) -> Int {
-        usleep(microseconds)
+        usleep(microseconds)  // workload: a command that blocks
         return 100 / Int(microseconds)
     }
 }

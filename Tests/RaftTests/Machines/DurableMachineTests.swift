@@ -185,4 +185,45 @@ struct DurableMachineTests {
         #expect(simulation.run(for: .seconds(2)).failure == nil)
         #expect(counts.applied > 0)
     }
+
+    @Test(.slow) func `the simulator reports an error of the state machine`() {
+        probe.withLock { $0.mistake = .throwsForInput }
+        var simulation = Simulation<Durable<FileRows>>(seed: 1, members: 3, environment: probe)
+        simulation.clients(4) { _ in .propose(3) }
+        #expect(
+            simulation.run(for: .seconds(3)).failure?.found.contains("cannot apply command") == true
+        )
+    }
+
+    @Test func `files that are ahead of the only log are refused and kept`() async throws {
+        let (group, old) = (try makeGroup(), try TemporaryDirectory())
+        let node = try group.start()
+        try await node.insert(1)
+        try FileTree.copy(group.path(), to: old.path)
+        for number in 2...9 { try await node.insert(number) }
+        try await group.stop()
+        try Files.rename(group.path() + "/machine/rows", to: old.path + "/machine/rows")
+        let stale = try group.start(on: POSIXFileSystem(directory: old.path))
+        await #expect(throws: ReadError.self) { try await stale.rows }
+        let error = await #expect(throws: RaftError.self) { try await group.stop() }
+        #expect(error?.message.contains("has committed only") == true)
+        #expect(try FileRows(directory: old.path + "/machine", probe).contents.rows.count == 9)
+    }
+
+    @Test func `a cancelled read ends while the state machine is blocked`() async throws {
+        let group = try makeGroup()
+        let node = try group.start()
+        let (started, release) = (Gate(), Gate())
+        let read = Task {
+            try await node.query { _ in
+                started.open()
+                release.wait()
+            }
+        }
+        try await waitUntil { started.isOpen }
+        read.cancel()
+        await #expect(throws: ReadError.cancelled) { try await read.value }
+        release.open()
+        try await group.stop()
+    }
 }

@@ -102,7 +102,7 @@ struct MachineLifeCycleTests {
             await node.whileLeader { _ in
                 let isStandby = try await node.standbyState().isStandby
                 steps.withLock { $0.append(isStandby ? "standby" : "primary") }
-                try? await Task.sleep(for: .seconds(3600))
+                for await _ in node.roles {}
                 steps.withLock { $0.append("cancelled") }
             }
         }

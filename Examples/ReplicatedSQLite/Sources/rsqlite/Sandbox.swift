@@ -22,9 +22,12 @@ extension Connection {
     }
 
     func runForClient(_ statement: Statement) throws -> [[String?]] {
-        // `OR ROLLBACK` would undo the other commands of the transaction.
-        guard !statement.sql.lowercased().contains("rollback") else {
-            throw SQLError(description: "ROLLBACK is not allowed")
+        // `OR ROLLBACK` would undo the other commands of the transaction. An exhausted
+        // `AUTOINCREMENT` would look like a full disk, and stop all members.
+        if let word = ["ROLLBACK", "AUTOINCREMENT"].first(where: {
+            statement.sql.uppercased().contains($0)
+        }) {
+            throw SQLError(description: "\(word) is not allowed")
         }
         sqlite3_set_authorizer(
             handle, { _, action, a, b, schema, _ in authorize(action, [a, b], schema) }, nil)
@@ -53,7 +56,6 @@ private func authorize(
         ].contains(action)
         || names.contains(where: ["raft_metadata", "dbstat", "sqlite_stmt"].contains)
         || action == SQLITE_INSERT && schema.map { String(cString: $0) } == "temp"
-        || [SQLITE_INSERT, SQLITE_UPDATE].contains(action) && names.first == "sqlite_sequence"
-            && names.last != "name"
+
     return isDenied ? SQLITE_DENY : SQLITE_OK
 }

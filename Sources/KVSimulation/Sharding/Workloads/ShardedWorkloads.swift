@@ -89,8 +89,13 @@ final class ShardedWorkloads {
 
     /// Stores the initial data, and starts the clients.
     func start() {
-        cluster.callUntilServed(
-            hasSingleSlotCalls ? ScanWorkload.setup : [["SET", "started", "1"]])
+        let setup: [[String]] = hasSingleSlotCalls ? ScanWorkload.setup : [["SET", "started", "1"]]
+        // The tiniest send queues carry two messages per second, so the retries of one long pipeline would pile up.
+        let isThrottled: Bool = cluster.directory.profile.network.controlQueueBytes < 128
+        let count: Int = isThrottled ? 4 : setup.count
+        for first in stride(from: 0, to: setup.count, by: count) {
+            cluster.callUntilServed(Array(setup[first...].prefix(count)))
+        }
         phase = .running
         for user in users { user.start() }
         for watcher in watchers { watcher.connect() }

@@ -4,12 +4,14 @@
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var failure: RaftError?
     private(set) var replayEnd: LogIndex?
+    private(set) var replyBytes: Int = 0
     private(set) var executed: ExecutionCount
     private(set) var machine: Machine?
     private var directory: MachineDirectory?
     /// nil in a temporary directory, which is never opened again.
     private var journal: ReplyJournal?
     private var index: LogIndex
+    private let isTemporary: Bool
     private var isInTransaction: Bool = false
 
     /// Opens the existing state if it continues the snapshot, and otherwise replaces it.
@@ -20,6 +22,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         at location: DurableLocation?, _ environment: Machine.Environment,
         snapshot: ExecutionCount = ExecutionCount(), restore: (String) throws -> Void = { _ in }
     ) {
+        isTemporary = location == nil
         (executed, index) = (snapshot, location?.snapshot ?? .zero)
         do {
             let directory: MachineDirectory = try MachineDirectory(in: location?.dataDirectory)
@@ -86,7 +89,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         failure = RaftError(
             .inputOutput,
             "the state machine cannot \(action): \(error). Check the disk, then restart the member"
-                + (directory.map {
+                + ((isTemporary ? nil : directory).map {
                     ". If its files are damaged, delete \($0.path), and the member rebuilds them"
                 } ?? ""))
     }
@@ -110,7 +113,10 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     }
 
     /// Stores the reply of the last command in its transaction.
-    func keep(_ reply: [UInt8]?) { journal?.add(reply, of: executed) }
+    func keep(_ reply: [UInt8]?) {
+        journal?.add(reply, of: executed)
+        replyBytes += reply?.count ?? 0
+    }
 
     /// Counts a command that the state already reflects, and returns its stored reply.
     func replay(_ command: CommandHead, _ context: ApplyContext) -> [UInt8]? {
@@ -121,7 +127,10 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
             defer { self.journal = journal }
             return try journal.reply(of: executed, load: machine.metadata)
         }
-        if case .some(.some(let reply)) = found { return reply }
+        if case .some(.some(let reply)) = found {
+            replyBytes += reply?.count ?? 0
+            return reply
+        }
         noteMismatch()
         return nil
     }
@@ -142,12 +151,13 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     }
 
     /// Outside a member, nobody else calls ``commit()``.
-    func commitIfTemporary() { if journal == nil { commit() } }
+    func commitIfTemporary() { if isTemporary { commit() } }
 
     // MARK: Snapshots
 
     func beginSnapshot() -> SnapshotParts? {
         journal?.beginSnapshot(at: index)
+        replyBytes = 0
         return attempt(to: "take a snapshot") { try $0.snapshot() }
     }
 

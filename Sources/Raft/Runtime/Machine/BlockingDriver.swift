@@ -15,7 +15,8 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     /// Rises when a state is discarded, so that the result of its last job is ignored.
     private var generation: Int = 0
     private var entries: [(entry: LogEntry, precautions: Precautions?)] = []
-    private var readers: [Node.Reader] = []
+    /// The reads that are ready. The thread takes as many as fit into a job.
+    private let readers: Locked<ArraySlice<Node.Reader>> = Locked([])
     /// True after a job of reads, so that reads and entries take turns.
     private var hasRead: Bool = false
     /// The entry after which commands are recorded; nil while they are not.
@@ -39,16 +40,39 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    func add(_ reader: Node.Reader) { readers.append(reader) }
+    /// Wraps a read so that it does not start once it is cancelled or overdue. The replica checks that only until it releases the read.
+    static func limit(_ reader: Node.Reader, by patience: Node.Patience, timeout: MonotonicTime)
+        -> Node.Reader
+    {
+        let hasStarted: Locked<Bool> = Locked(false)
+        return Node.Reader(
+            body: { machine, context in
+                if hasStarted.withLock({ exchange(&$0, with: true) }) {
+                    return reader.body(machine, context)
+                }
+                let now: MonotonicTime = MonotonicTime(
+                    nanoseconds: SystemClock.monotonicNanoseconds())
+                if let deadline = patience.deadline, now > deadline {
+                    reader.failure(.deadlineExceeded)
+                } else if now > timeout {
+                    reader.failure(.overloaded)
+                } else if patience.call?.isFinished != true {
+                    return reader.body(machine, context)
+                }
+                return true
+            }, failure: reader.failure)
+    }
+
+    func add(_ reader: Node.Reader) { readers.withLock { $0.append(reader) } }
 
     /// Gives a watcher its first call.
     func show(to body: @escaping RaftNode<Machine>.ReadBody) {
-        add(
-            Node.Reader { machine, context in
-                body(machine, context)
-                return true
-            } failure: { _ in
-            })
+        let first: Node.Reader = Node.Reader { machine, context in
+            body(machine, context)
+            return true
+        } failure: { _ in
+        }
+        readers.withLock { $0.insert(first, at: $0.startIndex) }
         hasRead = false
     }
 
@@ -57,7 +81,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         (generation, isBusy, entries, historyStart, summary.stateHash) = (
             generation + 1, false, [], nil, nil
         )
-        for reader in exchange(&readers, with: []) { reader.failure(error) }
+        for reader in readers.withLock({ exchange(&$0, with: []) }) { reader.failure(error) }
     }
 
     /// Starts the next job, unless one is running.
@@ -65,6 +89,9 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         guard node.member.takesPart else { return }
         limitBacklog(of: node)
         guard !isBusy else { return }
+        if node.member.isReady, summary.visibleIndex > summary.index {
+            return rejectState(of: node)
+        }
         if let recorder = node.containment.recorder, recorder.isMapped, node.member.isReady {
             recorder.unmap()
         }
@@ -80,12 +107,28 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             }
         }
         let need: Replica.SnapshotNeed? = snapshotWork(of: node)
-        hasRead = (!readers.isEmpty || need != nil) && (!hasRead || entries.isEmpty)
+        hasRead = (readers.withLock { !$0.isEmpty } || need != nil) && (!hasRead || entries.isEmpty)
         if hasRead {
             read(need, for: node)
         } else if !entries.isEmpty {
             apply(for: node, at: now)
         }
+    }
+
+    /// The member has caught up, and its durable state still has later entries. One of them was restored from a copy.
+    private func rejectState(of node: Node) {
+        let finding: String =
+            "the state machine's files reflect entry \(summary.visibleIndex), but the cluster has committed only \(summary.index)"
+        // A follower may only have heard from an outdated leader.
+        guard node.member.replica?.core.role == .leader else {
+            return node.member.couldNotApply(RaftError(.logDamaged, finding))
+        }
+        node.member.fail(
+            RaftError(
+                .directoryUnusable,
+                finding
+                    + ". Restore the matching log. To give up the later commands instead, move \(node.member.location)/\(DurableLocation.name) away"
+            ))
     }
 
     private func limitBacklog(of node: Node) {
@@ -108,9 +151,11 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
 
     /// Serves the reads, and takes a part of the snapshot.
     private func read(_ need: Replica.SnapshotNeed?, for node: Node) {
-        let waiting: [Node.Reader] = exchange(&readers, with: [])
-        run(for: node) { [thread] () -> CapturedPart? in
-            for reader in waiting { thread.serve(reader) }
+        run(for: node) {
+            [thread, readers, count = readers.withLock { $0.count }] () -> CapturedPart? in
+            thread.serve(atMost: count) {
+                readers.withLock { $0.count > 1 ? $0.popFirst() : exchange(&$0, with: []).first }
+            }
             return need.flatMap(thread.capture)
         } then: { [self] part in
             // The disk may have failed the snapshot meanwhile.
@@ -140,6 +185,12 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             // A durable state needs no snapshot to keep a restart short.
             if Machine._durable == nil {
                 node.member.replica?.hasApplied(for: now.monotonic - start.monotonic)
+            }
+            let snapshotBytes: Int = node.member.replica?.snapshots.local.newest?.byteCount ?? 0
+            if summary.replyBytes
+                > max(node.member.configuration.options.snapshotLogBytes, snapshotBytes / 2)
+            {
+                node.member.replica?.machineWantsSnapshot()
             }
             entries.removeFirst(steps.count)
             for (queued, step) in zip(batch.entries, steps) {

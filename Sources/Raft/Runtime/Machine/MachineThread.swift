@@ -11,6 +11,8 @@ struct MachineSummary: Sendable {
     var stateHash: UInt64?
     var standby: StandbyState = StandbyState()
     var hasSessions: Bool = false
+    /// See ``DurableControl/replyBytes``.
+    var replyBytes: Int = 0
     var canBeginSnapshot: Bool = false
     var isTakingSnapshot: Bool = false
     var failure: RaftError?
@@ -55,6 +57,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     /// Follows the replica's, to know after which entries that needs a checksum.
     private var checksums: StateMarks?
     private var failure: RaftError?
+    /// As of the last change of the state.
+    private var stateHash: UInt64?
 
     /// After this time a batch ends with the current entry, so that its callers and the reads need not wait longer.
     private static var batchNanoseconds: UInt64 { 20_000_000 }
@@ -131,6 +135,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             }
             do throws(RaftError) { try applier.begin(at: origin) } catch { failure = error }
         }
+        stateHash = applier.stateHash
         applier.holder.hasTime = { [unowned self] in !isStopping.load(ordering: .relaxed) }
     }
 
@@ -144,9 +149,10 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
 
     var summary: MachineSummary {
         MachineSummary(
-            index: applier.index, visibleIndex: context.appliedIndex, stateHash: applier.stateHash,
+            index: applier.index, visibleIndex: context.appliedIndex, stateHash: stateHash,
             standby: applier.standby,
             hasSessions: applier.holder.table.count + applier.holder.table.tokens.count > 0,
+            replyBytes: applier.durable?.replyBytes ?? 0,
             canBeginSnapshot: applier.machine.canBeginCapture,
             isTakingSnapshot: applier.capturing != nil, failure: failure ?? applier.stateFailure)
     }
@@ -155,7 +161,16 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         ReadContext(appliedIndex: applier.durable?.replayEnd ?? applier.index, now: applier.now)
     }
 
-    func serve(_ reader: NodeLane<Machine>.Reader) {
+    /// Serves reads until the job's time is up.
+    func serve(atMost count: Int, next: () -> NodeLane<Machine>.Reader?) {
+        let end: UInt64 = SystemClock.monotonicNanoseconds() + Self.batchNanoseconds
+        for _ in 0..<count {
+            guard SystemClock.monotonicNanoseconds() < end, let reader = next() else { return }
+            serve(reader)
+        }
+    }
+
+    private func serve(_ reader: NodeLane<Machine>.Reader) {
         repeat {
             guard !isStopping.load(ordering: .relaxed) else { return reader.failure(.stopped) }
         } while !reader.body(applier.machine, context)
@@ -173,20 +188,25 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         (applier.cursor, applier.recordsCommands) = (batch.recorder?.cursor, batch.recordsCommands)
         applier.durable?.noteSnapshot(at: batch.snapshotIndex)
         batch.recorder?.enter()
-        defer { batch.recorder?.leave() }
+        defer {
+            batch.recorder?.move(to: nil)
+            batch.recorder?.leave()
+        }
         var steps: [Step] = []
         do throws(RaftError) {
             for (entry, precautions) in batch.entries {
                 guard let step = try apply(entry, precautions, of: batch) else { return [] }
                 steps.append(step)
-                if SystemClock.monotonicNanoseconds() >= end { break }
+                // The commit after a suspect entry must be blamed on the same entry again.
+                if precautions != nil || SystemClock.monotonicNanoseconds() >= end { break }
             }
-            try commit()
+            try commit(batch)
         } catch {
             failure = error
             return []
         }
         while applier.clearLeftovers() {}
+        stateHash = applier.stateHash
         return steps
     }
 
@@ -196,22 +216,21 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     {
         let isReplayed: Bool = applier.durable?.replayEnd != nil
         batch.recorder?.move(to: CommandPosition(endOf: entry.index))
-        defer { batch.recorder?.move(to: nil) }
         var applied: Applier<Machine>.Applied? = try applier.apply(
             entry, awaiting: batch.stream, precautions)
         while applied == nil, !isStopping.load(ordering: .relaxed) {
             applied = try applier.proceed()
         }
         guard let applied else { return nil }
-        batch.recorder?.reached(entry.index)
+        if applier.durable == nil { batch.recorder?.reached(entry.index) }
         applier.durable?.finishEntry(entry.index)
         var digest: StateDigest?
         if let mayTakeLong = checksums?.isDue(at: entry.time) {
-            try commit()
+            try commit(batch)
             digest = applier.digest(mayTakeLong: mayTakeLong)
         }
         if let notify = batch.notify, !isReplayed, precautions?.isUnwatched != true {
-            try commit()
+            try commit(batch)
             notify(applier.machine, context)
         }
         return Step(
@@ -219,8 +238,9 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             standby: entry.standbyAction == nil ? nil : (applier.standby, applier.completedCopy))
     }
 
-    private func commit() throws(RaftError) {
+    private func commit(_ batch: Batch) throws(RaftError) {
         applier.durable?.commit()
         if let failure = applier.stateFailure { throw failure }
+        batch.recorder?.reached(applier.index)
     }
 }

@@ -16,10 +16,10 @@ struct StandbyDriver {
         if state.hasEnded { return nil }
         guard let cluster = try await source.clusterID() else { throw ShippingError.unavailable }
         let note: [UInt8] = Array("\(cluster)".utf8)
-        guard state.note.isEmpty || state.note == note else {
+        guard state.note.isEmpty && state.position == nil || state.note == note else {
             throw RaftError(
                 .foreignCluster,
-                "the source belongs to cluster \(cluster), but this standby follows another one. To replace its state, call becomeStandby() again"
+                "the source belongs to cluster \(cluster), but this standby follows another or an unknown one. To replace its state, call becomeStandby() again"
             )
         }
         guard let position = state.position else {
@@ -55,7 +55,10 @@ extension RaftNode where Machine: ~Copyable {
     /// - Throws: ``ProposalError/Rejection/noLeader`` if this member does not lead, ``ProposalError/outcomeUnknown`` if it ceases to, or ``ReadError``.
     public func becomeStandby() async throws {
         try await change { state in
-            guard !state.isStandby || !state.note.isEmpty else { return nil }
+            guard
+                !state.isStandby || !state.note.isEmpty || state.position != nil
+                    || state.copiedBytes != nil
+            else { return nil }
             var step: StandbyStep = state.isStandby ? .discard : .stop()
             step.note = []
             return step

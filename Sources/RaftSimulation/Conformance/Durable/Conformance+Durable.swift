@@ -37,7 +37,7 @@ extension Conformance {
                     expected: "no error",
                     cause: "An error that all members get would stop all of them.",
                     fix:
-                        "Return the error of an invalid command in its output, and open any directory that a crash leaves behind."
+                        "Return the error of an invalid command in its output. Allow the deletion of absent metadata, reads during a snapshot, and any directory that a crash leaves behind."
                 )
         }
     }
@@ -98,15 +98,18 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     }
 
     private func runReference() throws {
-        let machine: Machine = try Machine(directory: makeDirectory(), environment)
+        let machine: Machine = try open(makeDirectory())
         states = [(try read(machine), machine.stateHash)]
         for number in commands.indices {
-            try machine.beginTransaction()
-            outputs.append(try machine.apply(commands[number], context(number)))
-            try machine.commit(metadata: [])
+            try call("beginTransaction()", machine.beginTransaction)
+            outputs.append(
+                try call("apply(_:_:) with \(ValueTree.summary(of: commands[number]))") {
+                    try machine.apply(commands[number], context(number))
+                })
+            try call("commit(metadata:)") { try machine.commit(metadata: []) }
             states.append((try read(machine), machine.stateHash))
         }
-        guard try read(Machine(directory: makeDirectory(), environment)) == states[0].value,
+        guard try read(open(makeDirectory())) == states[0].value,
             try read(machine) == states.last?.value
         else { throw SimulationFailure.sharedState }
         let changes: [Int] = commands.indices.filter { states[$0].value != states[$0 + 1].value }
@@ -119,13 +122,15 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     private func crash(in directory: String, after start: Int) throws -> (String, Int) {
         let copy: String = try makeDirectory()
         let done: Int = try interrupt(in: directory, after: start, copyingTo: copy)
-        for (path, end) in [(directory, "a stop"), (copy, "a crash")] {
-            let machine: Machine = try Machine(directory: path, environment)
+        for (path, end) in [(copy, "a crash"), (directory, "releasing an instance")] {
+            let machine: Machine = try open(path)
             try checkMetadata(of: machine, after: done)
             try compare(
                 machine, after: done, "\(end) undoes exactly the open transaction",
                 cause: "Changes are stored before their commit, or not with it.",
-                fix: "Store the changes and the metadata in one atomic step, in commit(metadata:).")
+                fix:
+                    "Store the changes and the metadata in one atomic step, and only in commit(metadata:)."
+            )
         }
         return (copy, done)
     }
@@ -133,7 +138,7 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     private func interrupt(in directory: String, after start: Int, copyingTo copy: String) throws
         -> Int
     {
-        let machine: Machine = try Machine(directory: directory, environment)
+        let machine: Machine = try open(directory)
         defer { withExtendedLifetime(machine) {} }
         let done: Int = try commit(on: machine, after: commit(on: machine, after: start))
         _ = try apply(to: machine, after: done)
@@ -142,26 +147,29 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     }
 
     private func moveBySnapshot(from directory: String, after start: Int) throws -> (String, Int) {
-        let machine: Machine = try Machine(directory: directory, environment)
+        let machine: Machine = try open(directory)
         defer { withExtendedLifetime(machine) {} }
         let done: Int = try commit(on: machine, after: start)
         var parts: ArraySlice<[UInt8]> = try snapshot(of: machine, after: done)[...]
         let target: String = try makeDirectory()
-        try Machine.restore({ parts.popFirst() }, into: target, environment)
+        try call("restore(_:into:_:)") {
+            try Machine.restore({ parts.popFirst() }, into: target, environment)
+        }
         try compare(
-            Machine(directory: target, environment), after: done,
+            open(target), after: done,
             "a snapshot restores the state at which it began",
-            cause: "The snapshot lacks a part of the state, or shows later transactions.",
+            cause:
+                "The snapshot shows later transactions or lacks a part of the state, or restore(_:into:_:) does not commit it.",
             fix:
-                "Fix the snapshot's contents in snapshot(), for example with a read transaction or with hard links to immutable files."
+                "Fix the snapshot's contents in snapshot(), for example with a read transaction or with hard links to immutable files. Store all parts before restore returns."
         )
         return (target, done)
     }
 
     private func snapshot(of machine: Machine, after start: Int) throws -> [[UInt8]] {
-        let nextPart: SnapshotParts = try machine.snapshot()
+        let nextPart: SnapshotParts = try call("snapshot()", machine.snapshot)
         var (parts, done): ([[UInt8]], Int) = ([], try commit(on: machine, after: start))
-        while let part = try nextPart() {
+        while let part = try call("the result of snapshot()", nextPart) {
             parts.append(part)
             if parts.count < 3 { done = try commit(on: machine, after: done) }
         }
@@ -172,10 +180,12 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     private func apply(to machine: Machine, after start: Int) throws -> Int {
         let end: Int = min(
             commands.count, start + Self.commandsPerEntry * Int(1 + random.next(below: 3)))
-        try machine.beginTransaction()
+        try call("beginTransaction()", machine.beginTransaction)
         for number in start..<end {
             var reader: ByteReader = ByteReader(Self.bytes(of: commands[number]))
-            let output: Machine.Output = try machine.apply(reader.decode(), context(number))
+            let output: Machine.Output = try call("apply(_:_:)") {
+                try machine.apply(reader.decode(), context(number))
+            }
             guard Self.bytes(of: output) != Self.bytes(of: outputs[number]) else { continue }
             throw SimulationFailure(
                 "a command has the same output on all members",
@@ -189,7 +199,7 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
 
     private func commit(on machine: Machine, after start: Int) throws -> Int {
         let end: Int = try apply(to: machine, after: start)
-        try machine.commit(metadata: Self.metadata(after: end))
+        try call("commit(metadata:)") { try machine.commit(metadata: Self.metadata(after: end)) }
         try compare(
             machine, after: end, "the same commands give the same state",
             cause: Self.causeOfDifference, fix: Self.fixOfDifference)
@@ -204,10 +214,10 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     private func checkMetadata(of machine: Machine, after count: Int) throws {
         let expected: [(key: Int64, value: [UInt8]?)] = Self.metadata(after: count)
         // A commit must keep the keys that it does not name.
-        try machine.beginTransaction()
-        try machine.commit(metadata: [(1, [1])])
+        try call("beginTransaction()", machine.beginTransaction)
+        try call("commit(metadata:)") { try machine.commit(metadata: [(1, [1])]) }
         for (key, value) in expected {
-            let found: [UInt8]? = try machine.metadata(for: key)
+            let found: [UInt8]? = try call("metadata(for:)") { try machine.metadata(for: key) }
             guard found != value else { continue }
             throw SimulationFailure(
                 "committed metadata survives a restart",
@@ -223,15 +233,23 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     private func compare(
         _ machine: Machine, after count: Int, _ property: String, cause: String, fix: String
     ) throws {
-        let found: State = try read(machine)
-        guard found != states[count].value || machine.stateHash != states[count].hash else {
-            return
+        let found: State = try call("reading the state") { try read(machine) }
+        guard found == states[count].value else {
+            let sides: (left: String, right: String) =
+                ValueDifference(
+                    ValueTree(reflecting: found), ValueTree(reflecting: states[count].value))?
+                .sides(from: "state")
+                ?? (ValueTree.summary(of: found), ValueTree.summary(of: states[count].value))
+            throw SimulationFailure(
+                property, found: "\(sides.left) after \(count) commands", expected: sides.right,
+                cause: cause, fix: fix)
         }
+        guard machine.stateHash != states[count].hash else { return }
         throw SimulationFailure(
-            property,
-            found: (found == states[count].value
-                ? "another stateHash" : ValueTree.summary(of: found)) + " after \(count) commands",
-            expected: ValueTree.summary(of: states[count].value), cause: cause, fix: fix)
+            "equal states have equal hashes", found: "another stateHash after \(count) commands",
+            expected: "the same hash, also after a restart or a restore",
+            cause: "The hash is not stored with the state, or covers the metadata.",
+            fix: "Keep the hash in your transactions and snapshots.")
     }
 
     private static var causeOfDifference: String {
@@ -250,6 +268,18 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
             term: Term(1),
             now: ClusterTime(milliseconds: 1_800_000_000_000 + 100 * Int64(entry)),
             version: Machine.machineVersions.upperBound)
+    }
+
+    private func open(_ directory: String) throws -> Machine {
+        try call("init(directory:_:)") { try Machine(directory: directory, environment) }
+    }
+
+    private func call<Value>(_ name: @autoclosure () -> String, _ body: () throws -> Value) throws
+        -> Value
+    {
+        do { return try body() } catch {
+            throw RaftError(.inputOutput, "\(name()) throws: \(error)")
+        }
     }
 
     private func makeDirectory() throws -> String {

@@ -23,7 +23,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
 
         /// Answers the first queries, at least one.
         package func run(
-            on machine: borrowing Machine, at index: LogIndex,
+            on machine: borrowing Machine, at index: LogIndex, hasTime: () -> Bool = { true },
             watching: (_ query: Int, () -> ServiceReply) -> ServiceReply = { $1() }
         ) -> [ServiceReply] {
             var replies: [ServiceReply] = []
@@ -32,6 +32,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
                 let reply: ServiceReply = watching(query.number) { query.read(machine, index) }
                 if case .answer(let bytes, _) = reply { byteCount += bytes.count }
                 replies.append(reply)
+                if !hasTime() { break }
             }
             return replies
         }

@@ -136,7 +136,10 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         }
         for batch in queries.schedule(work.queries, &engine) {
             node.read(batch.consistency) { [self] machine, context in
+                let end: UInt64 = SystemClock.coarseNanoseconds() + 20_000_000
                 let replies: [ServiceReply] = batch.run(on: machine, at: context.appliedIndex) {
+                    SystemClock.coarseNanoseconds() < end
+                } watching: {
                     crashNotice.watching($0, $1)
                 }
                 post(.answers(batch, node.isStateSound ? replies : batch.failing(.unavailable)))
