@@ -82,9 +82,35 @@ def old_coordinator(commit: str) -> None:
         cluster.wait_replicas_equal()
 
 
+def scan_lagging_groups(commit: str) -> None:
+    """A node dies once the directory has the new version, so that its groups keep the old one."""
+    with Region(4, 4) as cluster:
+        first, victim, _, old = cluster.members
+        old.command = [str(older_program(commit))]
+        cluster.start()
+        with cluster.proxy() as proxy:
+            pipeline(proxy, [["SET", key, 1] for key in KEYS])
+        before = first.info()["raft_machine_version"]
+        old.terminate(30)
+        old.command = [binary("kvd")]
+        old.start()
+        wait_until("the version", lambda: first.info()["raft_machine_version"] != before, TIMEOUT)
+        victim.kill()
+        cluster.call("MGET", *KEYS, on=first)
+        cursor, found = b"0", set()
+        with cluster.proxy(first) as proxy:
+            for _ in KEYS:
+                cursor, keys = pipeline(proxy, [["SET", KEYS[0], 1], ["SCAN", cursor]])[1]
+                found.update(keys)
+                if cursor == b"0":
+                    break
+        expect_equal((cursor, len(found)), (b"0", len(KEYS)), "the end of a pipelined scan")
+
+
 def body(options: argparse.Namespace) -> None:
     if options.commit != WITHOUT_STANDBYS:
         old_coordinator(options.commit)
+        scan_lagging_groups(options.commit)
     upgrade(options.commit)
     say("upgraded in memory")
     upgrade(options.commit, resident_memory="128mi", value_cache=0)
