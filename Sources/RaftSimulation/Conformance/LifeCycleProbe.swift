@@ -73,7 +73,17 @@ extension Machines where Machine: ~Copyable {
         guard !isDurable, front == nil, workload.script == nil, log.docket.skipped.isEmpty else {
             return nil
         }
-        return LifeCycleProbe<Machine>(environment, entries: log.entries).failure
+        let found: SimulationFailure? = LifeCycleProbe<Machine>(environment, entries: log.entries)
+            .failure
+        // A diagnosis of a shared object is more precise, because it names the property.
+        guard found == .sharedState, let earlier = log.docket.failure,
+            let known = earlier.diagnosis, known.cause.hasPrefix("The instances share")
+        else { return found }
+        return SimulationFailure(
+            property: earlier.property, found: earlier.found, expected: earlier.expected,
+            diagnosis: .init(
+                command: known.command, evidence: known.evidence, cause: known.cause,
+                fix: known.fix + " For a database, adopt DurableStateMachine."))
     }
 }
 
