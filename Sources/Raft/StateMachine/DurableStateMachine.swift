@@ -76,6 +76,7 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
 }
 
 /// Returns the next part of a snapshot, or `nil` after the last one. Each part is held in memory, so keep it near a megabyte or below.
+/// - Throws: If the part cannot be read.
 public typealias SnapshotParts = () throws -> [UInt8]?
 
 extension DurableStateMachine {

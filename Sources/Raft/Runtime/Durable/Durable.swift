@@ -16,7 +16,8 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
     /// The snapshot in progress, and its header until that is written.
     private var snapshot: (nextPart: SnapshotParts, header: ExecutionCount?)?
 
-    /// The state machine, for reading. It throws if the state machine has failed.
+    /// The state machine, for reading.
+    /// - Throws: If the state machine has failed.
     public var machine: Machine {
         get throws(RaftError) {
             if store.failure == nil, let machine = store.machine { return machine }
