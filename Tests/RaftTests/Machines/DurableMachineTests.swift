@@ -60,7 +60,7 @@ struct DurableMachineTests {
         try FileTree.copy(group.path() + "/machine", to: old.path)
         try await node.insert(2)
         if isBeforeSnapshot { try await node.awaitSnapshot() }
-        try await node.insert(3)
+        _ = try await node.propose(3)
         try await group.stop()
         try Files.rename(old.path + "/rows", to: group.path() + "/machine/rows")
         node = try group.start()
