@@ -20,7 +20,7 @@ def build(program, *sources):
     """Compiles the example. Other sources replace its main.swift."""
     environment.require_packages(["libsqlite3-dev"])
     own = [p for p in EXAMPLE.glob("Sources/*/*.swift") if not sources or p.stem != "main"]
-    flags = ["-wmo", "-warnings-as-errors", "-I", EXAMPLE / "Sources/CSQLite"]
+    flags = ["-O", "-wmo", "-warnings-as-errors", "-I", EXAMPLE / "Sources/CSQLite"]
     compile_with_library(program, *own, *sources, flags=flags)
     return program
 

@@ -10,7 +10,7 @@ let usage: String = """
     usage: rsqlite cluster DIRECTORY          run three members in this process
            rsqlite member|join DIRECTORY N    run member N of 1 to 3, or replace it
            rsqlite execute|query SQL [ARG]…   run one statement
-           rsqlite load SQL                   execute it for each input line, 32 at a time
+           rsqlite load SQL                   execute it for each line of tab-separated input
     RSQLITE_PORTS lists three peer ports and three client ports on 127.0.0.1.
     """
 let addresses: [String] =
@@ -53,8 +53,10 @@ func runClient(_ command: String, _ statement: Statement) async throws {
     try await withThrowingTaskGroup { tasks in
         for (count, line) in AnyIterator({ readLine() }).enumerated() {
             if count >= 32, let reply: Reply = try await tasks.next() { try show(reply) }
+            let fields: [Substring.UTF8View] = line.utf8.split(
+                separator: 9, omittingEmptySubsequences: false)
             let call: Statement = Statement(
-                sql: statement.sql, arguments: line.components(separatedBy: "\t"))
+                sql: statement.sql, arguments: fields.compactMap { String($0) })
             tasks.addTask { try await client.propose(call, timeout: .seconds(50)).output }
         }
         for try await reply in tasks { try show(reply) }

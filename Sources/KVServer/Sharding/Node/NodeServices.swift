@@ -89,7 +89,7 @@ package struct NodeOptions {
     package var replicaCount: Int?
     /// nil unless the node has such snapshots.
     package var restoreServices: (any RestoreServices)?
-    package var repairServices: (any RepairServices)?
+    package weak var repairServices: (any RepairServices)?
     /// How long a node may be down before its replicas are rebuilt on others; nil for ever.
     package var replaceAfter: Interval?
     package var rebalancesAutomatically: Bool = false
