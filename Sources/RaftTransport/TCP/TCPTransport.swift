@@ -331,7 +331,7 @@ public final class TCPTransport: Transport {
     /// Permanently closes all connections and the listening socket.
     ///
     /// It waits until the sockets are closed. Only outside a shared event loop does it return immediately,
-/// and the sockets close in the next iteration. A delivery that is in progress still completes.
+    /// and the sockets close in the next iteration. A delivery that is in progress still completes.
     public func stop() {
         guard let last = shared.end() else { return }
         let endpoint = endpoint
