@@ -177,7 +177,7 @@ extension NodeLane where Machine: ~Copyable {
         let token: UInt64 = readers.waiting.nextToken
         guard patience.call?.begin(as: token) ?? true else { return }
         if let refusal = member.readRefusal { return reader.failure(refusal) }
-        let reader: Reader = isBlocking ? limit(reader, by: patience, at: now) : reader
+        let reader: Reader = isBlocking ? limit(reader, for: patience, at: now) : reader
         let admission = member.replica?.read(
             token, consistency, deadline: patience.deadline, at: now)
         switch admission {
@@ -188,9 +188,9 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     @inline(never)
-    private func limit(_ reader: Reader, by patience: Patience, at now: Moment) -> Reader {
+    private func limit(_ reader: Reader, for caller: Patience, at now: Moment) -> Reader {
         BlockingDriver<Machine>.limit(
-            reader, by: patience, timeout: now.monotonic + member.configuration.options.readTimeout)
+            reader, for: caller, timeout: now.monotonic + member.configuration.options.readTimeout)
     }
 
     /// Takes a read in between turns, unless it would get ahead of something.

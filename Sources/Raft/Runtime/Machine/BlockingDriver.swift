@@ -41,7 +41,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     }
 
     /// Wraps a read so that it does not start once it is cancelled or overdue. The replica checks that only until it releases the read.
-    static func limit(_ reader: Node.Reader, by patience: Node.Patience, timeout: MonotonicTime)
+    static func limit(_ reader: Node.Reader, for caller: Node.Patience, timeout: MonotonicTime)
         -> Node.Reader
     {
         let hasStarted: Locked<Bool> = Locked(false)
@@ -52,11 +52,11 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
                 }
                 let now: MonotonicTime = MonotonicTime(
                     nanoseconds: SystemClock.monotonicNanoseconds())
-                if let deadline = patience.deadline, now > deadline {
+                if let deadline = caller.deadline, now > deadline {
                     reader.failure(.deadlineExceeded)
                 } else if now > timeout {
                     reader.failure(.overloaded)
-                } else if patience.call?.isFinished != true {
+                } else if caller.call?.isFinished != true {
                     return reader.body(machine, context)
                 }
                 return true
