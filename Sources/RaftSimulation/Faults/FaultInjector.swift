@@ -107,7 +107,9 @@ final class FaultInjector: GroupPart {
                 removing: removed,
                 turning: turned)
         case .upgrade(let target, let change, let time):
-            return group.upgrades.upgrade(group.resolve(target), by: change, downFor: time)
+            // A spare host is upgraded too, or it would later join with an old program.
+            let named: SimulatedMember? = members.first { target == .member($0.id) }
+            return group.upgrades.upgrade(named ?? group.resolve(target), by: change, downFor: time)
         }
     }
 
