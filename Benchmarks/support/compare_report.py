@@ -5,13 +5,20 @@ import math
 import re
 import statistics
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
 
-from compare_load import Sample, Workload
+from compare_load import READS_UNDER_WRITES, Sample, Workload
 
 PLOT = "images/benchmarks.svg"
 #: The systems that run the workloads other than SET and GET.
-COMPARED = ("kvd", "baseline-kvd", "valkey")
+COMPARED = ("kvd", "follower", "baseline-kvd", "baseline-follower", "valkey", "waitaof")
+#: The pairs of systems whose throughput is divided.
+RATIOS = [
+    (name, other)
+    for name in ("kvd", "follower")
+    for other in (f"baseline-{name}", "valkey", "waitaof")
+]
 
 
 class Results:
@@ -104,12 +111,46 @@ def markdown(results: Results, method: str) -> str:
     return "\n\n".join(parts) + "\n"
 
 
+def paired_tables(results: Results, *, with_rates: bool) -> str:
+    """The tables that are only printed: one row for each workload, and the ratios within turns."""
+    workloads = results.workloads + results.others + READS_UNDER_WRITES
+    rates = {title: partial(results.median, name) for name, title in results.titles.items()}
+    ratios = {f"{name} ÷ {other}": partial(results.ratio, name, other) for name, other in RATIOS}
+    parts = []
+    if with_rates:
+        parts += _section("Operations per second", workloads, rates, "{:,.0f}")
+    if reads := [w for w in READS_UNDER_WRITES if any(rate(w) for rate in rates.values())]:
+        figures = ("rate", "p50", "p99", "write_rate")
+        parts += [
+            "## Reads under writes",
+            "Reads per second, their p50 and p99 latency in µs, and the follower's writes per second.",
+            _by_system(results, reads, " / ".join(["{:,.0f}"] * len(figures)), *figures),
+        ]
+    parts += _section("Ratios of throughput", workloads, ratios, "{:.2f}")
+    return "\n\n".join(parts) + "\n"
+
+
+def _section(
+    title: str,
+    workloads: list[Workload],
+    columns: dict[str, Callable[[Workload], float | None]],
+    form: str,
+) -> list[str]:
+    """A heading and a table, without the rows and columns that were not measured."""
+    columns = {name: figure for name, figure in columns.items() if any(map(figure, workloads))}
+    rows = []
+    for workload in workloads:
+        if any(values := [figure(workload) for figure in columns.values()]):
+            rows.append([_label(workload), *(form.format(v) if v else "" for v in values)])
+    return [f"## {title}", table(["", *columns], rows)] if rows else []
+
+
 def _by_system(results: Results, workloads: list[Workload], form: str, *figures: str) -> str:
     def cell(name: str, workload: Workload) -> str:
         values = [results.median(name, workload, figure) for figure in figures]
         return "" if None in values else form.format(*values)
 
-    return _table(
+    return table(
         ["", *map(_label, workloads)],
         ([title, *(cell(name, w) for w in workloads)] for name, title in results.titles.items()),
     )
@@ -122,7 +163,7 @@ def _by_workload(results: Results) -> str:
         rate, cpu = (results.median(name, workload, figure) for figure in ("rate", "cpu"))
         return f"{rate:,.0f} / {cpu:,.1f}"
 
-    return _table(
+    return table(
         ["", *(results.titles[name] for name in names)],
         ([_label(w), *(cell(name, w) for name in names)] for w in results.others),
     )
@@ -136,7 +177,7 @@ def _by_thread(results: Results, names: list[str], workloads: list[Workload]) ->
             times = [column.get(thread, 0) for column in columns]
             if max(times) >= 0.05:
                 rows.append([f"{results.titles[name]}: `{thread}`", *(f"{t:.2f}" for t in times)])
-    return _table(["", *map(_label, workloads)], rows)
+    return table(["", *map(_label, workloads)], rows)
 
 
 def _projection(results: Results, name: str, workloads: list[Workload]) -> list[str]:
@@ -159,7 +200,7 @@ def _projection(results: Results, name: str, workloads: list[Workload]) -> list[
             "thread. It assumes a core for each thread, batches of the same size as here, and a disk\n"
             "and a network that keep up."
         ),
-        _table([*headings, "Ceiling per second", "I/O threads needed"], map(row, workloads)),
+        table([*headings, "Ceiling per second", "I/O threads needed"], map(row, workloads)),
     ]
 
 
@@ -167,6 +208,6 @@ def _label(workload: Workload) -> str:
     return re.sub(r"^[A-Z]{3,}\b", r"`\g<0>`", str(workload))
 
 
-def _table(headings: list[str], rows: Iterable[list[str]]) -> str:
+def table(headings: list[str], rows: Iterable[list[str]]) -> str:
     alignment = ["---", *["---:"] * (len(headings) - 1)]
     return "\n".join(f"| {' | '.join(cells)} |" for cells in (headings, alignment, *rows))

@@ -30,10 +30,12 @@ ADD_JOB = [
 ]
 
 
-def run_bullmq(port: int, jobs: int, concurrency: int) -> float:
+def run_bullmq(port: int, jobs: int, concurrency: int, waits_for_aof: bool = False) -> float:
     """Adds and processes jobs with BullMQ. Returns the seconds that this took."""
     program = Path(__file__).with_name("bullmq_jobs.py")
     command = [application_programs.interpreter("bullmq"), program, port, jobs, concurrency]
+    if waits_for_aof:
+        command.append(1)
     done = subprocess.run(
         list(map(str, command)), check=False, capture_output=True, text=True, timeout=600
     )

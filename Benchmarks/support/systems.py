@@ -15,8 +15,11 @@ import environment
 
 # isort: split
 import wire
+from c_programs import compiled
 from cluster import Cluster, clean_environment, expect, free_ports, wait_until
 from conda_tools import tool
+from delayed_links import delayed
+from relay import reroute
 
 #: Every write is synced before its reply. The append-only file is never rewritten.
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
@@ -34,37 +37,53 @@ class System:
     pids: list[int]
     speaks_resp: bool = True
     stores_data: bool = True
+    #: The port of a kvd follower that does not take the load.
+    follower_port: int | None = None
+    #: True if clients send WAITAOF after their writes.
+    waits_for_aof: bool = False
 
 
 @contextmanager
 def kvd(
-    program: str, size: int, *, through_follower: bool = False, **settings: str
+    program: str, size: int, *, through_follower: bool = False, delay_ms: float = 0, **settings: str
 ) -> Iterator[System]:
     """A cluster with the given environment variables. Fails if its members differ at the end."""
-    with Cluster(size) as cluster:
+    with Cluster(size) as cluster, ExitStack() as stack:
         for member in cluster.members:
             member.command = [program]
             member.environment = settings
+        if delay_ms:
+            stack.enter_context(delayed(reroute(cluster), delay_ms))
         leader = cluster.start().leader()
         entry = cluster.followers()[0] if through_follower else leader
         members = sorted(cluster.members, key=lambda member: member is not entry)
-        yield System(_version(program), entry.client_port, [m.process.pid for m in members])
+        pids = [member.process.pid for member in members]
+        other = next((m.client_port for m in members[1:] if m is not leader), None)
+        yield System(_version(program), entry.client_port, pids, follower_port=other)
         expect(cluster.leader() is leader, "the leader changed during the benchmark")
         cluster.wait_equal()
 
 
 @contextmanager
-def redis(name: str, *options: str, replicas: int = 0) -> Iterator[System]:
+def redis(
+    name: str, *options: str, replicas: int = 0, delay_ms: float = 0, waits_for_aof: bool = False
+) -> Iterator[System]:
     """A `redis-server` or `valkey-server` and its asynchronous replicas."""
     program = tool(name)
     ports = free_ports(1 + replicas)
     with ExitStack() as stack:
-        pids = []
+        pids, primary = [], ports[0]
+        if delay_ms:
+            primary = free_ports(1)[0]
+            stack.enter_context(delayed({primary: ports[0]}, delay_ms))
         for port in ports:
             command = [program, "--port", str(port), "--bind", "127.0.0.1", "--save", "", *options]
             command += ["--repl-diskless-sync-delay", "0"]
             if port != ports[0]:
-                command += ["--replicaof", "127.0.0.1", str(ports[0])]
+                command += ["--replicaof", "127.0.0.1", str(primary)]
+            elif waits_for_aof:
+                # An idle server notices that WAITAOF has timed out only at its next tick.
+                command += ["--hz", "500"]
             pids.append(stack.enter_context(_process(command)))
         wait_until(f"{name} starts", lambda: _info(ports[0], "server"), 30)
 
@@ -72,7 +91,7 @@ def redis(name: str, *options: str, replicas: int = 0) -> Iterator[System]:
             return all("master_link_status:up" in _info(port, "replication") for port in ports[1:])
 
         wait_until(f"the replicas of {name} connect", is_replicating, 30)
-        yield System(_version(program), ports[0], pids)
+        yield System(_version(program), ports[0], pids, waits_for_aof=waits_for_aof)
         if replicas:
             syncs = re.search(r"sync_full:(\d+)", _info(ports[0], "stats"))[1]
             expect(is_replicating() and int(syncs) == replicas, f"a replica of {name} fell behind")
@@ -82,14 +101,9 @@ def redis(name: str, *options: str, replicas: int = 0) -> Iterator[System]:
 def floor() -> Iterator[System]:
     """The server of floor.c, which only answers GET."""
     port = free_ports(1)[0]
-    with tempfile.TemporaryDirectory(prefix="kvd-floor-") as folder:
-        program = f"{folder}/floor"
-        subprocess.run(
-            ["clang", "-O2", Path(__file__).with_name("floor.c"), "-o", program], check=True
-        )
-        with _process([program, str(port)]) as pid:
-            wait_until("the floor starts", lambda: _info(port, "server"), 30)
-            yield System("", port, [pid], stores_data=False)
+    with _process([compiled("floor"), str(port)]) as pid:
+        wait_until("the floor starts", lambda: _info(port, "server"), 30)
+        yield System("", port, [pid], stores_data=False)
 
 
 @contextmanager

@@ -60,18 +60,22 @@ class Relay:
         return data + sent[-random.randrange(1, 512):] if choice == 2 else data
 
 
+def reroute(cluster: Cluster) -> dict[int, int]:
+    """Makes the members look for each other at new ports. Returns the peer port to relay each one to."""
+    members = dict(zip(free_ports(len(cluster.members)), cluster.members))
+    initial = ",".join(f"{member.id}=127.0.0.1:{port}" for port, member in members.items())
+    for member in cluster.members:
+        member.initial_cluster = initial
+        member.environment = member.environment | {"KVD_PEER_ADDRESS": member.peer_address}
+    return {port: member.peer_port for port, member in members.items()}
+
+
 def guarded(size=3, relay=Relay):
     """A cluster with a secret, whose members reach each other through relays; and the relays."""
     cluster = Cluster(size)
     secret = cluster.folder / "secret"
     secret.write_text(os.urandom(16).hex() + "\n")
-    ports = free_ports(size)
-    initial = ",".join(f"{m.id}=127.0.0.1:{port}" for m, port in zip(cluster.members, ports))
-    relays = []
-    for member, port in zip(cluster.members, ports):
-        member.initial_cluster = initial
-        member.environment = {
-            "KVD_CLUSTER_SECRET_FILE": str(secret),
-            "KVD_PEER_ADDRESS": f"127.0.0.1:{member.peer_port}"}
-        relays.append(relay(port, member.peer_port))
+    for member in cluster.members:
+        member.environment = {"KVD_CLUSTER_SECRET_FILE": str(secret)}
+    relays = [relay(port, target) for port, target in reroute(cluster).items()]
     return cluster, relays, secret.read_text().strip().encode()
