@@ -14,7 +14,7 @@ package struct GatewayOptions: Sendable {
     /// The maximum number of commands of one connection in the log that reply with a value.
     ///
     /// Their outputs are created when the log is applied, whether or not the client reads its replies.
-    package var maximumLogReads = 256
+    package var maximumLogReads = 1024
 
     /// The bytes of unsent replies above which the commands of a connection wait. A single reply may be longer.
     package var maximumOutputBytes = 8 << 20

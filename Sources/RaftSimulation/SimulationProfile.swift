@@ -61,6 +61,8 @@ public struct MemberProfile: Hashable, Sendable {
     /// The steps after which applying an entry pauses until a later iteration
     /// (`ApplyContext.steps`).
     public var applySteps = 256
+    /// Whether each member turns its leases on and off during the run, and across restarts.
+    public var switchesLeases: Bool = false
     /// The size of a log segment in bytes, which must be a multiple of 512.
     public var segmentBytes = 64 << 10
     /// The number of log bytes between positions in the member's index of its log.

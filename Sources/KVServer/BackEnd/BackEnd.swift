@@ -358,6 +358,7 @@ package final class BackEnd {
             }
             memory.grantWaiting()
         } while clients.hasScheduled || blocked.hasClientsToWake
+        if !blocked.isEmpty { runner.earlyPops.followLog() }
         operations.waits.checkIfDue()
         subscribers.resume()
         watchers.sendNewChanges()

@@ -7,7 +7,8 @@ internal import Raft
 /// Starts the requests of each connection in order, and defers those that have to wait. It owns no state of its own.
 ///
 /// The commands of one connection take effect in the order in which they were sent. A write waits for the connection's
-/// earlier reads. A read behind unfinished writes follows them through the log, unless its reply is long: then it waits for them.
+/// earlier reads, unless they can precede it in the log.
+/// A read behind unfinished writes follows them through the log, unless its reply is long: then it waits for them.
 final class RequestRunner {
     private let member: MemberState
     private let inFlight: InFlightLimit
@@ -21,6 +22,7 @@ final class RequestRunner {
     private let tracking: KeyTracking
     private let exports: Exports
     private let locks: LockQueue
+    let earlyPops: EarlyPops
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
@@ -40,6 +42,7 @@ final class RequestRunner {
         self.admin = admin
         self.tracking = tracking
         self.exports = exports
+        earlyPops = EarlyPops(member, blocked)
     }
 
     @inline(__always)
@@ -48,11 +51,47 @@ final class RequestRunner {
         from client: Client
     ) {
         let bytes = unsafe UnsafeRawBufferPointer(rebasing: payload[request.bytes])
+        if case .log(let command) = request.body, client.reads.count > 0,
+            command.readConsistency == nil
+        {
+            logGatheredReads(of: client)
+        }
         if client.deferred.isEmpty, case .done = unsafe start(request, details, bytes, of: client) {
             return
         }
         unsafe client.deferRequest(
             request, details, bytes, limit: member.options.maximumUnreadBytes)
+    }
+
+    /// Sends the reads that arrived together with a write through the log, so that the write need not wait for them.
+    @inline(never)
+    private func logGatheredReads(of client: Client) {
+        guard client.deferred.isEmpty, locks.isQuiet, !client.chain.isBroken, !member.isStandby,
+            !member.isHalted
+        else { return }
+        var logged: LoggedReads = LoggedReads(at: member.clusterTime)
+        let areLoggable: Bool = member.node.inspect { store in
+            unsafe reads.visitGathered(of: client) { unsafe logged.add($0, $1, $2, in: store) }
+        }
+        guard areLoggable, let first = logged.requests.first, case .log(let command) = first.body,
+            admission.wouldAccept(command)
+        else { return }
+        let count: Int = exchange(&client.reads.count, with: 0)
+        unsafe logged.payload.bytes.withUnsafeBytes { payload in
+            let ticket: Ticket = Ticket(
+                client: client, reply: first.reply, version: first.version, route: first.route)
+            let bytes: UnsafeRawBufferPointer = unsafe UnsafeRawBufferPointer(
+                rebasing: payload[first.bytes])
+            guard case .done = unsafe admission.propose(command, nil, bytes, ticket) else {
+                return client.reads.count = count
+            }
+            reads.removeGathered(count)
+            member.statistics.keyspaceHits += logged.lookups.hits
+            member.statistics.keyspaceMisses += logged.lookups.misses
+            for request in logged.requests.dropFirst() {
+                unsafe receive(request, nil, payload, from: client)
+            }
+        }
     }
 
     /// Starts the client's deferred requests, until one has to wait again.
@@ -98,7 +137,12 @@ final class RequestRunner {
                 return unsafe read(command.id, arguments, consistency, ticket)
             }
             let extra: LogDetails? = if case .log(let extra) = details { extra } else { nil }
-            return unsafe admission.propose(command, extra, bytes, ticket)
+            let count: Int = client.writes.count
+            let step: Step = unsafe admission.propose(command, extra, bytes, ticket)
+            if !blocked.isEmpty, client.writes.count > count {
+                unsafe earlyPops.follow(command.id, bytes, mayBeRetry: extra != nil)
+            }
+            return step
         case .other:
             guard case .other(let other) = details else {
                 preconditionFailure("a request lacks its details")

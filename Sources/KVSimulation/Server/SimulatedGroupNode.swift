@@ -73,6 +73,10 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
             })
     }
 
+    func visitUncommittedCommands(after index: LogIndex, _ body: (ByteReader) -> Void) -> LogIndex {
+        node.visitUncommittedCommands(after: index, onChange: willCallBack, body)
+    }
+
     func takeSnapshot() { node.takeSnapshot() }
 
     func scrub() { node.scrub() }

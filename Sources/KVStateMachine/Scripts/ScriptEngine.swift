@@ -16,6 +16,7 @@ struct ScriptEngine {
     /// Set by a script that a limit has stopped, until its transaction takes it.
     var limitError: KVError?
     var growthBan: GrowthBan?
+    var times: ScriptTimes = ScriptTimes()
     var growth: ScriptGrowth = ScriptGrowth()
     var settings: ScriptSettings = ScriptSettings()
     private var secret: PlaceSecret = .none
@@ -84,7 +85,7 @@ struct ScriptEngine {
         transactionSteps? += steps - prepaid * ScriptRun.stepsOfMicrosecond
         let limit: Int = semantics.has(.scriptSettings) ? settings.stepLimit : LuaLimits().steps
         let taken: Int = min(transactionSteps ?? steps, limit)
-        preparedMachine().ended(after: taken)
+        times.noteOtherWork(steps: taken)
         guard transactionSteps ?? 0 <= limit else {
             throw .transactionOutOfSteps(revision)
         }
@@ -125,9 +126,11 @@ struct ScriptEngine {
 }
 
 extension KVStore {
-    /// The microseconds that the next script may take, going by the recent ones.
-    package var expectedScriptTime: Int {
-        scripting.machine?.expectedTime ?? ScriptMachine.longestTime
+    /// The microseconds that the scripts of a command or a transaction may take.
+    package func expectedScriptTime(of command: CommandID, _ arguments: UnsafeRawBufferPointer)
+        -> Int
+    {
+        scripting.times.expected(of: CommandCall(command, unsafe ByteView(arguments), now: 0))
     }
 
     /// How many scripts clients may name.

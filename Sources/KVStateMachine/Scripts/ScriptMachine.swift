@@ -24,14 +24,6 @@ final class ScriptMachine {
     private let hashSeed: UInt64
     /// The newest entry with a script, and how many others it has had before.
     private var latest = (index: LogIndex.zero, place: UInt64(0))
-    /// Microseconds that the next one may take, going by the longest of late; as long as none was seen, by the limit.
-    private(set) var expectedTime = ScriptMachine.longestTime
-
-    /// As little is expected of none: the next may be another one, and a hundred under way are enough to be fast.
-    private static let shortestTime = 5000
-
-    /// The microseconds from which on scripts enter the log one at a time.
-    static var longestTime: Int { 500_000 }
 
     /// - Parameter secret: Keys the hashes of Lua's strings and tables, so that a client cannot choose colliding keys.
     init(_ limits: LuaLimits? = nil, secret: PlaceSecret = .none) {
@@ -65,12 +57,6 @@ final class ScriptMachine {
                 spent: spent)
         }
         return lua.revision == .original ? 0 : max(0, lua.limits.steps - spent) - lua.stepsLeft
-    }
-
-    /// Notes how many steps a script has taken.
-    func ended(after steps: Int) {
-        let time = min(steps / ScriptRun.stepsOfMicrosecond, Self.longestTime)
-        expectedTime = max(time, expectedTime - expectedTime / 128, Self.shortestTime)
     }
 
     /// What the next script's random numbers follow from: another one each time, and the same on all members.

@@ -117,7 +117,7 @@ struct ScriptRun: StoreWork {
     private mutating func finish(with reply: KVReply, on store: inout KVStore) {
         let taken: Int = steps - machine.lua.remainingSteps()
         store.scripting.transactionSteps? += taken
-        machine.ended(after: store.scripting.transactionSteps ?? taken)
+        store.scripting.times.noteRun(steps: taken)
         guard machine.lua.endedAtLimit, case .error(var error) = reply else {
             store.scripting.settings.noteReply(reply, afterSteps: taken, at: store.now)
             return outcome = (reply, false)

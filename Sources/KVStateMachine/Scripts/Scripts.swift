@@ -75,6 +75,7 @@ enum ScriptCommands: CommandFamily {
 
     private static let named: Find = { store, name throws(KVError) in
         guard let script = store.scripting.scripts.use(named: name.text.lowercased()) else {
+            store.scripting.times.noteOtherWork(steps: 0)
             throw KVError("NOSCRIPT No matching script. Please use EVAL.")
         }
         return .script(script)
@@ -107,6 +108,7 @@ enum ScriptCommands: CommandFamily {
             while !call.isEmpty { words.append(call.next().bytes) }
             let caller = try caller(of: call.command, &words, among: store.users)
             guard keyCount <= words.count else { throw .syntax }
+            store.scripting.times.current = ValueDigest(text).rawValue
             let script = try find(&store, text)
             let rights = try ScriptRights(
                 script.flags, mayWrite: mayWrite, lacksRoom: call.command.lacksRoom || isBanned)

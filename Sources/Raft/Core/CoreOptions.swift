@@ -19,7 +19,7 @@ public struct CoreOptions: Sendable, Hashable {
     ///
     /// A leader holds a lease while a majority has answered it recently. Members then elect no
     /// other leader until the minimum election timeout has passed, so failover takes longer. Use
-    /// the same value on all members, and turn it off only while all members are stopped.
+    /// the same value on all members, and see ``RaftNode/setUsesLeases(_:)`` to change it.
     public var usesLeases = false
     /// The maximum drift of a member's boot clock, in parts per million.
     ///

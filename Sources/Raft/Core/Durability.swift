@@ -121,7 +121,7 @@ extension Message {
             (.heartbeatReply, .heartbeatReply), (.commitNotice, .commitNotice):
             true
         case (.preVoteReply, _), (.voteRefused, _), (.appendRejected, _), (.heartbeat, _),
-            (.heartbeatReply, _), (.commitNotice, _), (.preVoteRequest, _),
+            (.heartbeatReply, _), (.commitNotice, _), (.syncNotice, _), (.preVoteRequest, _),
             (.readIndexRequest, _), (.readIndexReply, _), (.transferRequest, _), (.timeoutNow, _):
             false
         }

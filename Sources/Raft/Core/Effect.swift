@@ -31,6 +31,8 @@ package enum Event: Sendable {
     case resign
     /// Tell a follower of the commit index now.
     case announceCommit(to: MemberID)
+    /// Send a ``SyncNotice`` to a follower that waits for an entry, if that is allowed.
+    case announceSync(to: MemberID, through: LogIndex)
     /// A new connection to a member was made; what was sent before may be lost.
     case connected(MemberID)
     /// A member's connection to this one broke: it may be gone.

@@ -7,6 +7,7 @@ package struct Leadership: Sendable {
     var heartbeatDeadline: MonotonicTime
     var reads = ReadRounds()
     var lease = Lease()
+    var announcements: SyncAnnouncements = SyncAnnouncements()
     /// While it is handed over.
     package internal(set) var transfer: Transfer?
 
@@ -86,7 +87,7 @@ struct ReadRounds: Sendable {
         let origin: Origin
         /// Confirmed once this round is.
         let round: UInt64
-        /// The commit index when it arrived; nil until the leader has committed in its own term.
+        /// The read index when it arrived; nil until the leader has committed in its own term.
         var index: LogIndex?
     }
 

@@ -11,6 +11,7 @@ package enum Message: Sendable, Hashable {
     case heartbeat(Heartbeat)
     case heartbeatReply(HeartbeatReply)
     case commitNotice(CommitNotice)
+    case syncNotice(SyncNotice)
     case readIndexRequest(ReadIndexRequest)
     case readIndexReply(ReadIndexReply)
     case transferRequest(TransferRequest)
@@ -28,6 +29,7 @@ extension Message {
         case .heartbeat(let heartbeat): heartbeat.term
         case .heartbeatReply(let reply): reply.term
         case .commitNotice(let notice): notice.term
+        case .syncNotice(let notice): notice.term
         case .readIndexRequest(let request): request.term
         case .readIndexReply(let reply): reply.term
         case .transferRequest(let request): request.term
@@ -165,8 +167,13 @@ package struct ReadIndexRequest: Sendable, Hashable {
     package var term: Term
     /// The sender's name for all reads that wait with it.
     package var id: UInt64
+    /// Whether a ``SyncNotice`` will do as the answer. It is a flag of the frame.
+    package var takesSyncNotice: Bool
 
-    package init(term: Term, id: UInt64) {
+    static var syncNoticeFlag: UInt16 { 128 }
+
+    package init(term: Term, id: UInt64, takesSyncNotice: Bool = false) {
+        self.takesSyncNotice = takesSyncNotice
         self.term = term
         self.id = id
     }

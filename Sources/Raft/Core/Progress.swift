@@ -28,6 +28,8 @@ package struct Progress: Sendable {
     package var confirmedRound: UInt64 = 0
     /// The newest of them with a promise for a lease.
     var promisedRound: UInt64 = 0
+    /// The newest of them whose reply showed unsynced entries. Other replies may understate the disk, after a restart.
+    var unsyncedRound: UInt64 = 0
     /// Whether entries for it are being read from disk.
     package var isFetching = false
 

@@ -57,6 +57,7 @@ extension RaftCore {
         leaderContact = nil
         campaign = Campaign()
         matched = .zero
+        leaderSynced = .zero
         hardState = HardState(term: term.next, vote: id)
         persist(bringing: .term, into: &effects)
         let request = VoteRequest(term: term, logEnd: logEnd, isTransfer: isTransfer)

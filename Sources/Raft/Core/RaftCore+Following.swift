@@ -31,7 +31,7 @@ extension RaftCore {
         var reply = HeartbeatReply(
             term: term, round: isCurrent ? heartbeat.round : 0, received: matched,
             durable: min(matched, durability.durableIndex))
-        if isCurrent, options.usesLeases {
+        if isCurrent, usesLeases {
             reply.promise = options.electionTimeoutMinimum
             promisedUntil = now + reply.promise
         }
@@ -52,6 +52,7 @@ extension RaftCore {
         store(entries, after: header.previous.index, into: &effects)
         matched = max(matched, end)
         follow(commit: header.commit, into: &effects)
+        commitSyncedEntries(into: &effects)
         promise(
             .appendAccepted(AppendAccepted(term: term, match: end)), coveringLogTo: end,
             to: sender, into: &effects)

@@ -100,7 +100,7 @@ extension RaftCore {
     /// Says "I lead" to everybody, with the number of the newest read round.
     mutating func broadcastHeartbeat(at now: MonotonicTime, into effects: inout Effects) {
         guard var leadership else { return }
-        if options.usesLeases {
+        if usesLeases {
             leadership.reads.started += 1
             leadership.lease.sending(leadership.reads.started, at: now)
         }
@@ -262,6 +262,9 @@ extension RaftCore {
         if isWriting(reply) { leadership?.progress[position].arrived(through: reply.received) }
         let round = leadership?.progress[position].confirmedRound ?? 0
         leadership?.progress[position].confirmedRound = max(round, reply.round)
+        if reply.received > reply.durable, reply.round >= round {
+            leadership?.progress[position].unsyncedRound = reply.round
+        }
         if reply.promise >= options.electionTimeoutMinimum {
             let promised = leadership?.progress[position].promisedRound ?? 0
             leadership?.progress[position].promisedRound = max(promised, reply.round)
@@ -300,7 +303,9 @@ extension RaftCore {
         }
         guard reached > commitIndex, log.term(at: reached) == .term(term) else { return }
         let isFirstOfTerm = !hasCommittedInTerm
+        let readsAwaitCommit: Bool = readIndex > commitIndex
         commit(through: reached, into: &effects)
         if isFirstOfTerm { releaseEarlyReads(at: now, into: &effects) }
+        if readsAwaitCommit { confirmReads(at: now, into: &effects) }
     }
 }

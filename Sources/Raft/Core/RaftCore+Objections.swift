@@ -20,7 +20,8 @@ extension RaftCore {
                 ?? objection(toLeader: sender, of: header.term)
                 ?? objection(to: entries, after: header)
         case .deadlinePassed, .persisted, .append, .read, .fetched, .snapshotSent, .compacted,
-            .evicted, .transferLeadership, .resign, .announceCommit, .connected, .disconnected:
+            .evicted, .transferLeadership, .resign, .announceCommit, .announceSync, .connected,
+            .disconnected:
             nil
         }
     }
@@ -40,6 +41,7 @@ extension RaftCore {
             }
             return objection(toMatch: max(reply.received, reply.durable))
         case .commitNotice(let notice): return objection(to: notice.commit)
+        case .syncNotice(let notice): return objection(to: notice.index)
         case .readIndexReply(let reply): return objection(to: reply.index)
         case .preVoteReply, .voteRefused, .appendRejected, .readIndexRequest, .transferRequest,
             .timeoutNow:

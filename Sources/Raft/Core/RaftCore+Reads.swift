@@ -12,11 +12,14 @@ extension RaftCore {
             if case .local(let id) = origin { effects.add(.readRefused(id)) }
             return
         }
-        if hasCommittedInTerm, isAttested(origin) || leadership?.lease.holds(at: now) == true {
+        let needed: LogIndex = readIndex
+        if hasCommittedInTerm, needed == commitIndex,
+            isAttested(origin) || leadership?.lease.holds(at: now) == true
+        {
             answer(origin, at: commitIndex, into: &effects)
             return
         }
-        let index: LogIndex? = hasCommittedInTerm ? commitIndex : nil
+        let index: LogIndex? = hasCommittedInTerm ? needed : nil
         leadership?.reads.waiting.append(
             ReadRounds.Waiting(origin: origin, round: started + 1, index: index))
         startReadRoundIfNeeded(at: now, into: &effects)
@@ -50,7 +53,7 @@ extension RaftCore {
         guard let reads = leadership?.reads, reads.needsRound, reads.started == reads.confirmed
         else { return }
         leadership?.reads.started += 1
-        if options.usesLeases || !isMajority(reads.quickest) {
+        if usesLeases || !isMajority(reads.quickest) {
             broadcastHeartbeat(at: now, into: &effects)
         } else {
             leadership?.reads.patienceEnd = now + options.readPatience
@@ -89,9 +92,21 @@ extension RaftCore {
         leadership.flatMap { $0.lease.holds(at: now) ? $0.lease.end : nil }
     }
 
+    /// Turns leases on or off. A promise that this member has made still runs to its end.
+    mutating func setUsesLeases(_ isOn: Bool) {
+        usesLeases = isOn
+        if !isOn { leadership?.lease.forget() }
+    }
+
+    /// Keeps a promise that this member may have made before its restart, when leases may have been on.
+    mutating func keepEarlierPromise(at now: MonotonicTime) {
+        guard term > .zero, configuration.voters != [id] else { return }
+        promisedUntil = now + options.electionTimeoutMinimum
+    }
+
     /// A follower has promised something: perhaps a majority has by now.
     mutating func renewLease() {
-        guard options.usesLeases, let leadership else { return }
+        guard usesLeases, let leadership else { return }
         let round = configuration.reachedByQuorum { member in
             member == id
                 ? leadership.reads.started
@@ -103,7 +118,9 @@ extension RaftCore {
     /// Answers the reads whose round a majority has confirmed.
     mutating func confirmReads(at now: MonotonicTime, into effects: inout Effects) {
         // Moved out, so that none of its arrays is copied.
-        guard leadership?.reads.waiting.isEmpty == false || options.usesLeases,
+        guard
+            leadership?.reads.waiting.isEmpty == false
+                || leadership?.reads.confirmed != leadership?.reads.started,
             var leadership = leadership.take()
         else { return }
         let (id, started, progress): (MemberID, UInt64, [Progress]) = (
@@ -119,8 +136,13 @@ extension RaftCore {
         while let read = leadership.reads.waiting.first,
             read.round <= leadership.reads.confirmed, let index = read.index
         {
+            guard
+                index <= commitIndex
+                    || leadership.announcements.areUnused(
+                        beyond: commitIndex, in: read.round, progress)
+            else { break }
             leadership.reads.waiting.removeFirst(1)
-            answer(read.origin, at: index, into: &effects)
+            answer(read.origin, at: min(index, commitIndex), into: &effects)
         }
         self.leadership = leadership
         startReadRoundIfNeeded(at: now, into: &effects)

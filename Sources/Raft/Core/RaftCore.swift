@@ -28,6 +28,12 @@ package struct RaftCore: Sendable {
     var leaderCommit: LogIndex = .zero
     /// How far this log is known to equal that of the term's leader, in memory.
     package internal(set) var matched: LogIndex = .zero
+    /// How far the term's leader has announced its log as synced.
+    var leaderSynced: LogIndex = .zero
+    /// The peers whose releases do not know a ``SyncNotice``.
+    var olderPeers: [MemberID] = []
+    /// Starts as ``CoreOptions/usesLeases``.
+    package internal(set) var usesLeases: Bool
     package internal(set) var durability: Durability
     package internal(set) var sizes: EntrySizes
 
@@ -72,6 +78,7 @@ package struct RaftCore: Sendable {
             "the log ends in term \(log.lastTerm), beyond the current \(hardState.term)")
         self.id = id
         self.options = options
+        usesLeases = options.usesLeases
         self.hardState = hardState
         self.log = log
         self.random = random
@@ -152,6 +159,8 @@ package struct RaftCore: Sendable {
         case .resign: if role == .leader { becomeFollower(of: nil, at: now, into: &effects) }
         case .announceCommit(let member):
             announceCommit(to: member, into: &effects)
+        case .announceSync(let member, let index):
+            announceSync(to: member, through: index, into: &effects)
         case .connected(let member):
             connected(member, at: now, into: &effects)
         case .disconnected(let member):
@@ -188,8 +197,14 @@ extension RaftCore {
         case .commitNotice(let notice):
             guard notice.term == term, leader == sender else { return }
             follow(commit: notice.commit, into: &effects)
+        case .syncNotice(let notice): receive(notice, from: sender, into: &effects)
         case .readIndexRequest(let request):
             guard request.term == term, role == .leader else { return }
+            if request.takesSyncNotice, readIndex > commitIndex, mayAnnounceSync(to: sender) {
+                let notice: SyncNotice = SyncNotice(
+                    term: term, index: readIndex, readID: request.id)
+                return announce(notice, to: sender, into: &effects)
+            }
             read(.peer(sender, request.id), at: now, into: &effects)
         case .readIndexReply(let reply):
             guard reply.term == term, leader == sender else { return }
@@ -241,7 +256,8 @@ extension RaftCore {
             }
         }
         switch role {
-        case .follower, .preCandidate: break
+        case .follower: commitSyncedEntries(into: &effects)
+        case .preCandidate: break
         case .candidate:
             if durability.isTermDurable {
                 countVote(of: id, as: .candidate, at: now, into: &effects)
@@ -295,6 +311,7 @@ extension RaftCore {
         guard newTerm > term else { return }
         hardState = HardState(term: newTerm, vote: nil)
         matched = .zero
+        leaderSynced = .zero
         becomeFollower(of: newLeader, at: now, into: &effects)
         persist(bringing: .term, into: &effects)
     }

@@ -71,4 +71,23 @@ package struct LogWindow: Sendable {
     package func entry(at index: LogIndex) -> LogEntry? {
         index >= first && index <= last ? entries[index - first] : nil
     }
+
+    /// Calls `body` with the commands of other streams after an index. It stops before 256 KiB of entries.
+    func visitCommands(after index: LogIndex, except stream: StreamID, _ body: (ByteReader) -> Void)
+    {
+        guard index < last else { return }
+        var budget: Int = 256 << 10
+        for entry in entries(max(first, index.next)..<last.next) {
+            budget -= entry.bytes.count
+            guard budget > 0 else { return }
+            guard entry.kind == .commands else { continue }
+            var reader: ByteReader = ByteReader(
+                entry.bytes, in: LogEntry.headerLength..<entry.bytes.count)
+            for _ in 0..<entry.commandCount {
+                guard let head = try? CommandHead(from: &reader, awaiting: nil) else { break }
+                guard head.stream != stream else { continue }
+                CommandRecord(head, payload: reader.sub(head.payload)).command.map(body)
+            }
+        }
+    }
 }

@@ -205,6 +205,7 @@ extension Member {
             random: random.split("replica"),
             secret: secret, at: now)
         replica?.versions.limit = versionLimit
+        replica?.core.setUsesLeases(usesLeases)
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
         hasRoom(for: .spare)
         hasRoom(for: .values)

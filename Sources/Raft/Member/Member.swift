@@ -69,6 +69,10 @@ package struct Member: Sendable {
     package var versionLimit: (@Sendable () -> MachineVersion)? {
         didSet { replica?.versions.limit = versionLimit }
     }
+    /// Starts as ``CoreOptions/usesLeases``.
+    package var usesLeases: Bool {
+        didSet { replica?.core.setUsesLeases(usesLeases) }
+    }
     package internal(set) var phase = Phase.loading
     /// There from the moment it has its log until the end.
     package var replica: Replica?
@@ -124,6 +128,7 @@ package struct Member: Sendable {
         secret: UInt64
     ) {
         self.configuration = configuration
+        usesLeases = configuration.options.core.usesLeases
         self.abilities = abilities
         self.isCommand = isCommand
         self.logOptions = logOptions

@@ -89,4 +89,8 @@ public struct NodeStatus: Sendable, Hashable {
     ///
     /// Both clusters may be serving the same clients. Only `TCPTransport` reports this.
     public var foreignCaller: Introduction?
+    /// Whether leases are turned on for this member.
+    public var usesLeases: Bool = false
+    /// Whether this member leads and currently holds a lease.
+    public var holdsLease: Bool = false
 }

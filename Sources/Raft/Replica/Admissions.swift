@@ -80,13 +80,18 @@ struct Admissions: Sendable {
         entries[position(of: member)].awaited = index
     }
 
+    /// The members that wait for a commit, each with the entry of its last commands.
+    var uncommitted: [(MemberID, LogIndex)] {
+        entries.compactMap { entry in entry.awaited.map { (entry.member, $0) } }
+    }
+
     /// Takes the members whose commands are committed by now and who do not know it yet.
-    mutating func committed(through index: LogIndex) -> [MemberID] {
-        var members: [MemberID] = []
+    mutating func committed(through index: LogIndex) -> [(MemberID, LogIndex)] {
+        var members: [(MemberID, LogIndex)] = []
         for position in entries.indices {
             guard let awaited = entries[position].awaited, awaited <= index else { continue }
             entries[position].awaited = nil
-            members.append(entries[position].member)
+            members.append((entries[position].member, awaited))
         }
         return members
     }

@@ -9,6 +9,8 @@ struct PendingReads: Sendable {
         let accepted: MonotonicTime
         var tokens: [UInt64]
         var state: State
+        /// A read index that was not committed when the leader sent it. The round keeps asking, in case disks are stalled.
+        var offer: (index: LogIndex, clock: ClusterTime)?
     }
 
     private enum State: Sendable {
@@ -75,8 +77,10 @@ struct PendingReads: Sendable {
     /// Takes the ids of the rounds that have to ask now.
     /// - Parameter retry: How long an answer is waited for before asking again; nil for as long as it
     ///   takes, because this member asks itself and nothing can get lost.
-    mutating func toAsk(in term: Term, at now: MonotonicTime, retry: Interval?) -> [UInt64] {
-        var ids: [UInt64] = []
+    mutating func toAsk(in term: Term, at now: MonotonicTime, retry: Interval?) -> [(
+        id: UInt64, hasOffer: Bool
+    )] {
+        var ids: [(id: UInt64, hasOffer: Bool)] = []
         for position in 0..<rounds.count {
             switch rounds[position].state {
             case .confirmed: continue
@@ -85,7 +89,7 @@ struct PendingReads: Sendable {
             case .unasked: break
             }
             rounds[position].state = .asked(term, at: now)
-            ids.append(rounds[position].id)
+            ids.append((rounds[position].id, rounds[position].offer != nil))
         }
         return ids
     }
@@ -94,6 +98,14 @@ struct PendingReads: Sendable {
     mutating func confirmed(_ id: UInt64, at index: LogIndex, clock: ClusterTime) {
         for position in 0..<rounds.count where rounds[position].id == id {
             rounds[position].state = .confirmed(index, clock)
+        }
+    }
+
+    /// The same for a read index from a ``SyncNotice``.
+    mutating func offer(_ index: LogIndex, to id: UInt64, clock: ClusterTime) {
+        for position in 0..<rounds.count
+        where rounds[position].id == id && rounds[position].offer == nil {
+            rounds[position].offer = (index, clock)
         }
     }
 
@@ -119,6 +131,10 @@ struct PendingReads: Sendable {
         var fresh = lastFresh ?? .zero
         defer { if fresh > .zero { lastFresh = fresh } }
         return take { round in
+            if let offer = round.offer, Self.isReached(offer.index, offer.clock, applied, settled) {
+                fresh = max(fresh, round.accepted)
+                return true
+            }
             guard case .confirmed(let index, let clock) = round.state,
                 Self.isReached(index, clock, applied, settled)
             else { return false }

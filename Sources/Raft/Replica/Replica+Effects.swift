@@ -68,7 +68,8 @@ extension Replica {
                     secret: secret))
         case .commit(let index):
             if index > core.durability.durableIndex { disks.committedWithoutSync() }
-            for peer in admissions.committed(through: index) {
+            for (peer, awaited) in admissions.committed(through: index)
+            where !core.commitsByItself(peer, through: awaited) {
                 step(.announceCommit(to: peer), at: now)
             }
             let isLast: Bool = core.role == .leader && index == core.log.lastIndex
@@ -166,6 +167,9 @@ extension Replica {
         log.finish(done)
         disks.synced()
         step(.persisted(through: done.through), at: now)
+        for (peer, awaited) in admissions.uncommitted {
+            step(.announceSync(to: peer, through: awaited), at: now)
+        }
         evict(at: now)
     }
 

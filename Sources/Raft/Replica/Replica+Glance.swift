@@ -144,6 +144,15 @@ extension Replica {
         return (entries, reads)
     }
 
+    /// See ``RaftNode/visitUncommittedCommands(after:_:)``.
+    @inline(never)
+    package mutating func visitUncommittedCommands(
+        after index: LogIndex, _ body: (ByteReader) -> Void
+    ) -> LogIndex {
+        log.window.visitCommands(after: max(index, core.commitIndex), except: stream, body)
+        return log.window.last
+    }
+
     /// Where the member stands.
     @inline(never)
     package mutating func glance() -> Glance {

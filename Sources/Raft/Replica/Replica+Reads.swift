@@ -38,8 +38,8 @@ extension Replica {
 
     /// Whether the state machine has all that a read of this moment has to see, and nobody needs to be asked.
     private func isCurrentByLease(at now: Moment) -> Bool {
-        guard options.core.usesLeases, core.leaseEnd(at: now.monotonic) != nil else { return false }
-        let hasAllCommitted = core.hasCommittedInTerm && applyQueue.applied == core.commitIndex
+        guard core.usesLeases, core.leaseEnd(at: now.monotonic) != nil else { return false }
+        let hasAllCommitted = core.hasCommittedInTerm && applyQueue.applied == core.readIndex
         return hasAllCommitted && clusterTime(at: now) <= applyQueue.settledTime
     }
 
@@ -63,16 +63,21 @@ extension Replica {
         guard let leader = core.leader else { return }
         let ids = reads.toAsk(
             in: core.term, at: now.monotonic, retry: readRetry)
-        for id in ids { requestReadIndex(id, from: leader, at: now) }
+        for (id, hasOffer) in ids {
+            requestReadIndex(id, from: leader, takesSyncNotice: !hasOffer, at: now)
+        }
     }
 
-    mutating func requestReadIndex(_ id: UInt64, from leader: MemberID, at now: Moment) {
+    mutating func requestReadIndex(
+        _ id: UInt64, from leader: MemberID, takesSyncNotice: Bool = false, at now: Moment
+    ) {
         if core.role == .leader {
             step(.read(id), at: now)
         } else {
             // Needs no durable term: what it attests, that this member had not voted for anybody
             // later when it asked, stays true whatever is forgotten in a crash.
-            let request = ReadIndexRequest(term: core.term, id: id)
+            let request = ReadIndexRequest(
+                term: core.term, id: id, takesSyncNotice: takesSyncNotice)
             send(.message(.readIndexRequest(request)), to: leader, at: now)
         }
     }

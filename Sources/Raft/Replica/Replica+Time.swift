@@ -11,6 +11,7 @@ extension Replica {
             group: group, clock: timekeeper.reading(at: now), wall: now.wall,
             isFull: isFull(at: now))
         header.takesHealthReports = true
+        header.takesSyncNotices = true
         if header.isFull {
             header.logSpace = core.role == .leader ? disks.logSpace(core) : disks.logBudget.space
         }

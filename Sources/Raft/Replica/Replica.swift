@@ -108,6 +108,7 @@ package struct Replica: Sendable {
             log: recovered.terms, commit: max(recovered.commit, origin.last.index),
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
+        core.keepEarlierPromise(at: now.monotonic)
         horizon = crashes.map { HorizonTracker($0.horizon) }
         containment = ContainmentState(
             gate: ApplyGate(
@@ -219,10 +220,18 @@ extension Replica {
         if isDismissedFirst, case .message(.preVoteRequest) = message {
             dismissIfRemoved(frame.peer, at: now)
         }
-        if let event { step(event, with: Attachment(message, header), at: now) }
+        if let event {
+            core.note(frame.peer, takesSyncNotices: header.takesSyncNotices)
+            step(event, with: Attachment(message, header), at: now)
+        }
         switch message {
         case .message(.preVoteRequest):
             if !isDismissedFirst { dismissIfRemoved(frame.peer, at: now) }
+        case .message(.syncNotice(let notice)):
+            guard notice.readID != 0, notice.term == core.term, frame.peer == core.leader else {
+                break
+            }
+            reads.offer(notice.index, to: notice.readID, clock: leaderTime(header.clock, at: now))
         case .message(let message):
             if gating.isHalted {
                 noteContact(message, header, from: frame.peer, at: now)
@@ -235,7 +244,9 @@ extension Replica {
             if core.configuration.members.contains(where: { $0.id == frame.peer }) {
                 valueMessages.append((frame.peer, message))
             }
-        case .forward(let forward): try receive(forward, from: frame.peer, at: now)
+        case .forward(let forward):
+            core.note(frame.peer, takesSyncNotices: header.takesSyncNotices)
+            try receive(forward, from: frame.peer, at: now)
         case .forwardAdmitted(let admitted): receive(admitted, from: frame.peer, at: now)
         case .bootstrap(let message): answer(message, from: frame.peer, at: now)
         case .versionQuestion(let question): receive(question, from: frame.peer, at: now)

@@ -27,6 +27,7 @@ extension WireMessage {
             group: group, clock: clock, wall: wall, isFull: flags & 1 == 1)
         header.takesHaltReports = flags & 2 == 2
         header.takesHealthReports = flags & 8 == 8
+        header.takesSyncNotices = flags & 64 == 64
         header.logSpace = flags & 32 != 0 ? .critical : flags & 16 != 0 ? .low : .sufficient
         let message =
             tail.isEmpty
@@ -101,10 +102,18 @@ extension WireMessage {
             .message(
                 .commitNotice(
                     CommitNotice(term: try Term(from: &r), commit: try LogIndex(from: &r))))
+        case .syncNotice:
+            .message(
+                .syncNotice(
+                    SyncNotice(
+                        term: try Term(from: &r), index: try LogIndex(from: &r),
+                        readID: try r.read())))
         case .readIndexRequest:
             .message(
                 .readIndexRequest(
-                    ReadIndexRequest(term: try Term(from: &r), id: try r.read())))
+                    ReadIndexRequest(
+                        term: try Term(from: &r), id: try r.read(),
+                        takesSyncNotice: flags & ReadIndexRequest.syncNoticeFlag != 0)))
         case .readIndexReply:
             .message(
                 .readIndexReply(

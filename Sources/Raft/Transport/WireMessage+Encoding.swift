@@ -38,6 +38,8 @@ extension WireMessage {
         /// These two are sent only to a member that ``FrameHeader/takesHealthReports``.
         case health = 30
         case logRepair = 31
+        /// Sent only to a member that ``FrameHeader/takesSyncNotices``.
+        case syncNotice = 32
     }
 
     /// Encodes the message with its header.
@@ -144,8 +146,10 @@ extension WireMessage {
     private static func write(
         _ kind: Kind, _ header: FrameHeader, flags: UInt16 = 0, to writer: inout ByteWriter
     ) {
+        let capabilities: UInt16 =
+            (header.takesHealthReports ? 8 : 0) | (header.takesSyncNotices ? 64 : 0)
         let flags: UInt16 =
-            flags | (header.takesHealthReports ? 8 : 0) | UInt16(header.logSpace.rawValue) << 4
+            flags | capabilities | UInt16(header.logSpace.rawValue) << 4
         writer.write(fields: FrameHeader.length) { fields in
             fields.write(FrameHeader.format)
             fields.write(kind.rawValue)
@@ -239,8 +243,16 @@ extension WireMessage {
             write(.commitNotice, header, to: &writer)
             writer.write(notice.term.rawValue)
             writer.write(notice.commit.rawValue)
+        case .syncNotice(let notice):
+            write(.syncNotice, header, to: &writer)
+            writer.write(fields: 24) { fields in
+                fields.write(notice.term.rawValue)
+                fields.write(notice.index.rawValue)
+                fields.write(notice.readID)
+            }
         case .readIndexRequest(let request):
-            write(.readIndexRequest, header, to: &writer)
+            let flags: UInt16 = request.takesSyncNotice ? ReadIndexRequest.syncNoticeFlag : 0
+            write(.readIndexRequest, header, flags: flags, to: &writer)
             writer.write(request.term.rawValue)
             writer.write(request.id)
         case .readIndexReply(let reply):

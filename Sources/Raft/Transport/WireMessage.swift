@@ -134,6 +134,8 @@ package struct FrameHeader: Sendable, Equatable {
     package var takesHaltReports: Bool = true
     /// False if the sender runs a release that would close the connection on a ``HealthMessage`` or a ``LogRepairMessage``.
     package var takesHealthReports: Bool = false
+    /// False if the sender runs a release that would close the connection on a ``SyncNotice``.
+    package var takesSyncNotices: Bool = false
     /// How much more log the sender can take. A leader speaks for the group.
     package var logSpace: LogSpace = .sufficient
 

@@ -14,6 +14,14 @@ final class Probes: GroupPart {
         }
     }
 
+    /// A follower has committed an entry, and no other member knows of that yet.
+    func probeAfterCommit(by follower: SimulatedMember) {
+        guard profile.probes, world.nemesis.next(below: 16) == 0 else { return }
+        for member in members where member !== follower && member.isServing {
+            planProbes(1, of: member, within: Interval(nanoseconds: 20_000))
+        }
+    }
+
     /// A member has come up, and remembers nothing of what it asked in its last life.
     func probe(newLife member: SimulatedMember) {
         guard profile.probes else { return }

@@ -45,6 +45,7 @@ extension ProfileField {
         ProfileField("member.turn", \.member.turn),
         ProfileField("member.applySliceBytes", \.member.applySliceBytes),
         ProfileField("member.applySteps", \.member.applySteps),
+        ProfileField("member.switchesLeases", \.member.switchesLeases),
         ProfileField("member.segmentBytes", \.member.segmentBytes),
         ProfileField("member.placementInterval", \.member.placementInterval),
         ProfileField("member.clockOffset", \.member.clockOffset),

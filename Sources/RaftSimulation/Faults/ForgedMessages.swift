@@ -49,7 +49,7 @@ final class ForgedMessages: GroupPart {
                 .timeoutNow, .difference,
                 .transferRequest:
                 1
-            case .appendAccepted, .commitNotice, .heartbeat, .snapshotRequest: 2
+            case .appendAccepted, .commitNotice, .syncNotice, .heartbeat, .snapshotRequest: 2
             case .preVoteRequest, .voteRequest, .transferVoteRequest: 3
             case .entries, .appendRejected: 4
             case .bootstrap, .membership, .value, .health, .logRepair: 0

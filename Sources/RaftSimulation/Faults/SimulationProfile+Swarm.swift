@@ -56,6 +56,7 @@ extension SimulationProfile {
         }
         var leases = random.split("leases")
         profile.options.core.usesLeases = leases.next(below: 2) == 0
+        profile.member.switchesLeases = leases.next(below: 3) == 0
         // As far as faults let crystals drift.
         profile.options.core.clockDrift = 50_000
         profile.drawMemberships(random.split("members"))

@@ -43,6 +43,9 @@ final class NodeCalls {
     weak var server: (any EventLoopServer)?
     /// Plans an iteration of the event loop.
     var wake: () -> Void = {}
+    unowned var member: SimulatedMember?
+    /// The end of the log when the server last looked at it, and what to call once that has changed.
+    var logWatch: (end: LogIndex, onChange: () -> Void)?
     /// Requests that the member takes after the server's next `collect()`.
     var queued: [ServerRound] = []
     /// Requests that the member takes in this iteration.

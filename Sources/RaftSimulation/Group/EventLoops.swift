@@ -14,6 +14,7 @@ final class EventLoops: GroupPart {
         if !group.isHosted, !member.process.isReady, !member.isClosing {
             member.mayDespair = world.network.mayDespair(member.position)
         }
+        if profile.member.switchesLeases { switchLeases(of: member) }
         group.servers.beginServerTurn(member, moment)
         for input in inputs where member.life == life { take(input, member, moment) }
         group.servers.collectNodeCalls(member, moment)
@@ -56,6 +57,12 @@ final class EventLoops: GroupPart {
         group.servers.flushServer(member, moment)
         if let deadline { setTimer(of: member, to: member.worldTime(deadline)) }
         if let next = member.values.deadline { setTimer(of: member, to: member.worldTime(next)) }
+    }
+
+    /// Reverses the setting every 1.3 s, on one member after the other, and at each restart.
+    private func switchLeases(of member: SimulatedMember) {
+        let time: UInt64 = now.nanoseconds / 1_000_000 + 170 * UInt64(member.position)
+        member.process.usesLeases = (time / 1300 + UInt64(member.life / 2)).isMultiple(of: 2)
     }
 
     /// When a member wants to be woken, in the world's time.

@@ -58,6 +58,7 @@ final class Supervisor: GroupPart {
         machines.reset(
             member.position, running: group.versions(of: member), at: member.moment(now).monotonic)
         member.nodeCalls = machines.attachNode(of: member.position)
+        member.nodeCalls?.member = member
         member.nodeCalls?.wake = { [unowned member, unowned loops = group.loops] in
             loops.wake(member)
         }

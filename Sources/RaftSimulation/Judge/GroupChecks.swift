@@ -226,6 +226,7 @@ final class GroupChecks: GroupPart {
         group.upgrades.checkVersionRise(glance.versionRise, by: member)
         member.ledTerm = role == .leader ? hardState.term : nil
         let entries = logs.commits(member.position, through: glance.commitIndex, leading: terms)
+        if !entries.isEmpty, terms.isEmpty { group.probes.probeAfterCommit(by: member) }
         for entry in entries {
             if entry.kind == .tick { mark(.ticked) }
             if entry.kind == .configuration { group.changes.admit(by: entry) }

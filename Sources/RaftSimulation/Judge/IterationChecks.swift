@@ -36,7 +36,7 @@ final class IterationChecks: GroupPart {
     func checkLease(
         of leader: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
-        guard profile.options.core.usesLeases, glance.role == .leader,
+        guard glance.role == .leader,
             let (end, voters) = leader.replica?.glanceAtLease(at: moment)
         else { return }
         if end <= moment.monotonic {

@@ -60,17 +60,25 @@ extension LogJudge {
     }
 
     private mutating func checkCommitRule(_ member: Int, _ index: LogIndex, _ terms: [Term]) {
-        guard let term = terms.last else {
-            fail(
-                "only a leader commits what nobody has committed before",
-                found: "\(members[member]) commits \(index)", expected: "at most \(lastCommitted)")
-            return
-        }
         let mark = ghosts[member].memory.mark(at: index)
         // Who said that it had the entry may have lost it since.
         func hasCopy(_ place: Int) -> Bool {
             ghosts[place].durable.mark(at: index)?.chain == mark?.chain
                 || ghosts[place].wiped.mark(at: index)?.chain == mark?.chain
+        }
+        if let mark, syncNotices[voteKey(mark.term, member)] ?? .zero >= index {
+            let holders: [MemberID] = members.indices.filter(hasCopy).map { members[$0] }
+            guard !electorate.decides(holders.contains) else { return }
+            return fail(
+                "a follower commits by itself only what a majority has on disk",
+                found: "\(members[member]) commits \(index), which is on the disks of \(holders)",
+                expected: "a majority of \(electorate.sets)")
+        }
+        guard let term = terms.last else {
+            fail(
+                "only a leader commits what nobody has committed before",
+                found: "\(members[member]) commits \(index)", expected: "at most \(lastCommitted)")
+            return
         }
         if mark.map({ !terms.contains($0.term) }) ?? true || !decides(member, hasCopy) {
             fail(

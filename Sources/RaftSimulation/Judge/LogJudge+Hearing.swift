@@ -73,7 +73,8 @@ extension WireMessage {
         case .promise(.appendAccepted(let acceptance)): acceptance.term
         // A candidate that a living leader has lost sight of must not depose it.
         case .promise(.voteRequest): nil
-        case .message(.preVoteRequest), .message(.commitNotice), .message(.readIndexRequest),
+        case .message(.preVoteRequest), .message(.commitNotice), .message(.syncNotice),
+            .message(.readIndexRequest),
             .message(.readIndexReply), .message(.transferRequest), .message(.timeoutNow), .entries,
             .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer, .snapshotPart,
             .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value, .membership,

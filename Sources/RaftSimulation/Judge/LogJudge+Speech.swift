@@ -38,6 +38,12 @@ extension LogJudge {
         case .message(.timeoutNow(let order)):
             isKept = durable.hardState.term >= order.term
             told(frame.peer, by: member, in: order.term)
+        case .message(.syncNotice(let notice)):
+            isKept = durable.mark(at: notice.index)?.term == notice.term
+            if let receiver = members.firstIndex(of: frame.peer) {
+                let key: LogEnd = voteKey(notice.term, receiver)
+                syncNotices[key] = max(syncNotices[key] ?? .zero, notice.index)
+            }
         case .message(.preVoteReply(let reply)):
             isKept = reply.isGranted || durable.hardState.term >= reply.term
         case .message(let other):
@@ -85,7 +91,7 @@ extension LogJudge {
         case .commitNotice(let notice): said = notice.commit
         case .readIndexReply(let reply): said = reply.index
         case .preVoteRequest, .preVoteReply, .voteRefused, .appendRejected, .heartbeatReply,
-            .readIndexRequest, .transferRequest, .timeoutNow:
+            .syncNotice, .readIndexRequest, .transferRequest, .timeoutNow:
             return
         }
         if said > ghosts[member].commit {
@@ -97,7 +103,7 @@ extension LogJudge {
     }
 
     /// A term and a voter: the index is the voter's position.
-    private func voteKey(_ term: Term, _ member: Int) -> LogEnd {
+    func voteKey(_ term: Term, _ member: Int) -> LogEnd {
         LogEnd(term: term, index: LogIndex(UInt64(member)))
     }
 

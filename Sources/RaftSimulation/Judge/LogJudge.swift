@@ -135,6 +135,8 @@ struct LogJudge {
     var searches: [Search]
     /// Votes of members that had not heard a leader in their lives; looked up only.
     var ignorantVotes: Set<LogEnd> = []
+    /// The highest index that was announced as synced, by term and receiver. Only looked up.
+    var syncNotices: [LogEnd: LogIndex] = [:]
     /// How often a leader has had another member campaign.
     var successorsTold = 0
 

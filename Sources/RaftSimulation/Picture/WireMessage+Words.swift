@@ -142,6 +142,7 @@ extension Message {
                 .heartbeat,
                 "heartbeat reply, log \(reply.received), durable \(reply.durable), "
                     + "round \(reply.round)", term)
+        case .syncNotice(let notice): FrameWords(.heartbeat, "synced \(notice.index)", term)
         case .commitNotice(let notice): FrameWords(.heartbeat, "commit \(notice.commit)", term)
         case .readIndexRequest(let request):
             FrameWords(.read, "read index? number \(request.id)", term)

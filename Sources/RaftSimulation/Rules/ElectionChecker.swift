@@ -39,7 +39,10 @@ struct ElectionChecker {
 
     mutating func acceptedHeartbeat(from leader: MemberID, in term: Term, at now: MonotonicTime) {
         contact = (leader, term, now + options.electionTimeoutMinimum)
-        if options.usesLeases { promisedUntil = now + options.electionTimeoutMinimum }
+    }
+
+    mutating func promised(at now: MonotonicTime) {
+        promisedUntil = now + options.electionTimeoutMinimum
     }
 
     mutating func disconnected(from peer: MemberID) {

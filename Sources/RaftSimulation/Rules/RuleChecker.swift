@@ -17,7 +17,8 @@ final class RuleChecker {
     /// The incarnation in which the member was last asked to shut down.
     private var stoppedLife: Int?
     /// A follower may drop the heartbeats of a throttled leader. One binds it if it restarts its timer or replies.
-    private var unansweredHeartbeat: (leader: MemberID, term: Term, time: MonotonicTime)?
+    private var unansweredHeartbeat:
+        (leader: MemberID, term: Term, time: MonotonicTime, promises: Bool)?
 
     init(_ id: MemberID, options: CoreOptions, docket: Docket) {
         (self.id, self.options, self.docket) = (id, options, docket)
@@ -31,6 +32,9 @@ final class RuleChecker {
         snapshots.beganServing()
         unansweredHeartbeat = nil
         elections = ElectionChecker(id, options: options, at: now, docket: docket)
+        if let core = member.replica?.core, core.term > .zero, core.configuration.voters != [id] {
+            elections.promised(at: now)
+        }
         reads = ReadIndexChecker(id, docket: docket)
         guard stoppedLife == member.life else { return }
         docket.note(
@@ -62,7 +66,7 @@ final class RuleChecker {
             let timer: MonotonicTime? = member.replica?.core.deadline
             deliver()
             guard member.standing?.term == heartbeat.term else { return }
-            unansweredHeartbeat = (peer, heartbeat.term, now)
+            unansweredHeartbeat = (peer, heartbeat.term, now, member.process.usesLeases)
             if member.replica?.core.deadline != timer { acceptHeartbeat() }
         } else if case .message(.heartbeatReply(let reply)) = message {
             reads.received(reply, from: peer)
@@ -84,8 +88,9 @@ final class RuleChecker {
     }
 
     private func acceptHeartbeat() {
-        guard let (leader, term, time) = unansweredHeartbeat.take() else { return }
+        guard let (leader, term, time, promises) = unansweredHeartbeat.take() else { return }
         elections.acceptedHeartbeat(from: leader, in: term, at: time)
+        if promises { elections.promised(at: time) }
     }
 
     /// Whether a frame is worth decoding.
@@ -94,7 +99,7 @@ final class RuleChecker {
             let kind = WireMessage.Kind(rawValue: frame.head[1])
         else { return false }
         return kind != .appendAccepted && kind != .commitNotice && kind != .forwardAdmitted
-            && kind != .readIndexReply
+            && kind != .readIndexReply && kind != .syncNotice
     }
 
     func sent(
@@ -112,7 +117,7 @@ final class RuleChecker {
             if let core = member.replica?.core { elections.startedPreVote(core, at: now) }
         case .heartbeatReply(let reply):
             if reply.round > 0, unansweredHeartbeat?.term == reply.term { acceptHeartbeat() }
-        case .voteRefused, .appendRejected, .commitNotice, .readIndexRequest,
+        case .voteRefused, .appendRejected, .commitNotice, .syncNotice, .readIndexRequest,
             .transferRequest, .timeoutNow:
             break
         }
@@ -129,7 +134,7 @@ final class RuleChecker {
         of member: SimulatedMember, _ glance: Replica.Glance, at now: MonotonicTime
     ) {
         guard member.takesPart else { return }
-        if options.usesLeases, let end = member.replica?.glanceAtPromise() {
+        if let end = member.replica?.glanceAtPromise() {
             elections.checkPromise(endingAt: end, at: now)
         }
         if snapshots.hasRequest, member.replica?.isTakingSnapshot == false {

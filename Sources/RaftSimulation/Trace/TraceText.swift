@@ -110,6 +110,7 @@ struct TraceText {
         case .heartbeat: return "heartbeat"
         case .heartbeatReply: return "heartbeat ok"
         case .commitNotice: return "commit"
+        case .syncNotice: return "synced"
         case .readIndexRequest: return "read index?"
         case .readIndexReply: return "read index"
         case .forward: return "forward"

@@ -11,7 +11,7 @@ import SwiftRaftPlatform
 final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @unchecked Sendable {
     let host: RaftHost
     let storedReplicas: [ReplicaName]
-    private let options: ServerOptions
+    private var options: ServerOptions
     private let budget: MemoryBudget?
     /// All replicas of the node share it.
     let scrubRate: ScrubRate
@@ -113,6 +113,12 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         gateway.allowSharding(self, settings)
         let packets: PacketInbox = PacketInbox(for: gateway, on: loop)
         host.setPacketHandler { packets.add($1, from: $0) }
+    }
+
+    /// Changes the setting of the running replicas, and of those that start later.
+    func setUsesLeases(_ isOn: Bool) {
+        options.usesLeases = isOn
+        for node in nodes.values { node.setUsesLeases(isOn) }
     }
 
     /// Stops all replicas, and calls back when they have closed their logs.

@@ -37,7 +37,7 @@ enum Help {
                                       Raise it on slow machines or networks. Use the
                                       same value on all members (default: 300).
           --leases                    Let the leader answer reads without a round trip.
-                                      Set it on all members or on none, and only if
+                                      Set it on all members, and only if
                                       each member's clock runs within 1% of real time.
           --clock-jump-limit DAYS     When the whole cluster starts, refuse to move
                                       cluster time forward by more than DAYS. Without
@@ -204,8 +204,8 @@ enum Help {
         Signals:
           SIGTERM, SIGINT  Transfer leadership, finish pending commands and exit.
           SIGHUP           Reload max-memory and its policy, max-clients, the password,
-                           the log options, the parameters of CONFIG SET and the TLS
-                           files. Other changes need a restart.
+                           leases, the log options, the parameters of CONFIG SET and
+                           the TLS files. Other changes need a restart.
 
         Exit codes:
           0  Stopped cleanly.

@@ -25,6 +25,7 @@ struct SettingsChange {
         } else {
             wait("password-file", \.password)
         }
+        take("leases", \.usesLeases)
         take("log-level", \.logLevel)
         take("log-format", \.logFormat)
         taken += ConfiguredParameters.names.filter { old.parameters[$0] != new.parameters[$0] }
@@ -59,7 +60,6 @@ struct SettingsChange {
         wait("evict-at-key-limit", \.residentMemory?.evictsKeys)
         wait("clock-jump-limit", \.clockJumpLimit)
         wait("election-timeout", \.electionTimeout)
-        wait("leases", \.usesLeases)
     }
 
     private mutating func take<Value: Equatable>(

@@ -285,6 +285,8 @@ final class Server: @unchecked Sendable {
             let change = SettingsChange(from: options, to: new)
             options = change.options
             log.change(to: options.logLevel, options.logFormat)
+            node?.setUsesLeases(options.usesLeases)
+            replicas?.setUsesLeases(options.usesLeases)
             let old = gatewayOptions
             gatewayOptions = makeGatewayOptions()
             clients?.change(from: old, to: gatewayOptions)

@@ -20,4 +20,8 @@ import Testing
     func `the queued heartbeats of a throttled leader do not prevent an election`(seed: String) {
         #expect(ShardedRun.main(["replay", seed]) == 0)
     }
+
+    @Test(.long) func `a node that joins during an upgrade is upgraded too`() {
+        #expect(ShardedRun.main(["replay", "720955670", "--profile", "commands"]) == 0)
+    }
 }

@@ -175,6 +175,7 @@ import Testing
             .heartbeatReply(
                 HeartbeatReply(term: term, round: 0, received: index, durable: index)),
             .commitNotice(CommitNotice(term: term, commit: index)),
+            .syncNotice(SyncNotice(term: term, index: index, readID: 1)),
             .readIndexRequest(ReadIndexRequest(term: term, id: 1)),
             .readIndexReply(ReadIndexReply(term: term, id: 1, index: index)),
         ]

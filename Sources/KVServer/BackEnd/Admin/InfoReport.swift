@@ -229,6 +229,8 @@ struct InfoReport {
             ("raft_log_bytes", String(status.logBytes)),
             ("raft_disk_silent_ms", String((status.diskSilence?.nanoseconds ?? 0) / 1_000_000)),
             ("raft_disk_full", status.isDiskFull ? "1" : "0"),
+            ("raft_leases", status.usesLeases ? "1" : "0"),
+            ("raft_holds_lease", status.holdsLease ? "1" : "0"),
             ("raft_voters", Self.list(status.voters)),
             ("raft_learners", Self.list(status.learners)),
             ("raft_cluster_id", status.cluster?.description ?? ""),

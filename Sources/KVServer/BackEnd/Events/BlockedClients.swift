@@ -18,7 +18,7 @@ final class BlockedClients {
     private var uncounted: Int = 0
     /// By client id.
     private var commands: [UInt64: BlockedCommand] = [:]
-    private var queues = KeyQueues()
+    private(set) var queues = KeyQueues()
     /// The commands in the stage `waiting`, by deadline.
     private var timeouts: [BlockedCommand] = []
     private var nextNumber: UInt64 = 0
@@ -40,6 +40,8 @@ final class BlockedClients {
     }
 
     var count: Int { commands.count - uncounted }
+    var isEmpty: Bool { commands.isEmpty }
+
     var keyCounts: (all: Int, ofGroups: Int) { queues.keyCounts }
 
     func contains(clientID: UInt64) -> Bool { commands[clientID] != nil }
@@ -128,6 +130,17 @@ final class BlockedClients {
         if isRefused { end(blocked) } else { blocked.stage = .running }
     }
 
+    /// Proposes a waiting command behind a push. Returns false, and lets it wait, if that is not possible at once.
+    func propose(_ blocked: BlockedCommand, as early: EarlyPop) -> Bool {
+        guard locks.isQuiet, admission.wouldAccept(blocked.command) else { return false }
+        timeouts.remove(at: timeoutIndex(of: blocked))
+        blocked.stage = .woken
+        resume(blocked.ticket.client)
+        if blocked.stage == .running { blocked.early = early }
+        if blocked.stage == .woken, contains(clientID: blocked.ticket.client.id) { wait(blocked) }
+        return blocked.stage == .running
+    }
+
     /// Ends a client's wait without a reply. A command that is in the log is still answered.
     func cancel(_ client: Client) {
         guard let blocked = commands[client.id] else { return }
@@ -143,6 +156,7 @@ final class BlockedClients {
     func unblock(clientID: UInt64, withError: Bool) -> Bool {
         guard let blocked = commands[clientID], blocked.deadline > member.now,
             blocked.stage == .checking || blocked.stage == .waiting
+                || blocked.early?.isCertain == false
         else { return false }
         let isWaiting = blocked.stage == .waiting
         if isWaiting { timeouts.remove(at: timeoutIndex(of: blocked)) }
@@ -262,7 +276,9 @@ final class BlockedClients {
                 return blocked.ticket.refuse(store.unreadableError.text)
             }
             guard isLoaded(blocked, in: store) else { return blocked.pendingCheck = consistency }
-            if blocked.isRead, blocked.stage == .checking { resolveLastIDs(of: blocked, in: store) }
+            if blocked.isRead, blocked.stage == .checking {
+                queues.resolveLastIDs(of: blocked, in: store)
+            }
             for key in blocked.keys { queues.check(key, in: store) }
             guard queues.hasSomething(for: blocked) else { return beginWaiting(blocked, in: store) }
             if blocked.isRead { return answer(blocked, from: store) }
@@ -307,18 +323,6 @@ final class BlockedClients {
         return isLoaded
     }
 
-    /// Replaces each `$` of an `XREAD` by the id of the stream's last entry.
-    private func resolveLastIDs(of blocked: BlockedCommand, in store: borrowing KVStore) {
-        let id = blocked.command.id
-        let arguments = BlockingRequest.resolveLastIDs(
-            of: id, Array(blocked.bytes[LogCommand.headerBytes...]), in: store)
-        guard let request = try? BlockingRequest(id, arguments) else { return }
-        queues.remove(blocked)
-        blocked.bytes = blocked.bytes[..<LogCommand.headerBytes] + arguments
-        blocked.keys = request.awaitedKeys(in: id.database)
-        queues.add(blocked)
-    }
-
     private func answer(_ blocked: BlockedCommand, from store: borrowing KVStore) {
         end(blocked)
         blocked.ticket.client.reads.count += 1
@@ -332,6 +336,11 @@ final class BlockedClients {
         _ client: Client, after result: Result<Applied<KVReply>, ProposalError>
     ) -> Bool {
         guard let blocked = commands[client.id] else { return false }
+        if blocked.early.take()?.wasInVain(result) == true, !member.isStandby {
+            wait(blocked)
+            if blocked.ticket.route.isRouted { haveSlotsChanged = true }
+            return true
+        }
         if case .success(let applied) = result, applied.output.isLocked {
             // The client has no other request, so the command can wait here and keep its position.
             if client.chain.number != 0 { locks.beginChain(of: client) }

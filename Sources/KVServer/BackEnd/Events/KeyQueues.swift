@@ -15,79 +15,6 @@ struct AwaitedKey: Hashable {
     let subject: BlockingRequest.Subject
 }
 
-/// Owns one blocking command, from its arrival until its reply.
-final class BlockedCommand {
-    /// The state of a blocking command between its arrival and its reply.
-    enum Stage {
-        /// A read has yet to show whether there is an element.
-        case checking
-        /// There is nothing for the client.
-        case waiting
-        /// There may be something. The command is to be proposed, or answered if it only reads.
-        case woken
-        /// The command is being proposed or answered.
-        case running
-        /// The client has been told that it is its turn, and keeps its position while it runs the command across groups.
-        case notified
-    }
-
-    let ticket: Ticket
-    let command: LogCommand
-    let details: LogDetails?
-    /// The command in its log format.
-    var bytes: [UInt8]
-    var keys: [AwaitedKey]
-    /// The type that the keys must have.
-    let type: DataType
-    /// How many of a key's elements the command may take.
-    let share: Int
-    /// Its position in the order of arrival.
-    let number: UInt64
-    /// When it times out, in milliseconds on the monotonic clock; the maximum for never.
-    var deadline: UInt64
-    var stage = Stage.checking
-    /// Set while a check waits for values from the disk: the consistency with which to repeat it.
-    var pendingCheck: ReadConsistency?
-    var lease: ValueLease?
-    /// True if `CLIENT UNBLOCK … ERROR` has ended it.
-    var endsWithError = false
-    /// Set if the command has keys in other groups too, and only queues here.
-    var turn: TurnRequest?
-    /// The consumer of an `XREADGROUP`, until ``ConsumerHeartbeats`` has recorded it.
-    var consumer: [UInt8]?
-
-    init(
-        _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,
-        _ ticket: Ticket,
-        number: UInt64, now: UInt64
-    ) {
-        self.ticket = ticket
-        self.command = command
-        self.details = details
-        self.bytes = bytes
-        self.number = number
-        keys = request.awaitedKeys(in: command.id.database)
-        type = request.type
-        share = request.share
-        consumer = request.consumer
-        deadline = request.timeout == 0 ? .max : now + UInt64(request.timeout)
-    }
-
-    /// True for `XREAD`, which takes nothing.
-    var isRead: Bool { command.id.kind == .read && turn == nil }
-
-    /// The keys that it uses in this group.
-    var commandKeys: CommandKeys {
-        guard turn == nil else { return CommandKeys(names: keys.map(\.key.bytes)) }
-        return unsafe bytes[LogCommand.headerBytes...].withUnsafeBytes {
-            unsafe CommandKeys(of: command.id, $0)
-        }
-    }
-
-    /// True if it has a session stamp, and so can be proposed only once.
-    var isStamped: Bool { details != nil }
-}
-
 extension BlockingRequest {
     func awaitedKeys(in database: UInt8) -> [AwaitedKey] {
         keys.map {
@@ -134,6 +61,13 @@ struct KeyQueues {
     /// True if a command may have become able to run.
     var hasChanges: Bool { !changed.isEmpty }
 
+    func isAwaited(_ key: DatabaseKey) -> Bool { subjects[key] != nil }
+
+    /// The queues of a key. A stream has one for each consumer group.
+    func queues(of key: DatabaseKey, limit: Int) -> [KeyQueue] {
+        (subjects[key] ?? []).prefix(limit).compactMap { queues[AwaitedKey(key: key, subject: $0)] }
+    }
+
     mutating func add(_ command: BlockedCommand) {
         for key in command.keys {
             if queues[key] == nil {
@@ -157,6 +91,18 @@ struct KeyQueues {
             if subjects[key.key]?.isEmpty == true { subjects[key.key] = nil }
         }
         markChanged(command)
+    }
+
+    /// Replaces each `$` of an `XREAD` by the id of the stream's last entry.
+    mutating func resolveLastIDs(of blocked: BlockedCommand, in store: borrowing KVStore) {
+        let id = blocked.command.id
+        let arguments = BlockingRequest.resolveLastIDs(
+            of: id, Array(blocked.bytes[LogCommand.headerBytes...]), in: store)
+        guard let request = try? BlockingRequest(id, arguments) else { return }
+        remove(blocked)
+        blocked.bytes = blocked.bytes[..<LogCommand.headerBytes] + arguments
+        blocked.keys = request.awaitedKeys(in: id.database)
+        add(blocked)
     }
 
     /// Looks up what a key has.

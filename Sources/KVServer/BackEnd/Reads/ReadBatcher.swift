@@ -148,6 +148,33 @@ final class ReadBatcher {
         batch(.stale).queries.append(.task(ReadTask(client, isOrdered: false, run, fail)))
     }
 
+    /// Offers a client's reads to `body`, if all of them are commands at the end of the unsubmitted linearizable batch.
+    /// - Returns: True if they are, and `body` has returned true for each.
+    func visitGathered(
+        of client: Client, _ body: (CommandID, UnsafeRawBufferPointer, Ticket) -> Bool
+    ) -> Bool {
+        guard let batch = gathering.first(where: { $0.consistency == .linearizable }),
+            client.reads.count <= min(batch.queries.count, member.options.maximumLogReads)
+        else { return false }
+        return unsafe batch.arguments.withUnsafeBytes { all in
+            batch.queries.suffix(client.reads.count).allSatisfy { query in
+                guard case .command(let command, let range, let ticket) = query,
+                    ticket.client === client
+                else { return false }
+                return unsafe body(command, UnsafeRawBufferPointer(rebasing: all[range]), ticket)
+            }
+        }
+    }
+
+    /// Removes the reads that ``visitGathered(of:_:)`` has offered.
+    func removeGathered(_ count: Int) {
+        let batch: Batch = batch(.linearizable)
+        batch.queries.removeLast(count)
+        guard batch.queries.isEmpty else { return }
+        gathering.removeAll { $0 === batch }
+        finish(batch)
+    }
+
     /// Reads again for a client's held reads, if there is free space for a reply and no later read is pending.
     func retryHeldReads(of client: Client) {
         guard !client.reads.held.isEmpty, !client.reads.isRetrying else { return }

@@ -20,6 +20,8 @@ final class WriteAdmission {
 
     /// How many writes of a connection may be in flight that reply with a string of unknown length.
     private static var unmeasuredReplies: Int { 4 }
+    /// How many writes of a connection may be in flight whose replies can grow beyond their estimates.
+    private static var unlimitedReplies: Int { 256 }
     /// Inserted replies up to this size need no reservation.
     private static var freeInsertedBytes: Int { 1024 }
 
@@ -104,6 +106,13 @@ final class WriteAdmission {
         return .done
     }
 
+    /// False if the member may refuse the command, or is unlikely to commit it soon.
+    func wouldAccept(_ command: LogCommand) -> Bool {
+        !member.restrictsWrites && !member.hasLostValues
+            && !writes.progress.isStalled(at: member.time)
+            && !(command.makesDataGrow && dataLimit.isExceeded)
+    }
+
     /// Refuses a command that would have to be skipped, because it needs a value that the only member has lost.
     @inline(never)
     private func refusesForLostValue(
@@ -136,17 +145,19 @@ final class WriteAdmission {
         _ details: LogDetails?, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket
     ) -> Step? {
         let client = ticket.client
+        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
         if command.hasScripts {
             if let step = unsafe definitions?.prepare(command.id, bytes, for: ticket) {
                 return step
             }
-            reservation.scriptTime = member.node.inspect { $0.expectedScriptTime }
-            guard writes.scripts.admits(reservation.scriptTime, of: client) else { return .wait }
+            reservation.scriptTime = member.node.inspect {
+                unsafe $0.expectedScriptTime(of: command.id, arguments)
+            }
+            guard writes.scripts.admits(client) else { return .wait }
         }
         if command.hasScripts || command.id.spec.number == TransactionStep.number {
             subscribers.prepareForScript()
         }
-        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
         var estimate = ReplyEstimate(minimumValueBytes: client.writes.longest)
         if let elements = command.answerElements {
             member.node.withStore { unsafe estimate.add(command.id, arguments, elements, in: $0) }
@@ -168,6 +179,11 @@ final class WriteAdmission {
     private func mayReply(with bytes: Int, to command: LogCommand, of client: Client) -> Bool {
         let options = member.options
         guard client.writes.valueReplies < options.maximumLogReads else { return false }
+        // The store limits the replies of reads, and a pop returns only what it frees.
+        guard
+            client.writes.valueReplies < Self.unlimitedReplies || command.id.kind == .read
+                || QueueEffect.isPop(command.id)
+        else { return false }
         // Without an earlier write, the queued replies and invalidations may be waiting for this very command.
         let waitingBytes: Int = client.writes.count > 0 ? client.backlog.replyBytes : 0
         guard max(client.outputBytes, waitingBytes) < options.maximumOutputBytes else {
@@ -176,6 +192,7 @@ final class WriteAdmission {
         }
         // A long reply is better created when it can be sent: by a read, after the writes before it.
         if command.readConsistency != nil, bytes > options.assuredBytes { return false }
+        if command.readConsistency != nil, LoggedReads.isRandom(command.id) { return false }
         // A client may exceed the budget with one long reply, but not with a pipeline of them.
         if client.writes.valueReplies > 0,
             client.reserved.expected + bytes > options.maximumOutputBytes,

@@ -36,6 +36,7 @@ final class WriteBatcher {
     /// Gets each command of a client with the index of its log entry, or nil if it has failed, before the reply is sent.
     var observeOutcome: ((Ticket, LogIndex?) -> Void)?
     var scripts = ScriptLimit()
+    private(set) var progress: CommitProgress = CommitProgress()
     var stamper: BatchStamper = BatchStamper()
     /// Whether a small batch may wait for more commands; see ``GroupCommit``.
     var delaysSmallBatches = true
@@ -71,6 +72,7 @@ final class WriteBatcher {
         /// For commands of the member itself, by their index in `commands`.
         var completions: [Int: (KVReply?) -> Void] = [:]
         var finishedCount = 0
+        var submittedAt: MonotonicTime = .zero
         var byteCount = 0
         var answerBytes = 0
         var longCommands = 0
@@ -244,6 +246,8 @@ final class WriteBatcher {
         }
         submittedCount += 1
         stamper.beginBatch()
+        commands.submittedAt = member.time
+        progress.submitted(at: member.time)
         member.statistics.writeRounds += 1
         groupCommit.take(commands.commands.count)
         // The next batch will be about as large.
@@ -259,6 +263,8 @@ final class WriteBatcher {
         round.finishedCount += results.count
         // Before the outcomes, so that clients that have waited are resumed first.
         if round.finishedCount == round.commands.count {
+            let hasFailed: Bool = if case .failure = results.last?.result { true } else { false }
+            progress.finished(submittedAt: round.submittedAt, hasFailed: hasFailed, at: member.time)
             answerBytes -= round.answerBytes
             longCommands -= round.longCommands
             inFlight.release(round.byteCount)
@@ -323,9 +329,10 @@ struct ScriptLimit {
 
     private static var limit: Int { 500_000 }
 
-    /// True if the client may add scripts that take so long. Otherwise it is scheduled when some have finished.
-    mutating func admits(_ time: Int, of client: Client) -> Bool {
-        if microseconds == 0 || microseconds + time <= Self.limit { return true }
+    /// True if the client may add a script. Otherwise it is scheduled when some have finished.
+    mutating func admits(_ client: Client) -> Bool {
+        // The last one may exceed the limit, or fast scripts would starve a slow one.
+        if microseconds < Self.limit { return true }
         waiting.add(client)
         return false
     }

@@ -120,7 +120,8 @@ final class LockQueue {
         if nextCheck != .max { review() }
     }
 
-    private var isQuiet: Bool { entries.isEmpty && table?.hasLocks != true }
+    /// True if there is no lock, and no request that waits for one.
+    var isQuiet: Bool { entries.isEmpty && table?.hasLocks != true }
 
     @inline(never)
     private func examine(

@@ -185,6 +185,7 @@ extension SimulationProfile {
     private mutating func takeFaults(from swarm: SimulationProfile, _ random: inout SplitMix64) {
         (network, probes, drills) = (swarm.network, true, true)
         options.core.clockDrift = swarm.options.core.clockDrift
+        member.switchesLeases = swarm.member.switchesLeases
         (member.clockOffset, member.clockDrift) = (
             swarm.member.clockOffset, swarm.member.clockDrift
         )

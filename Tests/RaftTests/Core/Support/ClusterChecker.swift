@@ -105,7 +105,8 @@ extension ClusterChecker {
             require(
                 heartbeat.commit <= member.core?.commitIndex ?? .zero,
                 "\(member.id) sends commit \(heartbeat.commit)")
-        case .voteRefused, .appendRejected, .commitNotice, .readIndexRequest, .readIndexReply,
+        case .voteRefused, .appendRejected, .commitNotice, .syncNotice, .readIndexRequest,
+            .readIndexReply,
             .transferRequest:
             isExempt = false
         case .timeoutNow:

@@ -64,6 +64,7 @@ extension CoreCluster {
             "heartbeat t\(heartbeat.term) commit \(heartbeat.commit) round \(heartbeat.round)"
         case .heartbeatReply(let reply):
             "heard t\(reply.term) round \(reply.round) received \(reply.received) durable \(reply.durable)"
+        case .syncNotice(let notice): "notice t\(notice.term) synced \(notice.index)"
         case .commitNotice(let notice): "notice t\(notice.term) commit \(notice.commit)"
         case .readIndexRequest(let request): "read? t\(request.term) \(request.id)"
         case .readIndexReply(let reply): "read t\(reply.term) \(reply.id) at \(reply.index)"

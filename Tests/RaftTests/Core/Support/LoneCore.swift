@@ -7,7 +7,7 @@ struct LoneCore {
     static let voters = (1...UInt64(3)).compactMap { MemberID($0) }
     static let learners = (4...UInt64(5)).compactMap { MemberID($0) }
 
-    private(set) var core: RaftCore
+    var core: RaftCore
     /// All that it has done.
     private(set) var effects: [Effect] = []
     var now = MonotonicTime.zero

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns one blocking command, from its arrival until its reply.
+final class BlockedCommand {
+    /// The state of a blocking command between its arrival and its reply.
+    enum Stage {
+        /// A read has yet to show whether there is an element.
+        case checking
+        /// There is nothing for the client.
+        case waiting
+        /// There may be something. The command is to be proposed, or answered if it only reads.
+        case woken
+        /// The command is being proposed or answered.
+        case running
+        /// The client has been told that it is its turn, and keeps its position while it runs the command across groups.
+        case notified
+    }
+
+    let ticket: Ticket
+    let command: LogCommand
+    let details: LogDetails?
+    /// The command in its log format.
+    var bytes: [UInt8]
+    var keys: [AwaitedKey]
+    /// The type that the keys must have.
+    let type: DataType
+    /// How many of a key's elements the command may take.
+    let share: Int
+    /// Its position in the order of arrival.
+    let number: UInt64
+    /// When it times out, in milliseconds on the monotonic clock; the maximum for never.
+    var deadline: UInt64
+    var stage = Stage.checking
+    /// Set while a check waits for values from the disk: the consistency with which to repeat it.
+    var pendingCheck: ReadConsistency?
+    var lease: ValueLease?
+    /// True if `CLIENT UNBLOCK … ERROR` has ended it.
+    var endsWithError = false
+    /// Set if the command has keys in other groups too, and only queues here.
+    var turn: TurnRequest?
+    /// The consumer of an `XREADGROUP`, until ``ConsumerHeartbeats`` has recorded it.
+    var consumer: [UInt8]?
+    /// Set while the command is in the log because of a push that was not applied yet.
+    var early: EarlyPop?
+
+    init(
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,
+        _ ticket: Ticket,
+        number: UInt64, now: UInt64
+    ) {
+        self.ticket = ticket
+        self.command = command
+        self.details = details
+        self.bytes = bytes
+        self.number = number
+        keys = request.awaitedKeys(in: command.id.database)
+        type = request.type
+        share = request.share
+        consumer = request.consumer
+        deadline = request.timeout == 0 ? .max : now + UInt64(request.timeout)
+    }
+
+    /// True for `XREAD`, which takes nothing.
+    var isRead: Bool { command.id.kind == .read && turn == nil }
+
+    /// The keys that it uses in this group.
+    var commandKeys: CommandKeys {
+        guard turn == nil else { return CommandKeys(names: keys.map(\.key.bytes)) }
+        return unsafe bytes[LogCommand.headerBytes...].withUnsafeBytes {
+            unsafe CommandKeys(of: command.id, $0)
+        }
+    }
+
+    /// True if it has a session stamp, and so can be proposed only once.
+    var isStamped: Bool { details != nil }
+}

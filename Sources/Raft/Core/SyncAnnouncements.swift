@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tells a voter that the leader has synced its log through an index. Once the voter has too, a majority holds it.
+package struct SyncNotice: Sendable, Hashable {
+    package var term: Term
+    package var index: LogIndex
+    /// The ``ReadIndexRequest`` for which `index` is the read index; 0 for none.
+    package var readID: UInt64 = 0
+}
+
+/// Records a leader's ``SyncNotice``s. Their receivers may acknowledge those entries, so reads have to cover them.
+struct SyncAnnouncements: Sendable {
+    /// The highest index that was announced to any member.
+    private(set) var highest: LogIndex = .zero
+    private var receivers: [(member: MemberID, index: LogIndex)] = []
+
+    subscript(member: MemberID) -> LogIndex {
+        receivers.first { $0.member == member }?.index ?? .zero
+    }
+
+    mutating func add(_ index: LogIndex, for member: MemberID) {
+        highest = max(highest, index)
+        guard let position = receivers.firstIndex(where: { $0.member == member }) else {
+            return receivers.append((member, index))
+        }
+        receivers[position].index = max(receivers[position].index, index)
+    }
+
+    /// Whether it is known that no receiver had synced beyond `commit` when a heartbeat round began.
+    ///
+    /// This keeps reads available while the followers' disks are stalled.
+    func areUnused(beyond commit: LogIndex, in round: UInt64, _ progress: [Progress]) -> Bool {
+        receivers.allSatisfy { receiver in
+            guard receiver.index > commit else { return true }
+            guard let position = progress.position(of: receiver.member) else { return false }
+            return progress[position].unsyncedRound >= round && progress[position].match <= commit
+        }
+    }
+}
+
+// Commits by a follower. Tests/Models/follower_commit.pml is a model of these rules.
+extension RaftCore {
+    /// Reads would wait for the transfer of a larger backlog, and one round trip no longer matters then.
+    private static var maximumAnnouncedBytes: Int { 4 << 20 }
+
+    /// The last entry that any member may have committed, if this member leads and has committed in its term.
+    var readIndex: LogIndex { max(commitIndex, leadership?.announcements.highest ?? .zero) }
+
+    /// Whether this leader may let a member commit by itself.
+    func mayAnnounceSync(to member: MemberID) -> Bool {
+        role == .leader && !usesLeases && configuration.voters.count == 3
+            && configuration.change == nil && configurations.newest.index <= commitIndex
+            && configuration.hasVote(id) && configuration.hasVote(member) && hasCommittedInTerm
+            && !olderPeers.contains { configuration.contains($0) }
+    }
+
+    /// Whether a member has had what it needs to commit an entry by itself.
+    func commitsByItself(_ member: MemberID, through index: LogIndex) -> Bool {
+        guard leadership?.announcements[member] ?? .zero >= index,
+            let position = leadership?.position(of: member)
+        else { return false }
+        return leadership?.progress[position].match ?? .zero >= index
+    }
+
+    /// Announces as much of the log through `awaited` as this leader has synced.
+    mutating func announceSync(
+        to member: MemberID, through awaited: LogIndex, into effects: inout Effects
+    ) {
+        let index: LogIndex = min(awaited, durability.durableIndex)
+        guard index > commitIndex, mayAnnounceSync(to: member),
+            index > leadership?.announcements[member] ?? index, commitIndex.next >= sizes.first,
+            sizes.byteCount(after: commitIndex) <= Self.maximumAnnouncedBytes
+        else { return }
+        announce(SyncNotice(term: term, index: index), to: member, into: &effects)
+    }
+
+    mutating func announce(_ notice: SyncNotice, to member: MemberID, into effects: inout Effects) {
+        leadership?.announcements.add(notice.index, for: member)
+        effects.add(.send(.syncNotice(notice), to: member))
+    }
+
+    mutating func receive(_ notice: SyncNotice, from sender: MemberID, into effects: inout Effects)
+    {
+        // As for a commit index, a wrong number must not cover all later entries.
+        guard notice.term == term, leader == sender, notice.index <= log.lastIndex + (1 << 20)
+        else { return }
+        leaderSynced = max(leaderSynced, notice.index)
+        commitSyncedEntries(into: &effects)
+    }
+
+    /// Commits the entries of this term that both this follower and its leader have synced.
+    mutating func commitSyncedEntries(into effects: inout Effects) {
+        let index: LogIndex = min(leaderSynced, min(matched, durability.durableIndex))
+        guard index > commitIndex, log.term(at: index) == .term(term) else { return }
+        commit(through: index, into: &effects)
+    }
+
+    /// Records whether a peer's release knows sync notices.
+    @inline(__always)
+    mutating func note(_ peer: MemberID, takesSyncNotices: Bool) {
+        guard takesSyncNotices == olderPeers.contains(peer) else { return }
+        if takesSyncNotices { olderPeers.removeAll { $0 == peer } } else { olderPeers.append(peer) }
+    }
+}
