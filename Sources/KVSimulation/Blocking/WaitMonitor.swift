@@ -205,7 +205,8 @@ final class WaitMonitor {
         record.wasBehindOthers =
             record.wait.share > 0
             && zip(record.wait.targets, record.most).allSatisfy { target, most in
-                most <= rivals(of: record, for: target, orTied: false).count
+                // An element that is pushed and popped in one entry is never seen.
+                max(most, 1) <= rivals(of: record, for: target, orTied: false).count
             }
     }
 
