@@ -57,7 +57,7 @@ extension ByteView {
     @inline(__always)
     func run(at offset: Int) -> Range<Int> {
         let short = Int(self[offset])
-        if short < 255 { return offset + 1..<offset + 1 + short }
+        if short < 255 { return unsafe Range(uncheckedBounds: (offset &+ 1, offset &+ 1 &+ short)) }
         return offset + 5..<offset + 5 + Int(load(UInt32.self, at: offset + 1))
     }
 
@@ -133,49 +133,61 @@ extension ByteView {
     private func skip(
         from start: Int, _ type: DataType, before word: UInt64
     ) -> (passed: Int, offset: Int) {
-        let bytes = unsafe buffer
-        let hasPairs = type.hasPairs
-        var (passed, offset) = (0, start)
-        // Behind every length there are eight bytes to be looked at.
-        while offset < count - 8 {
-            let length = unsafe Int(bytes[offset])
-            let leading = unsafe UInt64(
-                bigEndian: bytes.loadUnaligned(fromByteOffset: offset + 1, as: UInt64.self))
-            // What follows the run does not count.
-            let mask = length < 8 ? ~(UInt64.max &>> UInt64(8 * length)) : .max
-            guard leading & mask < word, length < 255 else { break }
-            var end = offset + 1 + length
-            if hasPairs {
-                guard end < count else { break }
-                let second = unsafe Int(bytes[end])
-                guard second < 255 else { break }
-                end += 1 + second
+        guard let base = unsafe buffer.baseAddress else { return (0, start) }
+        var (passed, offset): (Int, Int) = (0, start)
+        @inline(__always) func pass(hasPairs: Bool) {
+            // Eight bytes can be read after the length. Those beyond a short run only make the word larger, which ends the loop early.
+            while offset < count &- 8,
+                unsafe base.loadUnaligned(fromByteOffset: offset &+ 1, as: UInt64.self).bigEndian
+                    < word,
+                let end = unsafe endOfShortElement(at: offset, from: base, hasPairs: hasPairs)
+            {
+                offset = end
+                passed &+= 1
             }
-            offset = end
-            passed += 1
         }
+        if type.hasPairs { pass(hasPairs: true) } else { pass(hasPairs: false) }
         precondition(offset <= count, "an element up to byte \(offset) of \(count)")
         return (passed, offset)
     }
 
+    /// The end of the element at an offset within the page; nil unless each of its lengths has one byte.
+    @inline(__always)
+    private func endOfShortElement(at offset: Int, from base: UnsafeRawPointer, hasPairs: Bool)
+        -> Int?
+    {
+        let first: Int = unsafe Int(base.load(fromByteOffset: offset, as: UInt8.self))
+        guard first < 255 else { return nil }
+        let end: Int = offset &+ 1 &+ first
+        guard hasPairs else { return end }
+        guard end < count else { return nil }
+        let second: Int = unsafe Int(base.load(fromByteOffset: end, as: UInt8.self))
+        return second < 255 ? end &+ 1 &+ second : nil
+    }
+
+    /// Passes the first elements, at most `limit` of them.
+    @inline(__always)
+    private func skip(atMost limit: Int, _ type: DataType) -> (passed: Int, offset: Int) {
+        guard let base = unsafe buffer.baseAddress else { return (0, 0) }
+        var (passed, offset): (Int, Int) = (0, 0)
+        @inline(__always) func pass(hasPairs: Bool) {
+            while passed < limit, offset < count {
+                offset =
+                    unsafe endOfShortElement(at: offset, from: base, hasPairs: hasPairs)
+                    ?? endOfElement(at: offset, type)
+                passed &+= 1
+            }
+        }
+        if type.hasPairs { pass(hasPairs: true) } else { pass(hasPairs: false) }
+        return (passed, offset)
+    }
+
+    /// The number of elements in the page.
+    func elementCount(_ type: DataType) -> Int { skip(atMost: .max, type).passed }
+
     /// Where the element at a place begins; the page's end if there are no more.
     func offset(ofElement place: Int, _ type: DataType) -> Int {
-        let bytes = unsafe buffer
-        let hasPairs = type.hasPairs
-        var offset = 0
-        var left = place
-        while left > 0, offset < count {
-            let first = unsafe Int(bytes[offset])
-            let end = offset + 1 + first
-            if first < 255, !hasPairs {
-                offset = end
-            } else if first < 255, end < count, unsafe bytes[end] < 255 {
-                offset = unsafe end + 1 + Int(bytes[end])
-            } else {
-                offset = endOfElement(at: offset, type)
-            }
-            left -= 1
-        }
+        let offset: Int = skip(atMost: place, type).offset
         precondition(offset <= count, "an element up to byte \(offset) of \(count)")
         return offset
     }
@@ -285,7 +297,7 @@ struct ElementKey {
 
     private static func lengthBytes(_ count: Int) -> Int { count < 255 ? 1 : 5 }
 
-    @unsafe private static func writeLength(
+    @unsafe static func writeLength(
         _ count: Int, to free: UnsafeMutableRawBufferPointer, at offset: Int
     ) -> Int {
         guard count >= 255 else {
@@ -298,7 +310,7 @@ struct ElementKey {
         return offset + 5
     }
 
-    @unsafe private static func write(
+    @unsafe static func write(
         _ bytes: ByteView, to free: UnsafeMutableRawBufferPointer, at offset: Int
     ) -> Int {
         let end = offset + bytes.count

@@ -28,15 +28,7 @@ struct Elements {
     }
 
     /// - Complexity: O(1), or O(n) for a page.
-    var count: Int {
-        if let root { return root.extent.count }
-        var (count, offset) = (0, 0)
-        while offset < page.count {
-            offset = page.endOfElement(at: offset, type)
-            count += 1
-        }
-        return count
-    }
+    var count: Int { root?.extent.count ?? page.elementCount(type) }
 
     var isEmpty: Bool { byteCount == 0 }
 
@@ -88,6 +80,12 @@ extension Elements {
             } ?? page
         guard page.count > 0 else { return Placeholder.element(of: type) }
         return page.element(at: page.offset(ofElement: place, type), type)
+    }
+
+    /// The first element; nil if there is none, or if a probe has reached a cold run.
+    var first: Element? {
+        let page: ByteView = root?.findPage(prefetches: false) { _ in 0 } ?? page
+        return page.count > 0 ? page.element(at: 0, type) : nil
     }
 
     /// The page that has an element, and the indexes of all elements in it. The page of a cold run is empty for a probe.

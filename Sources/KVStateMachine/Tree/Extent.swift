@@ -45,11 +45,13 @@ struct Extent: BitwiseCopyable, Equatable {
         self.init()
         bytes = page.count
         self.digest = digest.rawValue &- Self.mark(of: type)
-        var offset = 0
-        while offset < page.count {
-            offset = page.endOfElement(at: offset, type)
-            count += 1
-            if type.layout == .sequence { power &*= Self.factor }
+        count = page.elementCount(type)
+        guard type.layout == .sequence else { return }
+        var (square, exponent): (UInt64, Int) = (Self.factor, count)
+        while exponent > 0 {
+            if exponent & 1 == 1 { power &*= square }
+            square &*= square
+            exponent >>= 1
         }
     }
 
@@ -82,6 +84,14 @@ struct Extent: BitwiseCopyable, Equatable {
     func removing(_ element: Extent, at place: Int) -> Extent? {
         if place == 0 || !element.isOfList { return without(first: element) }
         return place == count - 1 ? without(last: element) : nil
+    }
+
+    /// The same after the digest of one element has changed by `difference`; nil in a list.
+    func addingToDigest(_ difference: UInt64, _ type: DataType) -> Extent? {
+        guard type.layout != .sequence else { return nil }
+        var changed: Extent = self
+        changed.digest &+= difference
+        return changed
     }
 
     /// Whether a single element is one of a list.

@@ -45,10 +45,28 @@ extension PackedTree {
 // MARK: - By score
 
 extension PackedTree {
+    /// Where the index of a large sorted set has a member, or would have it.
+    struct IndexSlot {
+        fileprivate let key: ElementKey
+        fileprivate let index: Int
+        fileprivate let oldBytes: Int?
+    }
+
+    /// Looks up a member whose score is about to be set. A set without an index has no slot.
+    @inline(__always)
+    func findMember(_ name: ByteView) -> (score: Double?, slot: IndexSlot?) {
+        guard let secondary else { return (elements.score(of: name), nil) }
+        let key: ElementKey = ElementKey(name)
+        let (index, found): (Int, Element?) = secondary.elements.search(key)
+        return (found?.score, IndexSlot(key: key, index: index, oldBytes: found?.bytes.count))
+    }
+
     /// Gives a member of a sorted set a score.
-    /// - Parameter old: The one that it has, if any.
+    /// - Parameters:
+    ///   - old: The one that it has, if any.
+    ///   - slot: What ``findMember(_:)`` has returned, if the set has not changed since.
     /// - Complexity: O(log n).
-    func setScore(of name: ByteView, from old: Double?, to score: Double) {
+    func setScore(of name: ByteView, from old: Double?, to score: Double, slot: IndexSlot? = nil) {
         let key = ElementKey(score: ElementKey.ordered(score), name)
         key.withElement(type) { element in
             if let old {
@@ -59,7 +77,13 @@ extension PackedTree {
             }
             insert(element, at: elements.search(key).place)
         }
-        if let secondary {
+        if let secondary, let slot {
+            key.withScore { score in
+                slot.key.withElement(secondary.type, score) {
+                    secondary.write($0, at: slot.index, replacing: slot.oldBytes)
+                }
+            }
+        } else if let secondary {
             key.withScore { _ = secondary.put(name, $0) }
         } else if !isSmall {
             indexScores()

@@ -119,18 +119,28 @@ extension PackedTree {
     @inline(__always)
     func overwrite(_ element: ByteView, at place: Int) {
         var copied = 0
-        if isRecorded { allocator.treeEdits.willOverwrite(at: place, in: self) }
-        changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
+        let noted: Int? = isRecorded && allocator.treeEdits.admit(self) ? place : nil
+        _ = changeRoot { overwrite(element, at: place, in: $0, noting: noted, &copied) }
         finishChange(copied)
     }
 
-    private static func overwrite(
-        _ element: ByteView, at place: Int, in node: TreeNode, _ copied: inout Int
-    ) {
-        if node.isPage { return node.overwrite(element, at: place) }
+    /// - Parameter noted: The element's index in the whole tree, if ``TreeEdits`` needs its old bytes.
+    /// - Returns: What the change has added to the digest.
+    private func overwrite(
+        _ element: ByteView, at place: Int, in node: TreeNode, noting noted: Int?,
+        _ copied: inout Int
+    ) -> UInt64 {
+        if node.isPage {
+            return node.overwrite(element, at: place) { old in
+                if let noted { allocator.treeEdits.willOverwrite(old, at: noted, in: self) }
+            }
+        }
         let (index, start, _) = node.branch(holding: place)
-        node.change(index, &copied) { overwrite(element, at: place - start, in: $0, &$1) }
-        node.sumUp()
+        let difference: UInt64 = node.change(index, &copied) {
+            overwrite(element, at: place - start, in: $0, noting: noted, &$1)
+        }
+        node.sumUp(to: node.extent.addingToDigest(difference, node.type))
+        return difference
     }
 
     /// Takes an element out.
@@ -143,8 +153,13 @@ extension PackedTree {
             return removeAll()
         }
         var copied = 0
-        if isRecorded { allocator.treeEdits.willRemove(at: place, from: self) }
-        _ = changeRoot { remove(at: place, from: $0, &copied, look) }
+        let isNoted: Bool = isRecorded && allocator.treeEdits.admit(self)
+        _ = changeRoot { root in
+            remove(at: place, from: root, &copied) { element in
+                if isNoted { allocator.treeEdits.willRemove(element.bytes, at: place, from: self) }
+                look(element)
+            }
+        }
         finishChange(copied)
     }
 

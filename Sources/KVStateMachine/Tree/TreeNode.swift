@@ -283,13 +283,18 @@ extension TreeNode {
     func fit() { buffer.fit(in: allocator) }
 
     /// Gives the element at a place other bytes, as many; not in a list.
-    func overwrite(_ element: ByteView, at place: Int) {
+    /// - Parameter look: Sees the old bytes first.
+    /// - Returns: What the change has added to the digest.
+    @inline(__always)
+    func overwrite(_ element: ByteView, at place: Int, _ look: (ByteView) -> Void) -> UInt64 {
         let offset = offset(ofElement: place)
         let old = offset..<page.endOfElement(at: offset, type)
         precondition(old.count == element.count, "\(element.count) bytes for \(old.count)")
-        let rest = extent.removing(Extent(page[old], type), at: place)
+        look(page[old])
+        let difference: UInt64 = Extent(element, type).digest &- Extent(page[old], type).digest
         splice(old, element)
-        extent = rest?.adding(Extent(element, type), at: place) ?? Extent(page: page, type)
+        extent = extent.addingToDigest(difference, type) ?? Extent(page: page, type)
+        return difference
     }
 
     /// Takes an element out of the page, after `look` has seen it.

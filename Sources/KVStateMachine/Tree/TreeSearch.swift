@@ -3,17 +3,19 @@
 // How a search descends through the nodes of a tree.
 extension TreeNode {
     /// Goes down to a page.
-    /// - Parameter choose: Names a branch of each node on the way.
+    /// - Parameters:
+    ///   - prefetches: False if the caller reads only the start of each node and page.
+    ///   - choose: Names a branch of each node on the way.
     /// - Returns: The page; an empty one if a probe has reached a cold run.
     @inline(__always)
-    func findPage(_ choose: (TreeNode) -> Int) -> ByteView {
+    func findPage(prefetches: Bool = true, _ choose: (TreeNode) -> Int) -> ByteView {
         var next = unsafe Unmanaged.passUnretained(self)
         while unsafe !next._withUnsafeGuaranteedRef({ $0.isPage }) {
             assert(WorkProbe.note(bytes: 8))
             guard unsafe next._withUnsafeGuaranteedRef({ $0.use() }) else { return .empty }
             unsafe next = next._withUnsafeGuaranteedRef { node in
                 let index = choose(node)
-                node.branches[index].contents.prefetch()
+                if prefetches { node.branches[index].contents.prefetch() }
                 return unsafe .passUnretained(node.branches[index].node)
             }
         }

@@ -47,7 +47,8 @@ final class TreeEdits {
 
     /// Call it before a tree changes.
     /// - Returns: Whether the change has to be noted. Otherwise the old root is kept.
-    private func admit(_ tree: PackedTree) -> Bool {
+    @inline(never)
+    func admit(_ tree: PackedTree) -> Bool {
         if isFull { keepRoot(of: tree) }
         return needsEdits(tree)
     }
@@ -69,16 +70,15 @@ final class TreeEdits {
         }
     }
 
+    /// Call it only if ``admit(_:)`` has returned true.
     @inline(never)
-    func willRemove(at place: Int, from tree: PackedTree) {
-        guard admit(tree) else { return }
-        add(.removed(keep(tree.elements.element(at: place).bytes), at: place), of: tree)
+    func willRemove(_ element: ByteView, at place: Int, from tree: PackedTree) {
+        add(.removed(keep(element), at: place), of: tree)
     }
 
+    /// Call it only if ``admit(_:)`` has returned true.
     @inline(never)
-    func willOverwrite(at place: Int, in tree: PackedTree) {
-        guard admit(tree) else { return }
-        let element: ByteView = tree.elements.element(at: place).bytes
+    func willOverwrite(_ element: ByteView, at place: Int, in tree: PackedTree) {
         add(.overwritten(keep(element), at: place), of: tree)
     }
 

@@ -181,6 +181,9 @@ extension ByteView {
     /// The floating-point number that the bytes are, infinity included.
     var double: Double? {
         if let number = shortDecimal { return number }
+        // These are the usual bounds of a range of scores.
+        if matches("-INF") { return -.infinity }
+        if matches("+INF") { return .infinity }
         guard count <= 400, let number = Double(text), !number.isNaN else { return nil }
         // What is too large for 64 bits is no infinity.
         return number.isInfinite && !text.lowercased().contains("inf") ? nil : number

@@ -269,9 +269,10 @@ extension PackedTree {
     func add(
         _ member: ByteView, _ score: Double, _ options: AddOptions
     ) throws(KVError) -> Addition {
-        guard let old = elements.score(of: member) else {
+        let (old, slot): (Double?, IndexSlot?) = findMember(member)
+        guard let old else {
             guard options.adds else { return .refused }
-            setScore(of: member, from: nil, to: score)
+            setScore(of: member, from: nil, to: score, slot: slot)
             return .added
         }
         let new = options.increments ? old + score : score
@@ -279,7 +280,7 @@ extension PackedTree {
         guard options.replaces(old, by: new) else {
             return options.isConditional ? .refused : .same
         }
-        setScore(of: member, from: old, to: new)
+        setScore(of: member, from: old, to: new, slot: slot)
         return .changed
     }
 }
