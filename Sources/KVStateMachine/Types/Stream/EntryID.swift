@@ -47,20 +47,24 @@ package struct EntryID: Hashable, Sendable {
 
     /// The id as clients get it.
     var text: [UInt8] {
-        var text: [UInt8] = []
-        text.reserveCapacity(24)
-        Self.append(milliseconds, to: &text)
-        text.append(UInt8(ascii: "-"))
-        Self.append(sequence, to: &text)
-        return text
-    }
-
-    private static func append(_ number: UInt64, to text: inout [UInt8]) {
-        if let number = Int64(exactly: number) {
-            IntegerText(number).withView { unsafe text.append(contentsOf: $0.buffer) }
-        } else {
-            text += Array(String(number).utf8)
+        var text: InlineArray<41, UInt8> = InlineArray(repeating: UInt8(ascii: "-"))
+        var start: Int = text.count
+        @inline(__always) func prepend(_ number: UInt64) {
+            var rest: UInt64 = number
+            repeat {
+                start &-= 1
+                text[start] = UInt8(ascii: "0") + UInt8(rest % 10)
+                rest /= 10
+            } while rest > 0
         }
+        prepend(sequence)
+        start -= 1
+        prepend(milliseconds)
+        var bytes: [UInt8] = []
+        unsafe text.span.withUnsafeBytes {
+            unsafe bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[start...]))
+        }
+        return bytes
     }
 
     /// The least id behind this one; nil behind the greatest.

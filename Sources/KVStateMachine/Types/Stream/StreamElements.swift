@@ -40,20 +40,18 @@ enum StreamElement: UInt8 {
         return writer.bytes
     }
 
-    /// The name of the element that holds the ``StreamHead``.
-    fileprivate static let headName: [UInt8] = StreamElement.stream.name()
-}
-
-/// What is known of a stream besides its entries.
-struct StreamHead {
-    /// The greatest id that it ever had.
-    var last = EntryID.zero
-    /// The greatest of those that were deleted by their ids.
-    var lastDeleted = EntryID.zero
-    /// How many entries it was ever given.
-    var added: Int64 = 0
-    /// How many numbers its groups and consumers were given; none is given twice.
-    var numbers: UInt64 = 0
+    /// Calls `body` with the key of the entry that has an id. Unlike ``name(_:id:text:)``, it does not allocate.
+    @inline(__always)
+    fileprivate static func withKey<Result>(ofEntry id: EntryID, _ body: (ElementKey) -> Result)
+        -> Result
+    {
+        let words: (UInt64, UInt64, UInt64) = (
+            UInt64(entry.rawValue).bigEndian, id.milliseconds.bigEndian, id.sequence.bigEndian
+        )
+        return unsafe withUnsafeBytes(of: words) {
+            body(ElementKey(inOrder: unsafe ByteView($0)[7..<24]))
+        }
+    }
 }
 
 extension Int64 {
@@ -184,17 +182,14 @@ extension Elements {
         return start..<max(start, place(of: end))
     }
 
-    var stream: StreamHead {
-        guard let value = find(StreamElement.headName)?.value else { return StreamHead() }
-        return StreamHead(
-            last: value.id(0), lastDeleted: value.id(2), added: value.signed(4),
-            numbers: value.number(5))
+    private func place(ofEntry id: EntryID) -> Int {
+        StreamElement.withKey(ofEntry: id) { search($0).place }
     }
 
     /// The places of entries.
     func entries(from first: EntryID = .zero, through last: EntryID = .greatest) -> Range<Int> {
-        let start = place(of: StreamElement.entry.name(id: first))
-        let end = last.next.map { place(of: StreamElement.entry.name(id: $0)) }
+        let start = place(ofEntry: first)
+        let end = last.next.map { place(ofEntry: $0) }
         return start..<max(start, end ?? count)
     }
 
@@ -203,7 +198,9 @@ extension Elements {
         id.next.map { entries(from: $0) } ?? count..<count
     }
 
-    func entry(_ id: EntryID) -> Element? { find(StreamElement.entry.name(id: id)) }
+    func entry(_ id: EntryID) -> Element? {
+        StreamElement.withKey(ofEntry: id) { search($0).found }
+    }
 
     var groups: Range<Int> {
         places(from: StreamElement.group.name(), to: StreamElement.consumer.name())
@@ -275,13 +272,6 @@ extension PackedTree {
         unsafe name.withUnsafeBytes { unsafe _ = remove(ByteView($0)) }
     }
 
-    func setStream(_ head: StreamHead) {
-        put(
-            StreamElement.headName, head.last.milliseconds, head.last.sequence,
-            head.lastDeleted.milliseconds, head.lastDeleted.sequence,
-            UInt64(bitPattern: head.added), head.numbers)
-    }
-
     /// Adds an entry behind all others.
     /// - Parameter words: Its fields and their values, each behind its length.
     func append(_ id: EntryID, _ words: [UInt8], after head: StreamHead? = nil) {
@@ -289,7 +279,16 @@ extension PackedTree {
         head.last = id
         head.added = head.added.oneMore
         setStream(head)
-        put(StreamElement.entry.name(id: id), words)
+        StreamElement.withKey(ofEntry: id) { key in
+            words.withView { value in
+                // The order of the tree must not depend on the head being right about the last id.
+                guard elements.element(at: count - 1).name < key.name else {
+                    put(key.name, value)
+                    return
+                }
+                key.withElement(.stream, value) { insert($0, at: count) }
+            }
+        }
     }
 
     /// The next number for a group, a consumer, a producer, a record or a released entry.

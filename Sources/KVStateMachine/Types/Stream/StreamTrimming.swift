@@ -13,6 +13,9 @@ struct StreamOptions {
     init(_ call: inout CommandCall, ofAddition isAddition: Bool) throws(KVError) {
         var limit: Int64?
         while !call.isEmpty {
+            // The usual id ends the options, and need not be compared with each of them.
+            var rest: CommandCall = call
+            if isAddition, rest.next().matches("*") { break }
             let isLength = call.take("MAXLEN")
             if isLength || call.take("MINID") {
                 guard trimming == nil else {

@@ -253,21 +253,16 @@ extension CommandCall {
 
     /// Takes all that is left, each behind its length as elements have it.
     fileprivate mutating func words() -> [UInt8] {
-        var words: [UInt8] = []
-        words.reserveCapacity(arguments.count - position)
-        while !isEmpty {
-            let word = next()
-            if word.count < 255 {
-                words.append(UInt8(word.count))
-            } else {
-                words.append(255)
-                for shift in stride(from: 0, to: 32, by: 8) {
-                    words.append(UInt8(truncatingIfNeeded: word.count >> shift))
-                }
+        // A length takes one byte more than in the call if the word has at least 255 bytes, and otherwise fewer.
+        let left: Int = arguments.count - position
+        return unsafe [UInt8](unsafeUninitializedCapacity: left + left / 255) { buffer, end in
+            let free: UnsafeMutableRawBufferPointer = UnsafeMutableRawBufferPointer(buffer)
+            while !isEmpty {
+                let word: ByteView = next()
+                end = unsafe ElementKey.writeLength(word.count, to: free, at: end)
+                end = unsafe ElementKey.write(word, to: free, at: end)
             }
-            unsafe words.append(contentsOf: word.buffer)
         }
-        return words
     }
 }
 
