@@ -52,7 +52,7 @@ public struct LuaMachine: ~Copyable {
     var output = Block<UInt8>()
 
     /// The storage of the last command, for the next.
-    var spareWords: LuaWords = LuaWords()
+    var spareWords: LuaWords.Storage = LuaWords.Storage()
     /// The values that exist before any script.
     var world = World()
     var random = Random(seed: 0)
@@ -104,10 +104,29 @@ public struct LuaMachine: ~Copyable {
         _ script: LuaScript, keys: [[UInt8]], arguments: [[UInt8]], random: UInt64 = 0,
         spent: Int = 0
     ) {
+        let words: LuaWords = LuaWords(keys + arguments)
+        var index: Int = 0
+        unsafe start(
+            script, keyCount: keys.count, argumentCount: arguments.count, random: random,
+            spent: spent
+        ) {
+            defer { index += 1 }
+            return unsafe words.word(at: index)
+        }
+        extendLifetime(words)
+    }
+
+    /// The same without copies of the keys and arguments.
+    /// - Parameter next: Returns the keys and then the arguments, one for each call.
+    package mutating func start(
+        _ script: LuaScript, keyCount: Int, argumentCount: Int, random: UInt64, spent: Int,
+        next: () -> UnsafeRawBufferPointer
+    ) {
         start(named: script.digest, random: random, spent: spent) { machine throws(Fault) in
-            let world = machine.world
-            try machine.heap.set(world.globals, world.keys, machine.list(keys))
-            try machine.heap.set(world.globals, world.arguments, machine.list(arguments))
+            let keys: Value = try unsafe machine.list(count: keyCount, next)
+            try machine.heap.set(machine.world.globals, machine.world.keys, keys)
+            let arguments: Value = try unsafe machine.list(count: argumentCount, next)
+            try machine.heap.set(machine.world.globals, machine.world.arguments, arguments)
             try machine.push(machine.load(script.program))
         }
     }
@@ -140,6 +159,17 @@ public struct LuaMachine: ~Copyable {
         for (index, item) in items.enumerated() {
             try surcharge(10)
             try heap.set(table, at: index + 1, heap.string(item))
+        }
+        return table
+    }
+
+    private mutating func list(count: Int, _ next: () -> UnsafeRawBufferPointer) throws(Fault)
+        -> Value
+    {
+        let table: Value = try heap.table()
+        for index in 0..<count {
+            try surcharge(10)
+            try heap.set(table, at: index + 1, heap.string(unsafe ByteView(next())))
         }
         return table
     }
@@ -199,7 +229,7 @@ public struct LuaMachine: ~Copyable {
     /// Takes steps away from the script, for what its host does for it: nobody is to wait longer for that.
     public mutating func charge(_ steps: Int) { stepsLeft -= min(steps, limits.steps) }
 
-    private mutating func event(of stop: Stop) -> LuaEvent {
+    private mutating func event(of stop: consuming Stop) -> LuaEvent {
         let event: LuaEvent
         switch stop {
         case .event(let other): event = other

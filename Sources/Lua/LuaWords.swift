@@ -4,17 +4,50 @@
 ///
 /// Each element is a copy. ``withUnsafeWords(_:)`` copies nothing.
 public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
-    // Only the start of each array is in use. Overwriting the rest costs less than appending and removing.
-    @usableFromInline var bytes: [UInt8] = []
-    @usableFromInline var ends: [Int] = []
+    /// It must not change while a ``LuaWords`` refers to it.
+    final class Storage: @unchecked Sendable {
+        /// Each word follows its length in four little-endian bytes.
+        fileprivate var bytes: Block<UInt8> = Block(capacity: 256)
+        fileprivate var ends: Block<Int> = Block()
+
+        /// The length of all words together.
+        var byteCount: Int { bytes.count &- 4 &* ends.count }
+
+        /// Whether the storage is small enough to keep for the next command.
+        var isSmall: Bool { bytes.count <= 20 << 10 && ends.count <= 1 << 10 }
+
+        @inline(__always)
+        func append(_ word: ByteView) {
+            bytes.append(counted: word)
+            ends.append(bytes.count)
+        }
+
+        func append(_ word: [UInt8]) { unsafe word.withUnsafeBytes { append(unsafe ByteView($0)) } }
+
+        /// Appends the decimal digits of a number.
+        func append(_ number: Int64) { NumberText.withDigits(of: number) { append($0) } }
+
+        func removeAll() {
+            bytes.truncate(to: 0)
+            ends.truncate(to: 0)
+        }
+    }
+
+    private let storage: Storage
     /// The number of words.
-    public private(set) var endIndex: Int = 0
+    public let endIndex: Int
     /// The length of all words together.
-    public private(set) var byteCount: Int = 0
+    public let byteCount: Int
 
     /// Creates a command from its words.
     public init(_ words: [[UInt8]] = []) {
-        for word in words { unsafe word.withUnsafeBytes { unsafe append($0) } }
+        let storage: Storage = Storage()
+        for word in words { storage.append(word) }
+        self.init(storage)
+    }
+
+    init(_ storage: Storage) {
+        (self.storage, endIndex, byteCount) = (storage, storage.ends.count, storage.byteCount)
     }
 
     /// Always 0.
@@ -24,65 +57,29 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
     public static func == (a: LuaWords, b: LuaWords) -> Bool { a.elementsEqual(b) }
 
     /// A copy of a word.
-    public subscript(index: Int) -> [UInt8] { Array(bytes[range(of: index)]) }
-
-    @inlinable
-    func range(of index: Int) -> Range<Int> { (index == 0 ? 0 : ends[index - 1])..<ends[index] }
+    public subscript(index: Int) -> [UInt8] { unsafe withUnsafeWords { unsafe Array($0(index)) } }
 
     /// Calls `body` with a function that returns the word at an index. The words are valid only during the call.
     @inlinable @inline(__always)
     public func withUnsafeWords<Result, Failure: Error>(
         _ body: ((Int) -> UnsafeRawBufferPointer) throws(Failure) -> Result
     ) throws(Failure) -> Result {
-        try unsafe bytes.span.bytes.withUnsafeBytes {
-            (buffer: UnsafeRawBufferPointer) throws(Failure) in
-            try unsafe body { unsafe UnsafeRawBufferPointer(rebasing: buffer[range(of: $0)]) }
-        }
+        defer { extendLifetime(self) }
+        return try unsafe body { unsafe word(at: $0) }
     }
 
-    @inline(__always)
-    mutating func append(_ word: UnsafeRawBufferPointer) {
-        let start: Int = byteCount
-        byteCount += word.count
-        if byteCount > bytes.count {
-            bytes.removeLast(bytes.count - start)
-            unsafe bytes.append(contentsOf: word)
-        } else {
-            unsafe bytes.withUnsafeMutableBytes {
-                unsafe UnsafeMutableRawBufferPointer(rebasing: $0[start...]).copyMemory(from: word)
-            }
-        }
-        if endIndex < ends.count { ends[endIndex] = byteCount } else { ends.append(byteCount) }
-        endIndex += 1
+    /// All words but the first, each after its length in four little-endian bytes. It is valid while this value lives.
+    package var unsafeArguments: UnsafeRawBufferPointer {
+        unsafe buffer(storage.ends[0]..<storage.bytes.count)
     }
 
-    mutating func append(_ word: ByteView) {
-        WorkMeter.note(bytes: word.count)
-        unsafe append(UnsafeRawBufferPointer(start: word.base, count: word.count))
+    @usableFromInline
+    func word(at index: Int) -> UnsafeRawBufferPointer {
+        unsafe buffer((index == 0 ? 0 : storage.ends[index - 1]) + 4..<storage.ends[index])
     }
 
-    /// Appends the decimal digits of a number.
-    mutating func append(_ number: Int64) {
-        var text: (UInt64, UInt64, UInt64) = (0, 0, 0)
-        unsafe withUnsafeMutableBytes(of: &text) { text in
-            var (start, rest): (Int, UInt64) = (text.count, number.magnitude)
-            repeat {
-                start -= 1
-                unsafe text[start] = UInt8(ascii: "0") + UInt8(rest % 10)
-                rest /= 10
-            } while rest > 0
-            if number < 0 {
-                start -= 1
-                unsafe text[start] = ASCII.minus
-            }
-            unsafe append(UnsafeRawBufferPointer(rebasing: text[start...]))
-        }
-    }
-
-    /// Whether the storage is small enough to keep for the next command.
-    var isSmall: Bool { bytes.count <= 16 << 10 && ends.count <= 1 << 10 }
-
-    mutating func removeAll() {
-        (byteCount, endIndex) = (0, 0)
+    private func buffer(_ range: Range<Int>) -> UnsafeRawBufferPointer {
+        let view: ByteView = storage.bytes.view[range]
+        return unsafe UnsafeRawBufferPointer(start: view.base, count: view.count)
     }
 }

@@ -7,8 +7,9 @@ import Testing
 @Suite struct `The words of a command` {
     @Test(arguments: [0, 7, -1, 10, 99, 100, -1000, 1 << 53, Int64.max, Int64.min])
     func `have whole numbers in decimal`(number: Int64) {
-        var words = LuaWords([[1], []])
+        let words: LuaWords.Storage = LuaWords.Storage()
+        for word: [UInt8] in [[1], []] { words.append(word) }
         words.append(number)
-        #expect(Array(words) == [[1], [], Array(String(number).utf8)])
+        #expect(Array(LuaWords(words)) == [[1], [], Array(String(number).utf8)])
     }
 }

@@ -101,6 +101,14 @@ public struct KVCommand: Sendable {
         return try result.get()
     }
 
+    /// Copies a call that has been checked.
+    init(copying call: CommandCall) {
+        var writer: ByteWriter = ByteWriter(capacity: Self.numberBytes + call.arguments.count)
+        writer.write(call.command.logged)
+        unsafe writer.write(raw: call.arguments.buffer)
+        reader = ByteReader(writer.bytes)
+    }
+
     /// Wraps bytes that are known to be a command.
     init(checked reader: ByteReader) { self.reader = reader }
 
@@ -197,6 +205,26 @@ public struct KVCommand: Sendable {
             var call = CommandCall(command, unsafe ByteView(bytes), now: now)
             return body(&call)
         }
+    }
+}
+
+extension CommandCall {
+    /// Checks a script's call as ``KVCommand`` does, and uses its words in place. They must outlive the call.
+    ///
+    /// Returns nil if the words are long enough to meet a size limit.
+    @inline(__always)
+    init?(_ command: CommandID, borrowing words: LuaWords, at now: Int64, _ version: MachineVersion)
+        throws(KVError)
+    {
+        let arguments: ByteView = unsafe ByteView(words.unsafeArguments)
+        guard arguments.count <= KVStore.maximumKeyBytes, let check = command.spec.action.check
+        else { return nil }
+        let step: Int = command.spec.keys.step
+        guard step < 2 || (words.count - 1).isMultiple(of: step) else { throw .wrongArity(command) }
+        var trial: CommandCall = CommandCall(command, arguments, now: 0)
+        trial.follow(version)
+        _ = try check(&trial)
+        self.init(command, arguments, now: now)
     }
 }
 

@@ -21,6 +21,13 @@ struct ScriptCache {
             ValueDigest.folded(
                 textDigest ^ 0xA24B_AED4_963E_E407, lastUse &* 0x9FB2_1C65_1E98_DF25)
         }
+
+        mutating func use(as use: UInt64, updating sum: inout UInt64) -> LuaScript {
+            sum &-= digest
+            lastUse = use
+            sum &+= digest
+            return compiled
+        }
     }
 
     private var scriptOfName: [String: Script] = [:]
@@ -52,13 +59,9 @@ struct ScriptCache {
 
     /// The script of that name, if there is one, which was used now.
     mutating func use(named name: String) -> LuaScript? {
-        guard var script = scriptOfName[name] else { return nil }
+        guard let index = scriptOfName.index(forKey: name) else { return nil }
         uses += 1
-        digest &-= script.digest
-        script.lastUse = uses
-        digest &+= script.digest
-        scriptOfName[name] = script
-        return script.compiled
+        return scriptOfName.values[index].use(as: uses, updating: &digest)
     }
 
     /// The cached script with that text, if there is one, which was used now.

@@ -45,13 +45,19 @@ final class ScriptMachine {
     /// - Parameter spent: Steps that other scripts of its transaction have taken.
     /// - Returns: The steps of starting that count against the transaction too.
     func start(
-        _ program: Program, keys: [[UInt8]], arguments: [[UInt8]], at index: LogIndex, spent: Int
+        _ program: Program, keyCount: Int, argumentCount: Int, from call: inout CommandCall,
+        at index: LogIndex, spent: Int
     ) -> Int {
         let random = seed(at: index)
         switch program {
         case .script(let script):
-            lua.start(script, keys: keys, arguments: arguments, random: random, spent: spent)
+            unsafe lua.start(
+                script, keyCount: keyCount, argumentCount: argumentCount, random: random,
+                spent: spent
+            ) { unsafe call.next().buffer }
         case .function(let function, let library):
+            let keys: [[UInt8]] = (0..<keyCount).map { _ in call.next().bytes }
+            let arguments: [[UInt8]] = (0..<argumentCount).map { _ in call.next().bytes }
             lua.start(
                 function, of: library, keys: keys, arguments: arguments, random: random,
                 spent: spent)

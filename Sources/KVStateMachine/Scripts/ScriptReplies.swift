@@ -10,7 +10,7 @@ extension LuaReply {
             replies.map { LuaReply($0, isRESP3: isRESP3, semantics) }
         }
         switch reply {
-        case .ok: self = .status(Array("OK".utf8))
+        case .ok: self = .status([UInt8(ascii: "O"), UInt8(ascii: "K")])
         case .null, .noArray, .unmet: self = .null
         case .integer(let number): self = .integer(number)
         case .bytes(let bytes): self = .bulk(bytes)

@@ -261,6 +261,12 @@ struct ScriptRun: StoreWork {
         surcharge = costs.surcharge(command)
         if surcharge > 0 { machine.lua.charge(surcharge) }
         command.database = database
+        if caller == nil, store.sharding == nil,
+            let call = try CommandCall(command, borrowing: words, at: store.now, store.version)
+        {
+            defer { extendLifetime(words) }
+            return execute(call, of: nil, isRead: command.kind == .read, on: &store)
+        }
         var encoded: KVCommand = try KVCommand(command, words, version: store.version)
         if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }
         if command.spec.usesIndexes, store.isSharded {
@@ -278,22 +284,28 @@ struct ScriptRun: StoreWork {
     private mutating func execute(
         _ command: KVCommand, isRead: Bool, on store: inout KVStore
     ) -> KVReply? {
-        let passed = store.lookups.passed
-        let turn = callCount
+        command.withCall(at: store.now) { execute($0, of: command, isRead: isRead, on: &store) }
+    }
+
+    /// - Parameter command: The owner of the call's arguments; nil if they have to be copied for the call to wait.
+    private mutating func execute(
+        _ call: CommandCall, of command: KVCommand?, isRead: Bool, on store: inout KVStore
+    ) -> KVReply? {
+        let passed: Int = store.lookups.passed
+        var own: CommandCall = call
+        own.turn = callCount
+        own.follow(store.version)
         isReading = isRead
-        let reply = command.withCall(at: store.now) { call -> KVReply in
-            call.turn = turn
-            call.follow(store.version)
-            guard workspace?.admit(&call, isStarting: true, in: &store) ?? true else {
-                return .null
-            }
-            guard store.isReady(for: call) else {
-                waiting = command
-                return .null
-            }
+        let reply: KVReply
+        if workspace?.admit(&own, isStarting: true, in: &store) == false {
+            reply = .null
+        } else if !store.isReady(for: own) {
+            (waiting, reply) = (command ?? KVCommand(copying: call), .null)
+        } else if isRead {
+            reply = read(&own, in: &store)
+        } else {
             // What takes long is only begun: how much is done of it at once must not differ between members.
-            guard isRead else { return store.execute(&call, isInTransaction: true, steps: 0) }
-            return read(&call, in: &store)
+            reply = store.execute(&own, isInTransaction: true, steps: 0)
         }
         machine.lua.charge((store.lookups.passed - passed) * costs.element)
         guard store.hasUnfinished else { return waiting == nil && feed == nil ? reply : nil }

@@ -74,7 +74,11 @@ enum ScriptCommands: CommandFamily {
     }
 
     private static let named: Find = { store, name throws(KVError) in
-        guard let script = store.scripting.scripts.use(named: name.text.lowercased()) else {
+        // Clients nearly always send lowercase digits.
+        guard
+            let script = store.scripting.scripts.use(named: name.text)
+                ?? store.scripting.scripts.use(named: name.text.lowercased())
+        else {
             store.scripting.times.noteOtherWork(steps: 0)
             throw KVError("NOSCRIPT No matching script. Please use EVAL.")
         }
@@ -103,11 +107,9 @@ enum ScriptCommands: CommandFamily {
                 store.scripting.growthBan.take()?.applies(to: call, at: store.index) ?? false
             let text = call.next()
             let keyCount = try call.keyCount()
-            var words: [[UInt8]] = []
-            words.reserveCapacity(call.count)
-            while !call.isEmpty { words.append(call.next().bytes) }
-            let caller = try caller(of: call.command, &words, among: store.users)
-            guard keyCount <= words.count else { throw .syntax }
+            var wordCount: Int = call.count
+            let caller: User? = try caller(of: call, &wordCount, among: store.users)
+            guard keyCount <= wordCount else { throw .syntax }
             store.scripting.times.current = ValueDigest(text).rawValue
             let script = try find(&store, text)
             let rights = try ScriptRights(
@@ -115,7 +117,7 @@ enum ScriptCommands: CommandFamily {
             let machine = store.scripting.preparedMachine(
                 store.scripting.settings.limits(at: store.now, within: store.limits))
             let startupSteps = machine.start(
-                script, keys: Array(words[..<keyCount]), arguments: Array(words[keyCount...]),
+                script, keyCount: keyCount, argumentCount: wordCount - keyCount, from: &call,
                 at: store.index, spent: store.scripting.transactionSteps ?? 0)
             store.lookups.handledBytes += startupSteps / ScriptRun.stepsOfMicrosecond * 1024
             return ScriptRun(
@@ -173,11 +175,15 @@ extension CommandCall {
 }
 
 extension ScriptCommands {
-    /// Removes the name of a restricted user from the arguments, and looks the user up. All members do so at the same log index.
+    /// Excludes the name of a restricted user from the word count, and looks the user up. All members do so at the same log index.
     private static func caller(
-        of command: CommandID, _ words: inout [[UInt8]], among users: UserTable
+        of call: CommandCall, _ wordCount: inout Int, among users: UserTable
     ) throws(KVError) -> User? {
-        guard command.hasCaller, let name = words.popLast() else { return nil }
+        guard call.command.hasCaller, wordCount > 0 else { return nil }
+        wordCount -= 1
+        var rest: CommandCall = call
+        for _ in 0..<wordCount { _ = rest.next() }
+        let name: [UInt8] = rest.next().bytes
         guard let user = users.user(named: name) else {
             throw KVError("NOPERM the user was deleted; not executed")
         }

@@ -200,8 +200,9 @@ extension KVStore {
     }
 
     /// Executes the first slice of long work.
-    private mutating func proceed(_ work: any StoreWork, _ steps: Int) -> KVReply {
-        var (work, left): (any StoreWork, Int) = (work, steps)
+    private mutating func proceed(_ work: consuming any StoreWork, _ steps: Int) -> KVReply {
+        var work: any StoreWork = consume work
+        var left: Int = steps
         // A script begins its commands with no steps, which must happen on all members alike.
         let mayLackValues: Bool =
             isTiered && steps > 0 && steps < .max && allocator.cache?.gate.isPartlyLoaded == true

@@ -174,7 +174,7 @@ extension LuaMachine {
             unsafe heap.arena.free(constants.removeLast().base)
         }
         functions.truncate(to: world.functionCount)
-        programs.removeLast(programs.count - world.programCount)
+        while programs.count > world.programCount { programs.removeLast() }
         output.truncate(to: 0)
         output.shrink(to: 1024)
         forgetArguments()

@@ -111,7 +111,9 @@ extension LuaMachine {
     /// A command and its arguments; nothing if there is none, or if they are neither text nor numbers.
     private mutating func command(_ call: Call) throws(Fault) -> LuaWords? {
         guard call.count > 0 else { return nil }
-        var command: LuaWords = exchange(&spareWords, with: LuaWords())
+        if !isKnownUniquelyReferenced(&spareWords) { spareWords = LuaWords.Storage() }
+        let command: LuaWords.Storage = spareWords
+        defer { if !command.isSmall { spareWords = LuaWords.Storage() } }
         command.removeAll()
         var bytes = 0
         for index in 1...call.count {
@@ -124,9 +126,7 @@ extension LuaMachine {
                 if abs(number) <= 0x1p53, let whole = Int64(exactly: number) {
                     command.append(whole)
                 } else {
-                    unsafe Array(DoubleText.text(of: number).utf8).withUnsafeBytes {
-                        unsafe command.append($0)
-                    }
+                    command.append(Array(DoubleText.text(of: number).utf8))
                 }
             } else if value.isNumber {
                 discardOutput()
@@ -142,9 +142,8 @@ extension LuaMachine {
             // The same long string may be there many times.
             if bytes > limits.memory { throw .outOfMemory }
         }
-        if command.isSmall { spareWords = command }
         stepsLeft -= bytes / 16
-        return command
+        return LuaWords(command)
     }
 
     // MARK: Replies

@@ -30,7 +30,7 @@ extension LuaMachine {
 
     private mutating func extendStack(_ end: Int) throws(Fault) {
         guard end <= Self.stackSize else { throw limitFault("stack overflow") }
-        while stack.count < end { stack.append(.nil) }
+        stack.append(.nil, count: end - stack.count)
     }
 
     @inline(__always)
@@ -274,7 +274,8 @@ extension LuaMachine {
     }
 
     /// Makes a closure whose upvalues are still nil.
-    private mutating func closure(
+    @inline(__always)
+    mutating func closure(
         _ function: Int, count: Int
     ) throws(Fault) -> Value {
         try heap.charge(Heap.bytes(ofCells: count))
@@ -284,40 +285,4 @@ extension LuaMachine {
                 Heap.Closure(function: function, cells: cells, count: count)))
     }
 
-    /// Adds a program's functions to those of the machine; a closure of the whole.
-    mutating func load(
-        _ program: Program, isBuiltIn: Bool = false
-    ) throws(Fault) -> Value {
-        try heap.charge(program.bytes)
-        let first = functions.count
-        for index in program.functions.indices {
-            let literals: [FunctionCode.Constant] = program.functions[index].constants
-            let count: Int = literals.count
-            stepsLeft -= 20 + 4 * count
-            let values: UnsafeMutablePointer<Value> = unsafe heap.arena.allocate(values: count)
-            constants.append(unsafe ConstantRange(base: values, count: count))
-            for place in 0..<count {
-                unsafe values[place] = try value(of: literals[place])
-            }
-            functions.append(
-                unsafe LoadedFunction(
-                    program: programs.count, index: index, start: program.starts[index],
-                    constants: Constants(values),
-                    parameterCount: program.functions[index].parameterCount,
-                    registerCount: program.functions[index].registerCount,
-                    isVariadic: program.functions[index].isVariadic, isBuiltIn: isBuiltIn))
-        }
-        programs.append(program)
-        return try closure(first, count: 0)
-    }
-
-    private mutating func value(of constant: FunctionCode.Constant) throws(Fault) -> Value {
-        switch constant {
-        case .nil: .nil
-        case .true: .true
-        case .false: .false
-        case .number(let bits): Value(foreign: Double(bitPattern: bits))
-        case .string(let bytes): try heap.string(bytes)
-        }
-    }
 }

@@ -7,8 +7,9 @@
     let name: String
     let dialect: Dialect
     let functions: [FunctionCode]
-    /// Where the functions begin, in their order.
-    let starts: [Cursor]
+    let image: ProgramImage
+    /// The memory that loading the program charges to a script.
+    let bytes: Int
     private let instructions: UnsafeMutablePointer<Instruction>
 
     /// Compiles a text in the first dialect of the revision that accepts it.
@@ -39,7 +40,10 @@
                 unsafe next += 1
             }
         }
-        self.starts = starts
+        image = ProgramImage(functions, starts: starts)
+        bytes = functions.reduce(0) {
+            $0 + 200 + $1.instructions.count * 24 + $1.constants.count * 32
+        }
     }
 
     /// Compiles a text of this module's own.
@@ -54,8 +58,4 @@
 
     deinit { unsafe instructions.deallocate() }
 
-    /// What it takes in memory, about.
-    var bytes: Int {
-        functions.reduce(0) { $0 + 200 + $1.instructions.count * 24 + $1.constants.count * 32 }
-    }
 }

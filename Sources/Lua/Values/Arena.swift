@@ -7,6 +7,8 @@
     private let base: UnsafeMutableRawPointer
     private var used: Int = 0
     private var pinned: Int = 0
+    /// True if an allocation since the last ``reset()`` has come from `malloc`.
+    private(set) var hasOverflowed: Bool = false
 
     private static var capacity: Int { 64 << 10 }
     private static var largestAllocation: Int { 2 << 10 }
@@ -21,6 +23,7 @@
     mutating func allocate(byteCount: Int) -> UnsafeMutableRawPointer {
         guard byteCount <= Self.largestAllocation, used < Self.capacity - Self.largestAllocation
         else {
+            hasOverflowed = true
             return .allocate(byteCount: max(byteCount, 1), alignment: 8)
         }
         defer { used &+= (byteCount &+ 7) & ~7 }
@@ -43,5 +46,5 @@
     /// Keeps what has been allocated so far through every ``reset()``.
     mutating func pin() { pinned = used }
 
-    mutating func reset() { used = pinned }
+    mutating func reset() { (used, hasOverflowed) = (pinned, false) }
 }

@@ -46,6 +46,28 @@
         count += 1
     }
 
+    /// Appends copies of an element.
+    mutating func append(_ element: Element, count more: Int) {
+        precondition(more >= 0, "a negative number of elements")
+        reserve(more)
+        WorkMeter.note(bytes: more * MemoryLayout<Element>.stride)
+        unsafe (base + count).initialize(repeating: element, count: more)
+        count += more
+    }
+
+    /// Appends a length in four little-endian bytes, and then the bytes.
+    @inline(__always)
+    mutating func append(counted bytes: ByteView) where Element == UInt8 {
+        reserve(4 + bytes.count)
+        WorkMeter.note(bytes: bytes.count)
+        let target: UnsafeMutableRawPointer = unsafe UnsafeMutableRawPointer(base + count)
+        count &+= 4 &+ bytes.count
+        unsafe target.storeBytes(
+            of: UInt32(truncatingIfNeeded: bytes.count).littleEndian, as: UInt32.self)
+        unsafe (target + 4).copyMemory(from: bytes.base, byteCount: bytes.count)
+    }
+
+    @inline(__always)
     mutating func append(_ bytes: ByteView) where Element == UInt8 {
         guard bytes.count > 0 else { return }
         reserve(bytes.count)
@@ -101,10 +123,12 @@
         grow(to: newCapacity)
     }
 
+    @inline(__always)
     mutating func reserve(_ more: Int) {
         if capacity - count < more { grow(to: max(capacity * 2, count + more)) }
     }
 
+    @inline(never)
     private mutating func grow(to newCapacity: Int) {
         let larger = UnsafeMutablePointer<Element>.allocate(capacity: newCapacity)
         unsafe larger.update(from: base, count: count)

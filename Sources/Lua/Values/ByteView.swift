@@ -15,12 +15,20 @@
     }
 
     @inline(__always)
+    init(_ buffer: UnsafeRawBufferPointer) {
+        let empty: StaticString = ""
+        unsafe self.init(
+            buffer.baseAddress ?? UnsafeRawPointer(empty.utf8Start), count: buffer.count)
+    }
+
+    @inline(__always)
     subscript(index: Int) -> UInt8 {
         precondition(UInt(bitPattern: index) < UInt(bitPattern: count), "byte of a view")
         WorkMeter.note(bytes: 1)
         return unsafe base.load(fromByteOffset: index, as: UInt8.self)
     }
 
+    @inline(__always)
     subscript(range: Range<Int>) -> ByteView {
         precondition(range.lowerBound >= 0 && range.upperBound <= count, "bytes of a view")
         return unsafe ByteView(base + range.lowerBound, count: range.count)
@@ -76,7 +84,44 @@
         return count - other.count
     }
 
-    static func == (a: ByteView, b: ByteView) -> Bool { a.count == b.count && a.compare(b) == 0 }
+    @inline(__always)
+    static func == (a: ByteView, b: ByteView) -> Bool {
+        guard a.count == b.count else { return false }
+        var offset: Int = 0
+        while offset < a.count &- 8 {
+            guard unsafe a.uncheckedWord(at: offset) == b.uncheckedWord(at: offset) else {
+                return false
+            }
+            offset &+= 8
+        }
+        return a.tail == b.tail
+    }
+
+    /// The eight bytes at an offset, which must all lie in the view.
+    @unsafe @inline(__always)
+    func uncheckedWord(at offset: Int) -> UInt64 {
+        assert(offset >= 0 && offset <= count - 8, "a word at \(offset) of \(count) bytes")
+        WorkMeter.note(bytes: 8)
+        return unsafe base.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+    }
+
+    /// The last eight bytes, for hashing and equality. A shorter view gives all of its bytes, some of them repeatedly.
+    @inline(__always)
+    var tail: UInt64 {
+        if count >= 8 { return unsafe uncheckedWord(at: count &- 8) }
+        WorkMeter.note(bytes: count)
+        if count >= 4 {
+            let first: UInt32 = unsafe base.loadUnaligned(as: UInt32.self)
+            let last: UInt32 = unsafe base.loadUnaligned(
+                fromByteOffset: count &- 4, as: UInt32.self)
+            return UInt64(first) << 32 | UInt64(last)
+        }
+        guard count > 0 else { return 0 }
+        let first: UInt8 = unsafe base.load(as: UInt8.self)
+        let middle: UInt8 = unsafe base.load(fromByteOffset: count >> 1, as: UInt8.self)
+        let last: UInt8 = unsafe base.load(fromByteOffset: count &- 1, as: UInt8.self)
+        return UInt64(first) << 16 | UInt64(middle) << 8 | UInt64(last)
+    }
 
     /// Where `other` begins from `start` on; `start` may be the count.
     /// - Complexity: O(*n*), whatever the bytes are: somebody may have chosen them with care.

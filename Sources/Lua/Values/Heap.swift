@@ -104,10 +104,15 @@ struct Heap: ~Copyable {
                 chains[home] = texts[Int(chains[home]) - 1].next
             }
         }
-        texts.reset { [arena] in unsafe arena.free($0.base) }
+        if arena.hasOverflowed {
+            texts.reset { [arena] in unsafe arena.free($0.base) }
+            closures.reset { [arena] in unsafe arena.free($0.cells) }
+        } else {
+            texts.reset()
+            closures.reset()
+        }
         tables.reset { $0.free() }
-        closures.reset { [arena] in unsafe arena.free($0.cells) }
-        cells.reset { _ in }
+        cells.reset()
         coroutines.reset { Self.free($0) }
         if chains.count > 4096 { rebuildChains(1024) }
         arena.reset()
@@ -170,6 +175,7 @@ struct Heap: ~Copyable {
     }
 
     /// The string with these bytes, which are copied if it is new.
+    @inline(__always)
     mutating func string(_ bytes: ByteView) throws(Fault) -> Value {
         try budget.surcharge(bytes.count / 16)
         return try prepaidString(bytes)
@@ -178,7 +184,9 @@ struct Heap: ~Copyable {
     /// The same for a caller that has charged at least one step for 16 bytes.
     mutating func prepaidString(_ bytes: ByteView) throws(Fault) -> Value {
         let hash: UInt32 = Self.hash(bytes, seed: seed)
-        var link = chains[Int(hash) & (chains.count - 1)]
+        let home: Int = Int(hash) & (chains.count &- 1)
+        let head: UInt32 = chains[home]
+        var link: UInt32 = head
         while link != 0 {
             let text = texts[Int(link) - 1]
             if text.hash == hash, unsafe ByteView(text.base, count: text.count) == bytes {
@@ -189,8 +197,13 @@ struct Heap: ~Copyable {
         try charge(bytes.count + Self.textOverhead)
         let base = unsafe arena.allocate(byteCount: bytes.count)
         unsafe base.copyMemory(from: bytes.base, byteCount: bytes.count)
-        let index = texts.insert(unsafe Text(base: base, count: bytes.count, hash: hash, next: 0))
-        if texts.count > chains.count { rebuildChains(chains.count * 4) } else { chain(index) }
+        let index = texts.insert(
+            unsafe Text(base: base, count: bytes.count, hash: hash, next: head))
+        if texts.count > chains.count {
+            rebuildChains(chains.count * 4)
+        } else {
+            chains[home] = UInt32(index &+ 1)
+        }
         return .string(index)
     }
 
@@ -211,14 +224,18 @@ struct Heap: ~Copyable {
     /// Keyed, so that nobody can make strings that all have one.
     @inline(__always)
     private static func hash(_ bytes: ByteView, seed: UInt64) -> UInt32 {
-        var state = seed ^ UInt64(bytes.count)
-        var offset = 0
-        while offset < bytes.count {
-            let (high, low) = (bytes.word(at: offset) ^ state)
-                .multipliedFullWidth(by: 0xA076_1D64_78BD_642F)
+        var state: UInt64 = seed ^ UInt64(truncatingIfNeeded: bytes.count)
+        func mix(_ word: UInt64) {
+            let (high, low): (UInt64, UInt64) = (word ^ state).multipliedFullWidth(
+                by: 0xA076_1D64_78BD_642F)
             state = high ^ low ^ seed
-            offset += 8
         }
+        var offset: Int = 0
+        while offset < bytes.count &- 8 {
+            mix(unsafe bytes.uncheckedWord(at: offset))
+            offset &+= 8
+        }
+        mix(bytes.tail)
         return UInt32(truncatingIfNeeded: state ^ state >> 32)
     }
 

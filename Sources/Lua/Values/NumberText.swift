@@ -149,14 +149,25 @@ enum NumberText {
 
     /// Appends the digits of an integer.
     static func append(_ integer: Int, to output: inout Block<UInt8>) {
-        if integer < 0 { output.append(ASCII.minus) }
-        var rest = integer.magnitude
-        var divisor: UInt = 1
-        while rest / divisor >= 10 { divisor *= 10 }
-        while divisor > 0 {
-            output.append(ASCII.zero + UInt8(truncatingIfNeeded: rest / divisor))
-            rest %= divisor
-            divisor /= 10
+        withDigits(of: Int64(integer)) { output.append($0) }
+    }
+
+    /// Calls `body` with the decimal text of an integer.
+    @inline(__always)
+    static func withDigits(of number: Int64, _ body: (ByteView) -> Void) {
+        var text: (UInt64, UInt64, UInt64) = (0, 0, 0)
+        unsafe withUnsafeMutableBytes(of: &text) { text in
+            var (start, rest): (Int, UInt64) = (text.count, number.magnitude)
+            repeat {
+                start &-= 1
+                unsafe text[start] = UInt8(ascii: "0") + UInt8(rest % 10)
+                rest /= 10
+            } while rest > 0
+            if number < 0 {
+                start &-= 1
+                unsafe text[start] = ASCII.minus
+            }
+            body(unsafe ByteView(UnsafeRawBufferPointer(rebasing: text[start...])))
         }
     }
 

@@ -65,6 +65,11 @@ struct Store<Object: BitwiseCopyable>: ~Copyable {
     /// Frees all that came after ``pin()``.
     mutating func reset(_ free: (Object) -> Void) {
         for index in pinned..<objects.count where marks[index] != .free { free(objects[index]) }
+        reset()
+    }
+
+    /// The same for objects that own no memory.
+    mutating func reset() {
         objects.truncate(to: pinned)
         marks.truncate(to: pinned)
         vacant.truncate(to: 0)
