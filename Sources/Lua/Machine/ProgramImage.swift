@@ -2,7 +2,7 @@
 
 /// The functions and constants of a program as plain values, so that loading them needs no reference counting.
 struct ProgramImage: ~Copyable {
-    fileprivate enum Literal: BitwiseCopyable {
+    enum Literal: BitwiseCopyable {
         /// A constant that is not a string.
         case value(Value)
         /// The first use of a short string, with its position in `text`.
@@ -13,7 +13,7 @@ struct ProgramImage: ~Copyable {
         case long
     }
 
-    fileprivate struct Function: BitwiseCopyable {
+    struct Function: BitwiseCopyable {
         let start: Cursor
         let constantCount: Int
         let parameterCount: Int
