@@ -61,7 +61,7 @@ struct ScriptCache {
     mutating func use(named name: String) -> LuaScript? {
         guard let index = scriptOfName.index(forKey: name) else { return nil }
         uses += 1
-        return scriptOfName.values[index].use(as: uses, updating: &digest)
+        return scriptOfName.values[index].use(as: uses, updating: &digest)  // unordered: one lookup
     }
 
     /// The cached script with that text, if there is one, which was used now.
