@@ -21,15 +21,19 @@ struct ProgramImage: ~Copyable {
         let isVariadic: Bool
     }
 
-    fileprivate var functions: Block<Function> = Block()
+    fileprivate var functions: Block<Function>
     /// The constants of all functions, in order.
-    fileprivate var literals: Block<Literal> = Block()
-    fileprivate var text: Block<UInt8> = Block()
+    fileprivate var literals: Block<Literal>
+    fileprivate var text: Block<UInt8>
 
     private static var longestShortString: Int { 64 }
 
     /// - Parameter starts: The first instruction of each function.
     init(_ codes: [FunctionCode], starts: [Cursor]) {
+        // A script can load millions of tiny programs, and is not charged for spare capacity.
+        functions = Block(capacity: max(1, codes.count))
+        literals = Block(capacity: max(1, codes.reduce(0) { $0 + $1.constants.count }))
+        text = Block(capacity: 1)
         var known: [[UInt8]: Literal] = [:]
         for (function, code) in codes.enumerated() {
             functions.append(

@@ -5,7 +5,8 @@ import Testing
 @testable import Raft
 
 @Suite struct `A follower commits what it and the leader have synced` {
-    private let (writer, other) = (LoneCore.voters[1], LoneCore.voters[2])
+    private let writer = LoneCore.voters[1]
+    private let other = LoneCore.voters[2]
 
     /// A leader that has committed entry 1, has synced entry 2, and was asked to announce that.
     private func leader(_ prepare: (inout RaftCore) -> Void = { _ in }) -> LoneCore {
