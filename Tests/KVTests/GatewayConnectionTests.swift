@@ -130,7 +130,9 @@ import Testing
 
     @Test func `a client that ends its input still gets its answers`() {
         let client = harness.connect()
-        client.ask("GET k", "SET k v", "GET k")
+        client.ask("GET k")
+        harness.turn()
+        client.ask("SET k v", "GET k")
         client.send("SET half")
         client.endInput()
         harness.turn()

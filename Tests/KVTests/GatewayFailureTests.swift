@@ -80,7 +80,9 @@ import Testing
 
     @Test func `a failed read lets the write behind it begin`() {
         let client = harness.connect()
-        client.ask("GET k", "SET k v")
+        client.ask("GET k")
+        harness.turn()
+        client.ask("SET k v")
         harness.turn()
         harness.fail(ReadError.unavailable)
         harness.run()

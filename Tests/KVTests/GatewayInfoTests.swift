@@ -112,6 +112,7 @@ import Testing
             "|# Raft|raft_id:2|raft_role:follower|raft_term:7|raft_leader_id:3"
             + "|raft_commit_index:11|raft_applied_index:10|raft_last_index:12"
             + "|raft_snapshot_index:0|raft_snapshot_in_progress:0|raft_log_bytes:4096|raft_disk_silent_ms:2000|raft_disk_full:0"
+            + "|raft_leases:0|raft_holds_lease:0"
             + "|raft_voters:1,2,3|raft_learners:|raft_cluster_id:00000000000000010000000000000002|raft_cluster_time:0"
             + "|raft_wall_clock_offset_ms:-3|raft_clock_alarm:none"
             + "|raft_machine_version:2|raft_machine_versions:1-3|raft_halted:0"

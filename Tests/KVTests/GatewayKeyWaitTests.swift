@@ -103,7 +103,7 @@ import Testing
         #expect(client.call("RPUSH q a b c") == ":3")
         #expect(
             clients.map(\.answer) == ["*2|$1|q|$1|a", "*2|$1|q|$1|b", "*2|$1|q|$1|c", ""])
-        #expect(harness.statistics.writeRounds == before + 2)
+        #expect(harness.statistics.writeRounds == before + 1)
         #expect(client.call("RPUSH q d") == ":1")
         #expect(clients[3].answer == "*2|$1|q|$1|d")
     }

@@ -69,7 +69,9 @@ import Testing
 
     @Test func `a write behind unanswered reads waits until they are answered`() {
         let client = harness.connect()
-        client.ask("GET k", "SET k 1", "GET k")
+        client.ask("GET k")
+        harness.turn()
+        client.ask("SET k 1", "GET k")
         harness.turn()
         #expect(harness.writes.isEmpty)
         harness.confirm()
@@ -79,6 +81,15 @@ import Testing
         harness.commit()
         harness.turn()
         #expect(client.answer == "+OK|$1|1")
+    }
+
+    @Test func `reads that arrive with a write precede it in the log`() {
+        let client = harness.connect()
+        client.ask("GET k", "EXISTS k", "SET k 1", "GET k")
+        harness.turn()
+        #expect(harness.writes.map(\.batch.count) == [4] && harness.reads.isEmpty)
+        harness.run()
+        #expect(client.answer == "$-1|:0|+OK|$1|1")
     }
 
     @Test func `a read after the writes have finished needs no log`() {

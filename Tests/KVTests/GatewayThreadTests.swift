@@ -109,7 +109,9 @@ import Testing
         let (harness, _) = try harness { $0.maximumUnreadBytes = 1000 }
         let client = harness.connect()
         // The writes wait for the read.
-        client.send("GET k\r\n" + String(repeating: "INCR n\r\n", count: 1000))
+        client.ask("GET k")
+        harness.turn()
+        client.send(String(repeating: "INCR n\r\n", count: 1000))
         harness.turn()
         #expect(harness.writes.isEmpty && harness.statistics.commandsProcessed < 400)
         #expect(client.interest?.reads == false)

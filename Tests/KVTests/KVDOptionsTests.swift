@@ -41,13 +41,13 @@ import Testing
     }
 
     @Test func `a member that runs takes over what it can, and names the rest`() throws {
-        let old = try options(minimal + ["--leases"])
+        let old = try options(minimal + ["--leases", "--io-threads", "7"])
         let new = try options(minimal + ["--max-memory", "1gi", "--log-level", "debug"])
         let change = SettingsChange(from: old, to: new)
-        #expect(change.options.maximumMemory == 1 << 30 && change.options.usesLeases)
+        #expect(change.options.maximumMemory == 1 << 30 && !change.options.usesLeases)
         #expect(
             change.record.description
-                == "reloaded settings changed=max-memory,log-level needs_restart=leases"
+                == "reloaded settings changed=max-memory,leases,log-level needs_restart=io-threads"
         )
         try withFile("secret") { file in
             let guarded = try options(minimal + ["--password-file", file])
