@@ -46,8 +46,8 @@ struct ScriptTimes {
         let time: Int = min((steps + compileSteps) / ScriptRun.stepsOfMicrosecond, Self.longest)
         if let index = times.index(forKey: current) {
             firstRun = firstRun.map { $0 - $0 / 128 }
-            let earlier: Int = times.values[index]
-            return times.values[index] = max(time, earlier - earlier / 128)
+            let earlier: Int = times.values[index]  // unordered: one value
+            return times.values[index] = max(time, earlier - earlier / 128)  // unordered: one value
         }
         if times.count == Self.capacity { times.removeAll(keepingCapacity: true) }
         times[current] = time
