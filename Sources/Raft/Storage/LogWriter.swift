@@ -276,8 +276,10 @@ package struct LogWriter: Sendable {
                     try? SnapshotStore.removeAll(before: newest, in: fileSystem)
                 }
             }
+            // The next start may succeed, so the operator must not be told to replace the member.
+            if error.code == .noSpace || error.code == .inputOutput { throw error }
             // What the log lacks would have stood in the snapshot.
-            throw error.code == .noSpace ? error : damage.first?.error ?? error
+            throw damage.first?.error ?? error
         }
         // A group that was founded with a backup has no log of what stood in it.
         let isStateLost = saved == nil && founding.origin.last != .zero

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
+import RaftSimulation
 import Testing
 
 @testable import KVSimulation
@@ -23,5 +24,9 @@ import Testing
 
     @Test(.long) func `a node that joins during an upgrade is upgraded too`() {
         #expect(ShardedRun.main(["replay", "720955670", "--profile", "commands"]) == 0)
+    }
+
+    @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
+        #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }
 }
