@@ -131,6 +131,6 @@ package struct CommandSearch: Equatable, Sendable {
         if let name, command.id.name.prefix(while: { $0 != "|" }) != name { return false }
         guard let key else { return true }
         return ["flushall", "flushdb", "swapdb"].contains(command.id.name)
-            || CommandKeys(of: command).names.contains(key)
+            || CommandKeys(of: command).names.contains { !$0.isWhole && $0.name == key }
     }
 }

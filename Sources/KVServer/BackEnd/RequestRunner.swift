@@ -186,7 +186,9 @@ final class RequestRunner {
             let byteCount = keys.reduce(0) { $0 + $1.count }
             reads.add(for: ticket, consistency, byteCount: byteCount) { store in
                 guard store.serves(ticket.route) else { return ticket.redirect() }
-                if let reason = ticket.obstacle(in: store, { CommandKeys(names: keys) }) {
+                if let reason = ticket.obstacle(
+                    in: store, { CommandKeys(names: keys, in: database) })
+                {
                     return ticket.turnAway(reason)
                 }
                 let revisions = keys.map { key in

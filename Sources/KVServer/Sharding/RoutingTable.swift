@@ -25,6 +25,8 @@ package final class RoutingTable: Sendable {
     let cluster: ClusterID?
     /// True once the directory has ``StoreFeature/selfHealing``.
     package let supportsHealing: Bool
+    /// True once the directory has ``StoreFeature/shardedDatabases``.
+    package let supportsDatabases: Bool
     /// False until the node's directory has caught up after its start. The map may then be of any age.
     let isCurrent: Bool
     /// True while the cluster follows another one, whose log then decides the slots.
@@ -37,13 +39,15 @@ package final class RoutingTable: Sendable {
     /// - Parameter reports: From the replicas on this node, the directory's included.
     init(
         node: MemberID, map: ClusterMap, places: [MemberPlace], reports: [GroupReport],
-        supportsHealing: Bool = false, isCurrent: Bool = true, isStandby: Bool = false
+        supportsHealing: Bool = false, supportsDatabases: Bool = false, isCurrent: Bool = true,
+        isStandby: Bool = false
     ) {
         (self.supportsHealing, self.isCurrent, self.isStandby) = (
             supportsHealing, isCurrent, isStandby
         )
         ledGroups = reports.filter { $0.leader != nil }.map(\.group)
         self.node = node
+        self.supportsDatabases = supportsDatabases
         self.map = map
         self.places = places
         cluster = reports.first?.status?.cluster
@@ -58,7 +62,7 @@ package final class RoutingTable: Sendable {
                 digest: digest(.directory))
         ]
         let offline: Set<MemberID> = Set(map.nodes.filter { $0.isOffline == true }.map(\.id))
-        for group in map.groups where group.leader != nil || owning.contains(group.id) {
+        for group in map.groups where group.leader != nil || map.owners.includes(group.id) {
             let own: GroupReport? = reports.first { $0.group == group.id && $0.isServing }
             var nodes: [MemberID] = group.replicas.filter {
                 group.leader != nil && $0.state == .created

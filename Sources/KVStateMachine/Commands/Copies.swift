@@ -66,9 +66,7 @@ private struct CopyOptions {
             if call.take("REPLACE") {
                 replaces = true
             } else if call.take("DB"), !call.isEmpty {
-                let target: UInt8 = try call.target()
-                // A sharded cluster has only database 0, for which the workspace stands.
-                if database != Databases.workspace { database = target }
+                database = try call.target()
             } else {
                 throw .syntax
             }
@@ -129,13 +127,5 @@ private struct KeyCopy {
     func replace(_ key: Key, in keyspace: inout Keyspace) {
         keyspace.remove(key)
         keyspace.adopt(entry, as: key, deadline: deadline)
-    }
-}
-
-extension SlotUse.Rule {
-    fileprivate static let copy: SlotUse.Rule = .checked { arguments, _ in
-        let options = zip(arguments, arguments.dropFirst()).dropFirst(2)
-        return options.contains { $0.matches("DB") && IntegerText.parse($1) != 0 }
-            ? .onlyDatabase0 : nil
     }
 }

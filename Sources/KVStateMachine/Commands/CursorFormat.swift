@@ -40,7 +40,7 @@ struct CursorFormats {
             keyspace.semantics.has(.shortCursors)
             || !call.isLogged && Semantics(keyspace.clock.reportedVersion).has(.shortCursors)
         // A group can be upgraded before the nodes that route by its cursors. So those nodes choose the format.
-        let isRouted: Bool = keyspace.sharding != nil && call.turn == 0
+        let isRouted: Bool = keyspace.sharding != nil && keyspace.number == 0 && call.turn == 0
         reply = isActive && !isRouted ? .short : request
     }
 }

@@ -21,7 +21,7 @@ enum DatabaseCommands: CommandFamily {
         .recordingOwnChanges(from: .release4Replies)
         .notifying("move_from", laterKeys: "move_to", onRemoval: .event)
         .loading(.metadata)
-        .routed(.otherDatabases),
+        .routed(.move),
         .storeWrite(
             32, "swapdb", 3, [.fast, .dangerous], .server, since: "4.0.0",
             "Swap the keys of two databases", syntax: "database database", keys: .none,
@@ -34,9 +34,12 @@ enum DatabaseCommands: CommandFamily {
             let (one, other) = try call.swapped()
             store.databases.swap(one, other)
             return .ok
-        }.routed(.otherDatabases),
+        }.routed(.swap),
         flush(27, "flushall", "Delete every key") { store, _ in
-            for number in store.databases.visible { flush(number, of: &store) }
+            // A sharded cluster flushes each of the other databases by itself.
+            for number in store.isSharded ? 0..<1 : store.databases.visible {
+                flush(number, of: &store)
+            }
         }.routed(.flushes).withTips(.toAllShards, .allSucceed),
         flush(28, "flushdb", "Delete every key of the database") { store, database in
             flush(database, of: &store)
@@ -113,7 +116,7 @@ extension CommandCall {
         )
     }
 
-    /// Takes the number of a database.
+    /// Takes the number of a database, and returns the position of its keys, which may be copies in a ``Workspace``.
     private mutating func database(orElse text: String) throws(KVError) -> UInt8 {
         guard let number = IntegerText.parse(next()), Int32(exactly: number) != nil else {
             throw KVError("ERR " + text)
@@ -121,6 +124,6 @@ extension CommandCall {
         guard let database = UInt8(exactly: number), database < KVStore.databaseCount else {
             throw .noDatabase
         }
-        return database
+        return command.database < Databases.workspace ? database : Databases.workspace + database
     }
 }

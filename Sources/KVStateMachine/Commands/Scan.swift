@@ -141,7 +141,7 @@ extension ScanOptions {
     private func visitKeys(
         of keyspace: borrowing Keyspace, _ formats: CursorFormats, _ body: (Entry) -> Bool
     ) -> UInt64 {
-        if keyspace.sharding != nil {
+        if keyspace.sharding != nil, keyspace.number == 0 {
             return SlotCursor(cursor, formats.request)?.visitKeys(of: keyspace, formats.reply, body)
                 ?? 0
         }

@@ -54,11 +54,11 @@ extension EvictionCommands {
             else { continue }
             // The copy of a frozen key would come back.
             if let sharding = databases.first.sharding,
-                database != 0 || !sharding.slots.serves(key.bytes.slot)
+                !sharding.slots.serves(key.bytes.slot(in: database))
             {
                 continue
             }
-            if databases.first.isLocked(key.bytes) { continue }
+            if databases.read(database, { $0.isLocked(key.bytes) }) { continue }
             databases.change(database) { keyspace in
                 // A later command of the same entry can remove the TTL without changing the revision.
                 guard let position = keyspace.find(key),

@@ -21,7 +21,7 @@ struct ChangeRecorder {
     private let news: News
     /// The keys that the current command has written.
     private var written: [Location: OldState] = [:]
-    private var isTracking: Bool = false
+    private(set) var isTracking: Bool = false
 
     init(_ news: News) { self.news = news }
 

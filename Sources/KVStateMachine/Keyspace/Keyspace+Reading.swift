@@ -90,7 +90,9 @@ extension Keyspace {
 
     /// True while a transaction across groups holds the key.
     @inline(__always)
-    func isLocked(_ key: ByteView) -> Bool { sharding?.transactions.locks.contains(key) ?? false }
+    func isLocked(_ key: ByteView) -> Bool {
+        sharding?.transactions.locks.contains(key, in: number) ?? false
+    }
 
     /// When the next key or field expires; now, if one is due.
     var nextDeadline: ClusterTime? {

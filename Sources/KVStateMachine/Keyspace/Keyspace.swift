@@ -15,7 +15,7 @@ package struct Keyspace: ~Copyable {
     private(set) var swappedAt: LogIndex = .zero
     /// How many keys and fields have expired since this process created the store. It is not part of the state.
     private(set) var expired: (keys: Int, fields: Int) = (0, 0)
-    /// Set for database 0 of a sharded store.
+    /// Set for the databases of a sharded store.
     private(set) var sharding: ShardState?
     /// What a write has left to do in slices. The store takes it when the write returns.
     var unfinished: (any LongWork)? { didSet { hasUnfinished = unfinished != nil } }
@@ -54,6 +54,7 @@ package struct Keyspace: ~Copyable {
         news = isVisible ? first.news : News()
         hook = isVisible ? first.hook : WriteHook(news, allocator)
         shards = first.makeShards()
+        sharding = isVisible ? first.sharding : nil
     }
 
     /// Empty shards that can take the place of these.
@@ -118,7 +119,8 @@ package struct Keyspace: ~Copyable {
                 preconditionFailure("an entry of shard \(due.shard)'s heap is not in its table")
             }
             if isLocked(key.bytes) {
-                sharding?.transactions.locks.suspendExpiry(of: key.bytes.bytes, at: due.deadline)
+                sharding?.transactions.locks.suspendExpiry(
+                    of: DatabaseKey(key.bytes.bytes, in: number), at: due.deadline)
                 restoreDeadline(of: key, to: nil)
             } else {
                 purge(key, at: position)
@@ -322,11 +324,11 @@ package struct Keyspace: ~Copyable {
 
     // MARK: Slots
 
-    /// - Returns: An empty index, to which the caller adds the existing keys.
-    @discardableResult
-    mutating func startSharding(_ state: ShardState) -> SlotIndex {
+    /// Starts an empty ``SlotIndex``, to which the caller adds the existing keys.
+    /// - Parameter state: nil for staged keys.
+    mutating func startSharding(_ state: ShardState?) {
         sharding = state
-        return shards.startSlotIndex(clock)
+        shards.startSlotIndex(clock)
     }
 
     /// Adds a key whose slot has arrived. It keeps its revision.

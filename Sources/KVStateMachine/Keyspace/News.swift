@@ -209,11 +209,12 @@ package final class News {
     package func takeHasUnchanged() -> Bool { recordsUnchanged.take() == true }
 
     /// Notes a change that a transaction has made to the copy of a key.
-    func note(_ event: KeyResult.Event, of key: ByteView) {
+    func note(_ event: KeyResult.Event, of key: ByteView, in database: UInt8) {
         guard unsafe isWatched else { return }
         (event.value ?? []).withView {
             append(
-                event.kind, key, event.value == nil ? nil : $0, event.deadline ?? .max, in: 0,
+                event.kind, key, event.value == nil ? nil : $0, event.deadline ?? .max,
+                in: database,
                 by: event.cause)
         }
     }

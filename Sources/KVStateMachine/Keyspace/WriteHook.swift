@@ -60,7 +60,7 @@ final class WriteHook {
 
     func remove(_ observer: any WriteObserver) {
         observers.removeAll { $0 === observer }
-        isListening = !observers.isEmpty
+        isListening = !observers.isEmpty || recorder.isTracking
     }
 
     // MARK: Writes

@@ -56,8 +56,8 @@ struct SnapshotTranscoder {
     private var databasesLeft: UInt8?
     /// True while the keys of the current database are left out.
     private var skipsKeys: Bool = false
-    /// The numbers of keys in database 0 and in the others.
-    private var keyCounts: (first: UInt64, others: UInt64) = (0, 0)
+    /// The numbers of keys in the databases, and of those that are moving in.
+    private var keyCounts: (served: UInt64, staged: UInt64) = (0, 0)
 
     private var isSharded: Bool { parts & SnapshotCodec.shardingInFormat != 0 }
 
@@ -145,13 +145,17 @@ struct SnapshotTranscoder {
             let number: UInt8 = if let known { known } else { try reader.read() }
             _ = try reader.skip(8)
             let count: UInt64 = try reader.read()
-            if number == 0 { keyCounts.first = count } else { keyCounts.others &+= count }
-            // The other database of a sharded store holds copies of keys that are moving in.
-            skipsKeys = selection == .outline || isSharded && number != 0
+            guard let position = SnapshotCodec.position(ofNumber: number, isSharded: isSharded)
+            else {
+                throw DecodingFailure("a database, not \(number)", at: reader.position)
+            }
+            let isStaged: Bool = position == Databases.staging
+            if isStaged { keyCounts.staged = count } else { keyCounts.served &+= count }
+            skipsKeys = selection == .outline || isStaged
             section = .keys(count)
             guard !skipsKeys else { return }
             output.write(.selectDatabase)
-            output.write(count: Int(number))
+            output.write(count: Int(position))
             output.write(.databaseSize)
             output.write(number: count)
             output.write(count: 0)  // A hint: the keys with a TTL.
@@ -203,7 +207,7 @@ struct SnapshotTranscoder {
         _ = try reader.skip(8)
         let (slots, map) = try ShardState.readSlotsAndMap(from: &reader)
         return SnapshotOutline(
-            slots: slots, map: map, keyCount: keyCounts.first, stagedKeyCount: keyCounts.others)
+            slots: slots, map: map, keyCount: keyCounts.served, stagedKeyCount: keyCounts.staged)
     }
 
     /// Reads the number of items of an optional section; 0 if the snapshot lacks the section.

@@ -261,7 +261,7 @@ struct ScriptRun: StoreWork {
         surcharge = costs.surcharge(command)
         if surcharge > 0 { machine.lua.charge(surcharge) }
         command.database = database
-        if caller == nil, store.sharding == nil,
+        if caller == nil, store.sharding.map({ ScriptScope(state: $0).covers(command) }) ?? true,
             let call = try CommandCall(command, borrowing: words, at: store.now, store.version)
         {
             defer { extendLifetime(words) }
@@ -273,7 +273,9 @@ struct ScriptRun: StoreWork {
             throw own(KVError("ERR scripts cannot use the indexes of a sharded cluster"))
         }
         if let sharding = store.sharding {
-            do throws(KVError) { try sharding.checkSlot(ofScriptCall: encoded) } catch {
+            do throws(KVError) {
+                try ScriptScope(state: sharding).check(encoded, store.semantics)
+            } catch {
                 throw own(error)
             }
             workspace = sharding.workspace

@@ -161,7 +161,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
 
     /// The data groups that a backup must include: those that own slots or take part in a move.
     package var groupsWithData: [Group] {
-        groups.filter { owners.count(of: $0.id) > 0 || move(involving: $0.id) != nil }
+        groups.filter { owners.includes($0.id) || move(involving: $0.id) != nil }
     }
 
     /// True if the map came with a backup, and still describes the nodes of the cluster that it was taken from.
@@ -170,14 +170,16 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         return cluster != id.high
     }
 
-    /// The number of slots that have yet to move.
+    /// The number of hash slots that have yet to move.
     package var remainingSlotCount: Int {
-        owners.differences(from: goal).reduce(0) { $0 + $1.slots.count }
+        owners.differences(from: goal).reduce(0) {
+            $0 + ($1.slots.database == 0 ? $1.slots.count : 0)
+        }
     }
 
     /// True if the plan has been carried out, except perhaps for the choice of leaders.
     package var isSettled: Bool {
-        initialGroupCount == 0 && moves.isEmpty && remainingSlotCount == 0
+        initialGroupCount == 0 && moves.isEmpty && owners.differences(from: goal).isEmpty
             && groups.allSatisfy { $0.isSettled && !$0.placement.isRetiring }
     }
 }

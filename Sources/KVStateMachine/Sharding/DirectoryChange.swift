@@ -134,8 +134,8 @@ extension ClusterMap {
 
     /// True if a retiring group has handed over all of its slots.
     package func canRemove(_ id: GroupNumber) -> Bool {
-        group(id)?.placement.isRetiring == true && owners.count(of: id) == 0
-            && goal.count(of: id) == 0 && move(involving: id) == nil
+        group(id)?.placement.isRetiring == true && !owners.includes(id) && !goal.includes(id)
+            && move(involving: id) == nil
     }
 
     private mutating func change(_ id: GroupNumber, _ body: (inout Group) -> Bool) -> Bool {
@@ -165,7 +165,9 @@ extension ClusterMap {
             plan.placements.allSatisfy({
                 !$0.nodes.isEmpty && Set($0.nodes).count == $0.nodes.count
             }),
-            plan.goal.runs.allSatisfy({ $0.group == .directory || ids.contains($0.group) })
+            (plan.goal.runs + plan.goal.databaseRuns).allSatisfy({
+                $0.group == .directory || ids.contains($0.group)
+            })
         else { return false }
         groups = plan.placements.map { placement in
             let known: Group? = group(placement.group)
@@ -211,7 +213,7 @@ extension ClusterMap {
             guard move.slots.contains(slots) else { return false }
             owners.assign(slots, to: move.target, epoch: id)
             // The move may have been cancelled too late, and slots never return to the directory.
-            for kept in goal.slots(of: .directory) where kept.overlaps(slots) {
+            for kept in goal.holdings(of: .directory) where kept.overlaps(slots) {
                 goal.assign(kept.clamped(to: slots), to: move.target)
             }
         case .aborted(let slots?):

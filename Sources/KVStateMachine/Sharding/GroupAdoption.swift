@@ -29,7 +29,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         else { throw .syntax }
         state.slots = new
         if replacesDefinitions == true { state.definitionsVersion = 0 }
-        state.transactions.keep(only: new, in: &store.databases.first)
+        state.transactions.keep(only: new, in: &store.databases)
         store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
         let (floor, current): (UInt64, UInt64) = (
@@ -42,10 +42,12 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         var cleanup: Cleanup = Cleanup(
             keepsStagedKeys: old.incoming?.id == new.incoming?.id && old.incoming?.stage == .ready)
         for (slots, source, target) in old.owners.differences(from: new.owners) {
-            if target == .elsewhere {
+            if target != group {
                 state.retries.remove(slots)
                 cleanup.deletions.append(SlotDeletion(slots: slots[...]))
-            } else if source == .elsewhere, old.incoming?.stage == .ready {
+            } else if source != old.group, old.incoming?.stage == .ready,
+                old.incoming?.database ?? 0 == slots.database
+            {
                 // The copy has missed only the last step of a move.
                 cleanup.arrivals.append(SlotAdoption(slots: slots[...]))
             }
@@ -66,8 +68,10 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
             // The source may have released the slots, so `own` has to succeed, with whatever keys are left.
             let isOwned: Bool = old.incoming?.id == move.id && old.incoming?.stage == .owned
             new.incoming = GroupSlots.Incoming(
-                id: move.id, stage: isOwned ? .owned : .ready, chunkCount: -1)
-            for run in old.owners.runs where run.group == old.group && run.epoch == move.id {
+                id: move.id, stage: isOwned ? .owned : .ready, chunkCount: -1,
+                database: old.incoming?.id == move.id ? old.incoming?.database : nil)
+            for run in old.owners.runs + old.owners.databaseRuns
+            where run.group == old.group && run.epoch == move.id {
                 new.owners.assign(run.slots, to: group, epoch: move.id)
             }
         } else if let outgoing = old.outgoing, outgoing.id == move.id,

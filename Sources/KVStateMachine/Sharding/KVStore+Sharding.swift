@@ -79,7 +79,9 @@ extension ShardState {
     /// Takes a command out of its envelope.
     /// - Returns: The reply if the command must not run: it is misrouted, or a retry.
     @inline(__always)
-    func admit(_ command: inout KVCommand, in term: Term, at now: Int64) -> KVReply? {
+    func admit(_ command: inout KVCommand, in term: Term, at now: Int64, _ semantics: Semantics)
+        -> KVReply?
+    {
         self.term = term
         if let envelope = command.envelope {
             guard serves(envelope.route) else {
@@ -99,7 +101,9 @@ extension ShardState {
             }
             running = (envelope.route, envelope.identity, digest)
             if envelope.route.spansSlots { allowScripts(of: command) }
-        } else if command.withCall(at: now, { SlotUse(of: $0) }) != .none {
+        } else if command.withCall(at: now, { SlotUse(of: $0) }) != .none
+            || semantics.lacks(.shardedDatabases) && command.hasOtherDatabase
+        {
             return .error(.notRouted)
         }
         return nil
@@ -149,47 +153,34 @@ extension ShardState {
             at: store.now)
     }
 
-    /// Refuses a command of a script that would leave the slot of the script's keys.
-    func checkSlot(ofScriptCall command: KVCommand) throws(KVError) {
-        if let scriptSlots { return try check(command, within: scriptSlots) }
-        switch command.withCall(at: 0, { SlotUse(of: $0) }) {
-        case .none: break
-        case .slot(let slot): if slot != running?.route.slot { throw .foreignKeyInScript }
-        case .readsAll: if running == nil { throw .foreignKeyInScript }
-        case .flushes: throw .flushInScript
-        case .refused(let error): throw error
-        }
-    }
-
-    private func check(_ command: KVCommand, within declared: Set<UInt16>) throws(KVError) {
-        guard command.id.database == 0 else { throw .onlyDatabase0 }
-        let keys: CommandKeys = CommandKeys(of: command)
-        if let error = keys.refusal { throw error }
-        guard !keys.usesAllKeys else { throw .allKeysInScript }
-        guard keys.slots.allSatisfy(declared.contains) else {
-            throw .undeclaredKey
-        }
-        guard workspace != nil else { return }
-        if keys.hasPatterns { throw .patternAcrossGroups }
-        // The subscribers of a shard channel listen in its own group.
-        if case .firstArgument = command.id.spec.routing, !keys.slots.allSatisfy(slots.serves) {
-            throw .crossSlot
-        }
-    }
-
     /// Makes a restored store sharded, and indexes its keys.
     func resume(in store: inout KVStore) {
-        store.databases.first.startSharding(self)
-        let clock: LogClock = store.clock
+        // See ``SnapshotCodec/shardedDatabase1``.
+        let swappedAt: LogIndex = store.databases.read(Databases.staging) { $0.swappedAt }
+        if swappedAt > .zero {
+            store.databases.change(1) { $0.noteSwap(at: swappedAt) }
+            store.databases.change(Databases.staging) { $0.noteSwap(at: .zero) }
+        }
+        store.databases.startSharding(self)
         for position in store.databases.positions where store.databases.exists(position) {
-            store.databases.change(position) { keyspace in
-                keyspace.withStorage { shards in
-                    let index: SlotIndex = shards.startSlotIndex(clock)
-                    for shard in shards.indices {
-                        shards[shard].table.forEach { index.insert($1.key, at: $0) }
-                    }
+            store.databases.read(position) { keyspace in
+                let index: SlotIndex? = keyspace.shards.slotIndex
+                for shard in keyspace.shards.indices {
+                    keyspace.shards[shard].table.forEach { index?.insert($1.key, at: $0) }
                 }
             }
+        }
+    }
+}
+
+extension KVCommand {
+    /// True if it or one of its commands was sent in a database other than 0.
+    fileprivate var hasOtherDatabase: Bool {
+        withCall(at: 0) { call in
+            while call.command.kind == .transaction, !call.isEmpty {
+                if case .command(let item) = call.item(), item.command.database != 0 { return true }
+            }
+            return call.command.database != 0
         }
     }
 }

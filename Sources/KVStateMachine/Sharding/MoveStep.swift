@@ -112,7 +112,9 @@ private struct MoveSource {
         }
         let handover: Handover = Handover(
             source: state.slots.group, slots: move.slots, time: store.now,
-            revision: store.index.rawValue, logIndex: store.logIndex.rawValue)
+            revision: store.index.rawValue, logIndex: store.logIndex.rawValue,
+            swappedAt: move.slots.database == 0
+                ? nil : store.databases.read(move.slots.database) { $0.swappedAt.rawValue })
         state.slots.outgoing?.stage = .released(handover)
         state.slots.owners.assign(move.slots, to: .elsewhere)
         state.slots.lastRelease = handover.logIndex
@@ -136,11 +138,15 @@ private struct MoveSource {
     }
 }
 
-/// Deletes the keys of released slots. Watchers are not told, because the keys live on in another group.
+/// Deletes the keys of released slots. Watchers of database 0 are not told, because the keys live on in another group.
 struct SlotDeletion: StoreWork {
     var slots: Slice<SlotRange>
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        if slots.base.database != 0 {
+            store.databases.flush(slots.base.database)
+            return .ok
+        }
         while let slot = slots.first {
             guard steps > 0 else { return nil }
             guard let (key, position) = store.databases.first.findLast(in: slot) else {

@@ -47,8 +47,14 @@ struct MoveTarget {
             move.stage == .ready || move.stage == .owned
         else { throw .outdatedStep }
         guard move.stage == .ready else { return FinishedWork(reply: .ok) }
-        guard state.slots.owners.areAll(handover.slots, of: .elsewhere),
-            handover.revision < 1 << 62, handover.time < 1 << 53
+        let database: UInt8 = handover.slots.database
+        // The transaction has already dealt with these keys in the source.
+        guard !state.transactions.locks.locksAll(of: database) else { throw .slotsHaveTransactions }
+        let isForeign: Bool =
+            database == 0
+            ? state.slots.owners.areAll(handover.slots, of: .elsewhere)
+            : !state.slots.serves(handover.slots.lowerBound)
+        guard isForeign, handover.revision < 1 << 62, handover.time < 1 << 53
         else { throw KVError("ERR the handover has invalid slots, or an invalid revision or time") }
         state.slots.incoming?.stage = .owned
         state.slots.owners.assign(handover.slots, to: state.slots.group, epoch: id)
@@ -66,7 +72,13 @@ struct MoveTarget {
             state.transactions.record(UInt64(id))
         }
         state.incomingRetries = []
-        store.news.noteArrival(from: handover.source, releasedAt: handover.logIndex)
+        if database == 0 {
+            store.news.noteArrival(from: handover.source, releasedAt: handover.logIndex)
+        } else {
+            store.databases.change(database) {
+                $0.noteSwap(at: LogIndex(min(handover.revision, handover.swappedAt ?? 0)))
+            }
+        }
         return SlotAdoption(slots: handover.slots[...])
     }
 
@@ -120,16 +132,21 @@ struct MoveTarget {
             while let (at, hash) = shards.find(in: slot, at: position) {
                 shards[hash].remove(at: at, hash)
             }
+        case .database: state.slots.incoming?.database = try record.read(UInt8.self)
         case .retries: state.incomingRetries = try record.read(count: record.remaining)
         }
     }
 }
 
-/// Moves the staged keys into database 0. Each keeps its revision and its expiry time.
+/// Moves the staged keys into their database. Each keeps its revision and its expiry time.
 struct SlotAdoption: StoreWork {
     var slots: Slice<SlotRange>
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        if slots.base.database != 0 {
+            store.databases.adoptStagedKeys(as: slots.base.database)
+            return .ok
+        }
         while let slot = slots.first {
             guard steps > 0 else { return nil }
             let taken: (entry: Entry, deadline: Int64?)? = store.databases.change(Databases.staging)

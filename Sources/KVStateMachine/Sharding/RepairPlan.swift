@@ -94,7 +94,7 @@ package struct RepairPlan: Codable, Equatable, Sendable {
                 ClusterMap.Placement(group: number, nodes: [nodes[0]]), isRestored: false)
             (new.placement.nodes, new.placement.isRetiring) = (nodes, lost.placement.isRetiring)
             let adoption: GroupAdoption = GroupAdoption(
-                group: number, slots: map.owners.slots(of: number), epoch: map.lastMove,
+                group: number, slots: map.owners.holdings(of: number), epoch: map.lastMove,
                 generation: count, era: era, replacesDefinitions: replacesDefinitions,
                 move: map.move(involving: number))
             new.repair = GroupRepair(source: part.source, adoption: adoption)
@@ -106,7 +106,7 @@ package struct RepairPlan: Codable, Equatable, Sendable {
     private func reassign(
         _ owners: inout SlotOwners, to numbers: ClosedRange<GroupNumber>, epoch: UInt32
     ) {
-        for owned in owners.slots(of: group) {
+        for owned in owners.holdings(of: group) {
             owners.assign(owned, to: numbers.lowerBound, epoch: epoch)
             for (number, part) in zip(numbers, parts).dropFirst() {
                 for slots in part.slots where slots.overlaps(owned) {

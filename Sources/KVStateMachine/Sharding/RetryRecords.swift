@@ -195,7 +195,7 @@ struct RetryRecords {
     }
 
     private static func regions(of slots: SlotRange) -> UInt64 {
-        UInt64.max << (slots.lowerBound / 256) & UInt64.max
+        UInt64.max << min(63, slots.lowerBound / 256) & UInt64.max
             >> (63 - min(63, slots.upperBound / 256))
     }
 

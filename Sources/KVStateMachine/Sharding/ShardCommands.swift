@@ -89,7 +89,7 @@ extension KVError {
     package static let slotsHaveTransactions: KVError = KVError(
         "ERR the slots have open transactions")
     package static let otherDatabasesInUse: KVError = KVError(
-        "ERR databases 1 to 15 hold keys, and a sharded cluster has only database 0: move or delete those keys first"
+        "ERR databases 1 to 15 hold keys, and sharding them needs machine version 16: upgrade all members first"
     )
 }
 
@@ -101,21 +101,24 @@ extension ShardCommands {
             throw .syntax
         }
         if case .enable(let groups, let replicas, let cluster) = change, store.sharding == nil {
-            guard store.keyspace.allSatisfy({ $0.database == 0 }) else {
+            let keepsDatabases: Bool = store.semantics.has(.shardedDatabases)
+            guard keepsDatabases || store.keyspace.allSatisfy({ $0.database == 0 }) else {
                 throw .otherDatabasesInUse
             }
             guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }
             // They may still hold keys that are due.
-            for number in store.databases.visible.dropFirst() { store.databases.flush(number) }
+            for number in store.databases.visible.dropFirst() where !keepsDatabases {
+                store.databases.flush(number)
+            }
             let state = ShardState(GroupSlots(group: .directory, owners: SlotOwners(.directory)))
             state.map = ClusterMap(replicaCount: replicas, initialGroupCount: groups)
             state.map?.cluster = cluster
             state.awaitsCachedOutputs = true
             state.mapChanges = 1
-            let index: SlotIndex = store.databases.first.startSharding(state)
+            store.databases.startSharding(state)
             // Now, because the command may finish before the store looks at its sharding state.
             state.noteDefinitions(of: store)
-            return SlotIndexing(index: index)
+            return SlotIndexing()
         }
         if case .startMove = change, store.now < store.sharding?.map?.pausedUntil ?? 0 {
             throw .outdatedStep
@@ -135,31 +138,29 @@ extension ShardCommands {
     }
 }
 
-/// Adds the existing keys to a new ``SlotIndex``.
+/// Adds the existing keys to the new ``SlotIndex`` of each database.
 private struct SlotIndexing: StoreWork {
-    let index: SlotIndex
+    var database: UInt8 = 0
     var next: KeyPlace = KeyPlace(rawValue: 0)
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        for shard in next.shard..<Shards.count {
+        while store.databases.visible.contains(database) {
             var (last, rest): (KeyPlace?, KeyPlace?) = (nil, nil)
-            store.databases.first.shards[shard].visit(
-                from: max(next, KeyPlace(firstOfShard: shard))
-            ) {
-                place, entry in
-                if steps <= 0, place != last {
-                    rest = place
-                    return false
+            store.databases.read(database) { keyspace in
+                let index: SlotIndex? = keyspace.shards.slotIndex
+                keyspace.visitEntries(from: next) { place, entry in
+                    if steps <= 0, place != last {
+                        rest = place
+                        return false
+                    }
+                    index?.insert(entry.key, at: place)
+                    (last, steps) = (place, steps - 1)
+                    return true
                 }
-                index.insert(entry.key, at: place)
-                last = place
-                steps -= 1
-                return true
             }
-            if let rest {
-                next = rest
-                return nil
-            }
+            next = rest ?? KeyPlace(rawValue: 0)
+            guard rest == nil else { return nil }
+            database += 1
         }
         return .ok
     }

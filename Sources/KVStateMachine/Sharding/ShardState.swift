@@ -27,6 +27,8 @@ package struct GroupSlots: Codable, Equatable, Sendable {
         package let id: UInt32
         package var stage: Stage = .receiving
         var chunkCount: Int = 0
+        /// The database whose keys are staged; nil for database 0.
+        var database: UInt8?
 
         /// True while the group holds keys that it does not serve.
         package var isOpen: Bool { stage == .receiving || stage == .ready }
@@ -55,7 +57,7 @@ package struct GroupSlots: Codable, Equatable, Sendable {
 
     package func serves(_ route: SlotRoute) -> Bool {
         guard route.slot != SlotRoute.wholeGroup else {
-            return frozen == nil && owners.digest(of: group) == route.epoch
+            return frozen?.database != 0 && owners.digest(of: group) == route.epoch
         }
         let run: SlotOwners.Run = owners[route.slot]
         return run.group == group && run.epoch == route.epoch
@@ -85,11 +87,15 @@ package struct Handover: Codable, Equatable, Sendable {
     let revision: UInt64
     /// The entry of the source's log that released the slots.
     package internal(set) var logIndex: UInt64
+    /// ``Keyspace/swappedAt`` of a database that moves; nil for hash slots.
+    var swappedAt: UInt64?
 }
 
 /// Everything that a store has in addition once it is part of a sharded cluster.
 final class ShardState {
-    var slots: GroupSlots { didSet { slotChanges += 1 } }
+    var slots: GroupSlots {
+        didSet { (slotChanges, frozenDatabase) = (slotChanges + 1, slots.frozen?.database ?? 0) }
+    }
     /// Only the directory has one.
     var map: ClusterMap?
     var retries: RetryRecords = RetryRecords()
@@ -116,6 +122,8 @@ final class ShardState {
     /// The term of the newest entry with a command.
     var term: Term = .zero
     var slotChanges: Int = 0
+    /// The database that a move has frozen, and in which nothing expires; 0 for none.
+    private(set) var frozenDatabase: UInt8 = 0
     var mapChanges: Int = 0
     /// True from the command that enables sharding to the end of its entry.
     var awaitsCachedOutputs: Bool = false
@@ -166,6 +174,7 @@ final class ShardState {
         partialRecord = try reader.readCounted()
         incomingRetries = try reader.readCounted()
         history = try reader.read()
+        frozenDatabase = slots.frozen?.database ?? 0
         if slots.hasTransactions.take() == true { try transactions.restore(from: &reader) }
     }
 

@@ -41,7 +41,9 @@ package struct SlotCoverage {
         }
         guard let expected = expectedOwners(for: own, during: move) else { return false }
         return expected.slots(of: own.group) == own.owners.slots(of: own.group)
-            && expected.digest(of: own.group) == own.owners.digest(of: own.group)
+            && (0..<UInt8(KVStore.databaseCount)).allSatisfy {
+                expected.digest(of: own.group, in: $0) == own.owners.digest(of: own.group, in: $0)
+            }
     }
 
     /// The map's owners, advanced by the steps of a move that the directory has not heard of.

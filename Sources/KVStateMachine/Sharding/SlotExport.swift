@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftSlots
 
 /// Copies the keys of some slots out of a store that keeps changing, in passes. It is not part of the state.
 ///
@@ -18,9 +19,11 @@ package final class SlotExport {
         case retries = 3
         /// See ``CollectionCopy/writeEdit(byteCount:to:)``.
         case edit = 4
+        /// The number of the database that moves, in 1 byte. It is the first record, and absent for database 0.
+        case database = 5
     }
 
-    private struct Location: Hashable, Comparable {
+    struct Location: Hashable, Comparable {
         let slot: UInt16
         let position: UInt64
 
@@ -41,6 +44,11 @@ package final class SlotExport {
     /// The bytes that the current or the last pass has produced.
     package private(set) var passBytes: Int = 0
     private let slots: SlotRange
+    /// Set for a whole database, which is too large to be compared in every pass.
+    private let changes: ChangedKeys?
+    /// The changed keys that this pass has yet to send; nil if it looks at all keys.
+    private var changed: ArraySlice<Location>?
+    private let hook: WriteHook
     /// The digests that the previous pass has sent and this one has not reached, in order.
     private var previous: ArraySlice<(location: Location, digest: UInt64)> = []
     private var current: [(location: Location, digest: UInt64)] = []
@@ -55,8 +63,8 @@ package final class SlotExport {
     private var sentBytes: Int = 0
     /// Keeps the values of the next chunk in memory while some are being loaded.
     private var lease: ValueLease?
-    /// Whether a value could neither be read nor repaired in time. The export cannot continue then.
-    package var hasFailed: Bool { lease?.hasFailed == true }
+    /// True if the export cannot continue: a value could not be read or repaired in time, or the database was flushed or swapped.
+    package var hasFailed: Bool { lease?.hasFailed == true || changes?.wereAllReplaced == true }
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
 
@@ -67,10 +75,22 @@ package final class SlotExport {
         self.slots = slots
         allocator = store.allocator
         removedNodes = store.databases.first.shards.removedNodes
-        next = Location(slot: slots.lowerBound, position: 0)
+        hook = store.databases.first.hook
+        changes =
+            slots.database == 0
+            ? nil : ChangedKeys(in: slots.database, store.databases.first.secret)
+        next = Location(slot: hashSlots.lowerBound, position: 0)
+        guard let changes else { return }
+        hook.add(changes)
+        record(.database) { $0.write(slots.database) }
     }
 
-    deinit { for value in longValues { value.copy.free(into: removedNodes, allocator) } }
+    deinit {
+        if let changes { hook.remove(changes) }
+        for value in longValues { value.copy.free(into: removedNodes, allocator) }
+    }
+
+    private var hashSlots: SlotRange { slots.database == 0 ? slots : KeySlot.all }
 
     /// True if the pass has produced all of its chunks.
     package var isPassComplete: Bool {
@@ -86,7 +106,8 @@ package final class SlotExport {
         self.isFinal = isFinal
         (previous, current) = (current[...], [])
         current.reserveCapacity(previous.count)
-        next = Location(slot: slots.lowerBound, position: 0)
+        changed = changes?.take()[...]
+        next = Location(slot: hashSlots.lowerBound, position: 0)
         passBytes = 0
     }
 
@@ -101,13 +122,20 @@ package final class SlotExport {
             (output, sentBytes) = (ByteWriter(), 0)
             var loadedCount: Int = keyCount
             let isLoaded: Bool = store.isLoaded(lease: &lease) {
-                loadedCount = probe(store, byteCount, keyCount)
+                loadedCount = store.databases.read(slots.database) {
+                    probe($0, byteCount, keyCount)
+                }
             }
             guard isLoaded else { return [] }
             defer { lease = nil }
             // The elements of a collection that the scan finds have not been loaded yet.
             let canEdit: Bool = edited != nil || !store.isTiered
-            if !isWithinKey { scan(store, byteCount, loadedCount) }
+            if !isWithinKey {
+                store.databases.read(slots.database) {
+                    scan($0, store.sharding, byteCount, loadedCount)
+                }
+                if changed == nil { changes?.unsent = next }
+            }
             if !longValues.isEmpty { writeLongValue(byteCount) }
             if canEdit { writeEdits(byteCount * 7 / 8) }
         }
@@ -119,86 +147,93 @@ package final class SlotExport {
 
     /// Reaches for the values of the next chunk during a probe.
     /// - Returns: The number of keys that this covers.
-    private func probe(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) -> Int {
+    private func probe(_ keyspace: borrowing Keyspace, _ byteCount: Int, _ keyCount: Int) -> Int {
         edited?.requireEdits(byteCount: byteCount)
         longValues.first?.copy.requireAll()
-        guard !isWithinKey, let start = next, let index = store.databases.first.shards.slotIndex
-        else {
-            return keyCount
-        }
+        guard !isWithinKey else { return keyCount }
         var (count, bytes, sent) = (0, 0, previous)
-        for slot in start.slot...slots.upperBound where count < keyCount && bytes < byteCount {
-            _ = index.visit(slot, from: slot == start.slot ? start.position : 0) { position in
-                let location: Location = Location(slot: slot, position: position)
-                sent = sent.drop { $0.location < location }
-                store.databases.first.shards.visit(slot, at: position) { entry in
-                    guard sent.first?.digest != entry.stateDigest(KeyHash(entry.key)) else {
-                        return
-                    }
-                    bytes += entry.contentBytes
-                    if CollectionCopy.sends(entry) {
-                        entry.elements.require(0..<1)
-                    } else {
-                        entry.requireAll()
-                    }
+        let isComplete: Bool = visitRest(of: keyspace.shards.slotIndex) { location in
+            sent = sent.drop { $0.location < location }
+            keyspace.shards.visit(location.slot, at: location.position) { entry in
+                guard sent.first?.digest != entry.stateDigest(KeyHash(entry.key)) else { return }
+                bytes += entry.contentBytes
+                if CollectionCopy.sends(entry) {
+                    entry.elements.require(0..<1)
+                } else {
+                    entry.requireAll()
                 }
-                count += 1
-                return count < keyCount && bytes < byteCount
             }
+            count += 1
+            return count < keyCount && bytes < byteCount
         }
-        return count < keyCount && bytes < byteCount ? keyCount : count
+        return isComplete ? keyCount : count
     }
 
-    private func scan(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) {
-        guard let start = next, let index = store.databases.first.shards.slotIndex else { return }
-        var keysLeft: Int = keyCount
-        for slot in start.slot...slots.upperBound {
-            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
-            {
-                let location: Location = Location(slot: slot, position: $0)
-                guard keysLeft > 0, output.bytes.count < byteCount * 7 / 8, !isWithinKey
-                else {
-                    next = location
-                    return false
-                }
-                keysLeft -= 1
-                compare(location, in: store, byteCount)
-                return true
+    /// Visits the locations that the pass has yet to look at, until `body` returns false.
+    /// - Returns: False if `body` did.
+    private func visitRest(of index: SlotIndex?, _ body: (Location) -> Bool) -> Bool {
+        if let changed { return changed.allSatisfy(body) }
+        guard let start = next, let index else { return true }
+        return (start.slot...hashSlots.upperBound).allSatisfy { slot in
+            index.visit(slot, from: slot == start.slot ? start.position : 0) {
+                body(Location(slot: slot, position: $0))
             }
-            guard isComplete else { return }
         }
+    }
+
+    private func scan(
+        _ keyspace: borrowing Keyspace, _ state: ShardState?, _ byteCount: Int, _ keyCount: Int
+    ) {
+        guard next != nil else { return }
+        var count: Int = 0
+        let isComplete: Bool = visitRest(of: keyspace.shards.slotIndex) { location in
+            guard count < keyCount, output.bytes.count < byteCount * 7 / 8, !isWithinKey else {
+                next = location
+                return false
+            }
+            count += 1
+            compare(location, in: keyspace, byteCount)
+            return true
+        }
+        changed = changed?.dropFirst(count)
+        guard isComplete else { return }
         guard !isWithinKey else {
-            return next = Location(slot: slots.upperBound, position: .max)
+            return next = Location(slot: hashSlots.upperBound, position: .max)
         }
         while let gone = previous.popFirst() { remove(gone.location, gone.digest) }
         if isFinal {
             record(.retries) {
-                store.sharding?.retries.write(slots, to: &$0)
-                store.transactions?.ended.write(slots, to: &$0)
+                state?.retries.write(slots, to: &$0)
+                state?.transactions.ended.write(slots, to: &$0)
             }
         }
+        // The target then refuses a copy that has missed a change.
+        if changes != nil { digest = keyspace.shards.digest }
         next = nil
     }
 
-    private func compare(_ location: Location, in store: borrowing KVStore, _ byteCount: Int) {
+    private func compare(_ location: Location, in keyspace: borrowing Keyspace, _ byteCount: Int) {
         while let gone = previous.first, gone.location < location {
             remove(gone.location, gone.digest)
             previous.removeFirst()
         }
         var (sum, count): (UInt64, Int) = (0, 0)
         var last: Entry?
-        store.databases.first.shards.visit(location.slot, at: location.position) {
+        keyspace.shards.visit(location.slot, at: location.position) {
             sum &+= $0.stateDigest(KeyHash($0.key))
             (last, count) = ($0, count + 1)
         }
-        current.append((location, sum))
+        if changes == nil { current.append((location, sum)) }
+        // A changed key of a database counts as sent with another digest.
         let old: UInt64? =
-            previous.first?.location == location ? previous.removeFirst().digest : nil
-        guard old != sum, let entry = last else { return }
+            previous.first?.location == location
+            ? previous.removeFirst().digest : changed == nil ? nil : ~sum
+        guard let entry = last else { return remove(location, old ?? 0) }
+        guard old != sum else { return }
         digest &+= sum
         guard count == 1, let copy = CollectionCopy(entry, freeingInto: removedNodes) else {
             if let old { remove(location, old) }
-            return store.databases.first.shards.visit(location.slot, at: location.position) {
+            return keyspace.shards.visit(location.slot, at: location.position) {
                 write($0, byteCount)
             }
         }

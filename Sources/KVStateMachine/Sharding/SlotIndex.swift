@@ -94,7 +94,8 @@ final class SlotIndex {
 }
 
 extension KeyPlace {
-    fileprivate var position: UInt64 { rawValue.byteSwapped }
+    /// The position in a ``SlotIndex``.
+    var position: UInt64 { rawValue.byteSwapped }
 
     fileprivate var removalClass: Int { Int(rawValue >> 54) }
 }
@@ -102,6 +103,9 @@ extension KeyPlace {
 extension ByteView {
     /// The hash slot of these bytes as a key.
     var slot: UInt16 { unsafe KeySlot.of(buffer) }
+
+    /// The slot that routes these bytes as a key of a database.
+    func slot(in database: UInt8) -> UInt16 { database == 0 ? slot : DatabaseSlot.of(database) }
 }
 
 extension Shards {

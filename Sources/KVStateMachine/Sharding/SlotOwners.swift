@@ -39,10 +39,10 @@ package struct SlotRoute: Equatable, Sendable {
 
     package var isRouted: Bool { code != .max }
 
-    package var slot: UInt16 { spansSlots ? code & 0x3FFF : code }
+    package var slot: UInt16 { spansSlots ? code & ~0x4000 : code }
 
     /// True if the group has to check the slot of every key.
-    package var spansSlots: Bool { code >> 14 == 1 }
+    package var spansSlots: Bool { code & 0x4000 != 0 && code < Self.wholeGroup }
 
     /// The same route for a request with keys in several slots.
     package var spanning: SlotRoute {
@@ -50,7 +50,7 @@ package struct SlotRoute: Equatable, Sendable {
     }
 }
 
-/// The owner and epoch of every slot.
+/// The owner and epoch of every hash slot and every ``DatabaseSlot``.
 package struct SlotOwners: Codable, Equatable, Sendable {
     /// Consecutive slots with the same owner and epoch.
     package struct Run: Codable, Equatable, Sendable {
@@ -60,13 +60,22 @@ package struct SlotOwners: Codable, Equatable, Sendable {
         package let epoch: UInt32
     }
 
-    /// In order, without gaps.
+    /// The hash slots in order, without gaps.
     package private(set) var runs: [Run]
+    /// One run for each of the databases 1 to 15; nil while the directory has them all.
+    private var databases: [Run]?
 
-    /// Gives all slots to one group.
+    /// One run for each of the databases 1 to 15.
+    package var databaseRuns: [Run] { DatabaseSlot.all.map { self[$0] } }
+
+    /// Gives all hash slots to one group.
     package init(_ group: GroupNumber) { runs = [Run(slots: KeySlot.all, group: group, epoch: 1)] }
 
     package subscript(slot: UInt16) -> Run {
+        if DatabaseSlot.database(of: slot) != 0 {
+            return databases?[Int(slot - DatabaseSlot.all.lowerBound)]
+                ?? Run(slots: slot...slot, group: .directory, epoch: 1)
+        }
         var (low, high): (Int, Int) = (0, runs.count - 1)
         while low < high {
             let middle: Int = (low + high) / 2
@@ -76,6 +85,12 @@ package struct SlotOwners: Codable, Equatable, Sendable {
     }
 
     package mutating func assign(_ slots: SlotRange, to group: GroupNumber, epoch: UInt32 = 1) {
+        guard slots.database == 0 else {
+            databases = databaseRuns.map {
+                slots.contains($0.slots) ? Run(slots: $0.slots, group: group, epoch: epoch) : $0
+            }
+            return
+        }
         var changed: [Run] = []
         func add(_ slots: SlotRange, _ group: GroupNumber, _ epoch: UInt32) {
             var first: UInt16 = slots.lowerBound
@@ -94,7 +109,7 @@ package struct SlotOwners: Codable, Equatable, Sendable {
         runs = changed
     }
 
-    /// The slots of a group, in as few ranges as possible.
+    /// The hash slots of a group, in as few ranges as possible.
     package func slots(of group: GroupNumber) -> [SlotRange] {
         var ranges: [SlotRange] = []
         for run in runs where run.group == group {
@@ -105,16 +120,35 @@ package struct SlotOwners: Codable, Equatable, Sendable {
         return ranges
     }
 
+    /// Those of the databases 1 to 15 that a group has.
+    package func databases(of group: GroupNumber) -> [UInt8] {
+        databaseRuns.filter { $0.group == group }.map(\.slots.database)
+    }
+
+    /// The hash slots of a group, and then the slots of its databases.
+    package func holdings(of group: GroupNumber) -> [SlotRange] {
+        slots(of: group) + databaseRuns.filter { $0.group == group }.map(\.slots)
+    }
+
+    /// True if a group has a hash slot or a database.
+    package func includes(_ group: GroupNumber) -> Bool {
+        runs.contains { $0.group == group } || DatabaseSlot.all.contains { self[$0].group == group }
+    }
+
+    /// The number of a group's hash slots.
     package func count(of group: GroupNumber) -> Int {
         runs.reduce(0) { $0 + ($1.group == group ? $1.slots.count : 0) }
     }
 
     package func areAll(_ slots: SlotRange, of group: GroupNumber) -> Bool {
-        slots.upperBound <= KeySlot.all.upperBound
+        guard slots.database == 0 else {
+            return slots.count == 1 && self[slots.lowerBound].group == group
+        }
+        return slots.upperBound <= KeySlot.all.upperBound
             && runs.allSatisfy { $0.group == group || !$0.slots.overlaps(slots) }
     }
 
-    /// The ranges that have another owner in `other`.
+    /// The ranges of hash slots that have another owner in `other`, and then such databases.
     package func differences(from other: SlotOwners)
         -> [(slots: SlotRange, source: GroupNumber, target: GroupNumber)]
     {
@@ -133,10 +167,13 @@ package struct SlotOwners: Codable, Equatable, Sendable {
             }
             slot = end + 1
         }
+        for slot in DatabaseSlot.all where self[slot].group != other[slot].group {
+            found.append((slot...slot, self[slot].group, other[slot].group))
+        }
         return found
     }
 
-    /// A checksum of a group's slots and their epochs. It does not depend on how they are divided into runs.
+    /// A checksum of a group's hash slots and their epochs. It does not depend on how they are divided into runs.
     package func digest(of group: GroupNumber) -> UInt32 {
         func mixed(_ number: UInt64) -> UInt64 {
             ValueDigest.folded(number ^ 0x9E37_79B9_7F4A_7C15, 0xD6E8_FEB8_6659_FD93)
@@ -150,9 +187,17 @@ package struct SlotOwners: Codable, Equatable, Sendable {
         return UInt32(truncatingIfNeeded: sum >> 32)
     }
 
+    /// A number that changes when a group gains or loses keys of a database.
+    package func digest(of group: GroupNumber, in database: UInt8) -> UInt32 {
+        guard database != 0 else { return digest(of: group) }
+        let run: Run = self[DatabaseSlot.of(database)]
+        return run.group == group ? run.epoch : 0
+    }
+
     /// False if decoded runs leave a gap, overlap or exceed the last slot.
     var isSound: Bool {
         runs.first?.slots.lowerBound == 0 && runs.last?.slots.upperBound == KeySlot.all.upperBound
+            && (databases?.elementsEqual(DatabaseSlot.all) { $0.slots == $1...$1 } ?? true)
             && zip(runs, runs.dropFirst()).allSatisfy {
                 Int($0.slots.upperBound) + 1 == $1.slots.lowerBound
             }

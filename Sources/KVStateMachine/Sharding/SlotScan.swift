@@ -86,6 +86,7 @@ extension ShardCommands {
 extension KVStore {
     /// The first of some slots that together have about so many keys or bytes at most. It is at least one slot.
     package func prefix(of slots: SlotRange, keyCount: Int, byteCount: Int) -> SlotRange {
+        guard slots.database == 0 else { return slots }
         var (keysLeft, bytesLeft): (Int, Int) = (keyCount, byteCount)
         for slot in slots {
             let fits: Bool? = databases.first.shards.slotIndex?.visit(slot, from: 0) { position in

@@ -7,10 +7,12 @@ package enum SlotUse: Equatable {
     /// It names no key.
     case none
     case slot(UInt16)
-    /// It is about all keys: `DBSIZE`, `KEYS`, `SCAN` or `RANDOMKEY`.
+    /// It is about all keys of database 0: `DBSIZE`, `KEYS`, `SCAN` or `RANDOMKEY`.
     case readsAll
-    /// `FLUSHALL` or `FLUSHDB`.
+    /// `FLUSHALL`, or `FLUSHDB` in database 0.
     case flushes
+    /// `MOVE`, `SWAPDB`, or `COPY` to another database.
+    case severalDatabases
     /// A sharded cluster cannot run it.
     case refused(KVError)
 
@@ -20,8 +22,10 @@ package enum SlotUse: Equatable {
         case keys
         /// From a first argument that is no key.
         case firstArgument
-        case readsAll, flushes, otherDatabases
-        /// From its keys, unless a check of its arguments and of that use returns an error.
+        case readsAll, flushes
+        /// From the keys and the databases that these commands name.
+        case move, swap, copy
+        /// From its keys, unless in database 0 a check of its arguments and of that use returns an error.
         case checked(@Sendable ([ByteView], SlotUse) -> KVError?)
     }
 
@@ -31,7 +35,9 @@ package enum SlotUse: Equatable {
     @inline(__always)
     package init(of command: CommandID, count: Int, argument: (Int) -> UnsafeRawBufferPointer) {
         if command.spec.hasOnlyFirstKey, count > 1, case .keys = command.spec.routing {
-            self = .slot(unsafe KeySlot.of(argument(1)))
+            self = .slot(unsafe ByteView(argument(1)).slot(in: command.database))
+        } else if command.database != 0, command.isScript {
+            self = .slot(DatabaseSlot.of(command.database))
         } else {
             self.init(of: command, (1..<max(1, count)).map { unsafe ByteView(argument($0)) })
         }
@@ -40,15 +46,12 @@ package enum SlotUse: Equatable {
     init(of call: CommandCall) {
         var rest: CommandCall = call
         rest.position = 0
-        guard call.command.database == 0 else {
-            self = .refused(.onlyDatabase0)
-            return
-        }
+
         guard call.command.kind != .transaction else {
             self = .none
             while !rest.isEmpty, self == .none {
                 switch rest.item() {
-                case .watched(let key, _, _): self = .slot(key.bytes.slot)
+                case .watched(let key, let database, _): self = .slot(key.bytes.slot(in: database))
                 case .command(let item): self = SlotUse(of: item)
                 }
             }
@@ -61,14 +64,20 @@ package enum SlotUse: Equatable {
 
     private init(of command: CommandID, _ arguments: [ByteView]) {
         let keys: [ByteView] = command.keyUses(in: arguments).map { arguments[$0.place - 1] }
-        self.init(slots: keys.map(\.slot))
+        self.init(slots: keys.map { $0.slot(in: command.database) })
+        let own: SlotUse? = command.database == 0 ? nil : .slot(DatabaseSlot.of(command.database))
         switch command.spec.routing {
-        case .keys: break
+        case .keys: if let own, command.isScript { self = own }
         case .firstArgument: self.init(slots: arguments.prefix(1).map(\.slot))
-        case .readsAll: self = .readsAll
-        case .flushes: self = .flushes
-        case .otherDatabases: self = .refused(.onlyDatabase0)
-        case .checked(let check): if let error = check(arguments, self) { self = .refused(error) }
+        case .readsAll: self = command.spec.usesIndexes ? .readsAll : own ?? .readsAll
+        case .flushes: self = command.flushesAllDatabases ? .flushes : own ?? .flushes
+        case .move, .swap: self = .severalDatabases
+        case .copy:
+            if command.namedDatabases(in: arguments).contains(where: { $0 != command.database }) {
+                self = .severalDatabases
+            }
+        case .checked(let check):
+            if own == nil, let error = check(arguments, self) { self = .refused(error) }
         }
     }
 
@@ -82,9 +91,30 @@ package enum SlotUse: Equatable {
 
 }
 
+extension CommandID {
+    var flushesAllDatabases: Bool { name == "flushall" }
+
+    /// The valid databases among the arguments of `MOVE`, `SWAPDB` or `COPY`.
+    func namedDatabases(in arguments: [ByteView]) -> [UInt8] {
+        let words: [ByteView] =
+            switch spec.routing {
+            case .move: Array(arguments.dropFirst())
+            case .swap: arguments
+            case .copy:
+                zip(arguments, arguments.dropFirst()).dropFirst(2).filter { $0.0.matches("DB") }
+                    .map(\.1)
+            case .keys, .firstArgument, .readsAll, .flushes, .checked: []
+            }
+        return words.compactMap { IntegerText.parse($0).flatMap(UInt8.init(exactly:)) }.filter {
+            $0 < KVStore.databaseCount
+        }
+    }
+}
+
 extension KVError {
     package static let crossSlot: KVError = KVError(
         "CROSSSLOT Keys in request don't hash to the same slot")
+    /// Before ``StoreFeature/shardedDatabases``.
     package static let onlyDatabase0: KVError = KVError(
         "ERR a sharded cluster has only database 0")
     /// For a command that was admitted just before the cluster became sharded.
@@ -95,6 +125,11 @@ extension KVError {
     )
     static let foreignKeyInScript: KVError = KVError(
         "ERR Script attempted to access a key outside the slot of its declared keys: declare a key, and give all keys the same hash tag"
+    )
+    static let otherDatabaseInScript: KVError = KVError(
+        "ERR in a sharded cluster, a script can use only the database in which it was called")
+    static let database0InScript: KVError = KVError(
+        "ERR a script cannot list or count the keys of database 0, which is sharded: use one of the databases 1 to 15"
     )
     static let flushInScript: KVError = KVError(
         "ERR scripts cannot flush a sharded cluster")

@@ -19,14 +19,15 @@ struct Databases: ~Copyable {
     private var vacant: Box
     /// The keys of flushed databases, until they are freed. They are not part of the state.
     var flushed: [RemovedShards] = []
-    /// The size of the keys of database 0 that a ``Workspace`` has copied.
+    /// The size of the keys that a ``Workspace`` has copied.
     var duplicateBytes: Int = 0
 
     /// The position of the staged keys, which follows those of the databases. Nothing expires there.
     static var staging: UInt8 { UInt8(KVStore.databaseCount) }
-    /// The number of the staged keys in snapshots and in the state hash. A sharded store has no database 1.
+    /// The number of the staged keys in snapshots and in the state hash.
     static var stagingNumber: UInt8 { 1 }
-    /// The position of the copies of a ``Workspace``. It is empty between commands.
+    /// The position of the copies that a ``Workspace`` has of database 0. Those of the other databases follow. They are all
+    /// empty between commands.
     static var workspace: UInt8 { staging + 1 }
 
     /// How much a database may hold for the command that flushes it to free it.
@@ -45,7 +46,7 @@ struct Databases: ~Copyable {
 
     /// Those of them that clients can use, and in which keys expire.
     @inline(__always)
-    var visible: Range<UInt8> { 0..<(first.sharding == nil ? UInt8(max(1, others.count)) : 1) }
+    var visible: Range<UInt8> { 0..<min(Self.staging, UInt8(max(1, others.count))) }
 
     /// Whether the keyspace at a position was ever changed.
     func exists(_ position: UInt8) -> Bool { position == 0 || box(at: position) != nil }
@@ -78,7 +79,7 @@ struct Databases: ~Copyable {
             Keyspace(
                 isStaging ? Self.stagingNumber : position, beside: first,
                 isVisible: position < Self.staging))
-        if position == Self.workspace { unsafe box.keyspace.news.isWatched = true }
+        if position >= Self.workspace { unsafe box.keyspace.news.isWatched = true }
         while others.count <= position { others.append(nil) }
         others[Int(position)] = box
         return box
@@ -98,7 +99,7 @@ struct Databases: ~Copyable {
     /// The number and the size of the keys that clients can see.
     var visibleData: KVStore.Statistics {
         var sum: KVStore.Statistics = KVStore.Statistics()
-        for number in visible {
+        for number in visible where exists(number) {
             let its: KVStore.Statistics = read(number) { $0.statistics }
             sum.keys += its.keys
             sum.keysWithDeadline += its.keysWithDeadline
@@ -112,7 +113,7 @@ struct Databases: ~Copyable {
     /// Purges at most ``KVStore/purgeBound`` keys and as many hash fields of each database.
     mutating func purge() {
         var hasDueFields: Bool = false
-        for number in visible where exists(number) {
+        for number in visible where expires(number) {
             change(number) { keyspace in
                 keyspace.purgeKeys(atMost: KVStore.purgeBound)
                 if keyspace.shards.expiringHashes.hasDue(at: keyspace.now) { hasDueFields = true }
@@ -122,12 +123,18 @@ struct Databases: ~Copyable {
         // The hashes need a higher revision than any that a client has seen. The store is not told the index of an entry
         // without commands, but that index is at least the next one.
         first.clock.index = first.clock.index.next
-        for number in visible where exists(number) { change(number) { FieldPurge.purge(&$0) } }
+        for number in visible where expires(number) { change(number) { FieldPurge.purge(&$0) } }
+    }
+
+    /// The keys of a frozen database stay as they are, so that its copy can be compared with them.
+    @inline(__always)
+    private func expires(_ number: UInt8) -> Bool {
+        number == 0 || exists(number) && first.sharding?.frozenDatabase != number
     }
 
     var nextDeadline: ClusterTime? {
         var next: ClusterTime? = first.nextDeadline
-        for number in visible.dropFirst() {
+        for number in visible.dropFirst() where expires(number) {
             if let its = box(at: number)?.keyspace.nextDeadline { next = min(next ?? its, its) }
         }
         return next
@@ -166,9 +173,31 @@ struct Databases: ~Copyable {
         for number in [one, other, one] { change(number) { $0.exchangeKeys(with: &shards) } }
         for number in [one, other] {
             change(number) { keyspace in
-                keyspace.noteSwap(at: keyspace.clock.index)
+                if number < Self.staging { keyspace.noteSwap(at: keyspace.clock.index) }
                 keyspace.hook.didReplaceKeys(of: keyspace)
             }
+        }
+    }
+
+    /// Makes the staged keys those of a database that has arrived.
+    /// - Complexity: O(1).
+    mutating func adoptStagedKeys(as number: UInt8) {
+        flush(number)
+        var shards: Shards = first.makeShards()
+        change(Self.staging) { $0.exchangeKeys(with: &shards) }
+        change(number) { keyspace in
+            keyspace.hook.willReplaceKeys(of: keyspace)
+            keyspace.exchangeKeys(with: &shards)
+            keyspace.hook.didReplaceKeys(of: keyspace)
+        }
+        // A snapshot in progress may still need the old shards.
+        change(Self.staging) { $0.exchangeKeys(with: &shards) }
+    }
+
+    /// Gives every keyspace an empty ``SlotIndex``.
+    mutating func startSharding(_ state: ShardState) {
+        for position in positions where exists(position) {
+            change(position) { $0.startSharding(position < Self.staging ? state : nil) }
         }
     }
 

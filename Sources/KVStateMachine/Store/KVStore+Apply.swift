@@ -41,7 +41,7 @@ extension KVStore {
     {
         arrive(at: context)
         var command: KVCommand = command
-        if let reply = state.admit(&command, in: context.term, at: now) { return reply }
+        if let reply = state.admit(&command, in: context.term, at: now, semantics) { return reply }
         guard let reply = beginAdmitted(command, context) else { return nil }
         state.finish(with: reply, in: self)
         return reply

@@ -45,6 +45,9 @@ extension KVStore {
     /// - Complexity: O(1), and O(n) while n keys are due: they are counted in the heaps.
     public var count: Int { databases.first.count }
 
+    /// ``count`` for all databases.
+    package var totalCount: Int { keyspace.reduce(0) { $0 + $1.keys } }
+
     /// ``Statistics/datasetBytes`` without the other figures.
     package var datasetBytes: Int { max(0, databases.datasetBytes) + search.byteCount }
 
@@ -59,7 +62,7 @@ extension KVStore {
 
     /// The figures of each database that has keys.
     package var keyspace: [(database: Int, keys: Int, keysWithDeadline: Int)] {
-        databases.visible.compactMap { number in
+        databases.visible.filter { databases.exists($0) }.compactMap { number in
             databases.read(number) {
                 let count: Int = $0.count
                 return count == 0 ? nil : (Int(number), count, $0.statistics.keysWithDeadline)

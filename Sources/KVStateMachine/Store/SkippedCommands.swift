@@ -21,7 +21,9 @@ extension KVStore {
         arrive(at: context)
         let reply: KVReply = .error(.skipped)
         guard let sharding else { return reply }
-        if let known = sharding.admit(&command, in: context.term, at: now) { return known }
+        if let known = sharding.admit(&command, in: context.term, at: now, semantics) {
+            return known
+        }
         if let step = TransactionStep(command) {
             StepApplier(sharding).skip(step, in: &self)
         }

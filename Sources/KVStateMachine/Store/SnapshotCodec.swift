@@ -21,6 +21,8 @@ enum SnapshotCodec {
     static var scriptSettingsInDatabaseCount: UInt8 { 64 }
     static var subscribersInDatabaseCount: UInt8 { 32 }
     static var databaseCountBits: UInt8 { 31 }
+    /// The number of database 1 in a sharded store, where 1 is ``Databases/stagingNumber``.
+    static var shardedDatabase1: UInt8 { 16 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -51,12 +53,27 @@ enum SnapshotCodec {
         for position in databases.positions.dropFirst() {
             databases.read(position) {
                 if $0.statistics.keys > 0 || $0.swappedAt > .zero {
-                    found.append(($0.number, position))
+                    found.append((number(of: $0), position))
                 }
             }
         }
-        // Only the directory can have a database 1 from before sharding, and it never stages keys.
         return found.sorted { $0.number < $1.number }.map(\.position)
+    }
+
+    /// The number that precedes the keys of a keyspace.
+    private static func number(of keyspace: borrowing Keyspace) -> UInt8 {
+        guard keyspace.number == 1, let group = keyspace.sharding?.slots.group else {
+            return keyspace.number
+        }
+        // Older releases have to read a directory whose empty database 1 was once swapped. It never stages keys.
+        return group == .directory && keyspace.statistics.keys == 0 ? 1 : shardedDatabase1
+    }
+
+    /// The position in ``Databases`` for such a number; nil if it is invalid.
+    static func position(ofNumber number: UInt8, isSharded: Bool) -> UInt8? {
+        if isSharded, number == Databases.stagingNumber { return Databases.staging }
+        if isSharded, number == shardedDatabase1 { return 1 }
+        return number < KVStore.databaseCount ? number : nil
     }
 
     /// The bytes besides the keys: those before the keys of each keyspace, and last those at the end.
@@ -85,7 +102,7 @@ enum SnapshotCodec {
         if secret != .none { writer.write(secret.rawValue) }
         for position in positions {
             store.databases.read(position) { keyspace in
-                if position > 0 { writer.write(keyspace.number) }
+                if position > 0 { writer.write(number(of: keyspace)) }
                 writer.write(keyspace.swappedAt.rawValue)
                 writer.write(UInt64(keyspace.statistics.keys))
             }
@@ -129,12 +146,13 @@ enum SnapshotCodec {
         let others: UInt8 = try reader.read()
         for _ in 0..<others & databaseCountBits {
             let (start, number): (Int, UInt8) = (reader.position, try reader.read())
-            guard number > last, number < KVStore.databaseCount else {
+            guard number > last,
+                let position = position(ofNumber: number, isSharded: parts & shardingInFormat != 0)
+            else {
                 throw DecodingFailure("a further database, not \(number)", at: start)
             }
             last = number
-            let isStaged: Bool = parts & shardingInFormat != 0 && number == Databases.stagingNumber
-            try store.databases.change(isStaged ? Databases.staging : number) {
+            try store.databases.change(position) {
                 keyspace throws(DecodingFailure) in
                 try restoreKeys(of: &keyspace, from: &reader, isManifest: isManifest)
             }
@@ -328,7 +346,7 @@ extension KVStore {
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
     /// | … | the keys of database 0 |
     /// | 1 | how many others there are, 128 more if an order stamp follows below, 64 more for the limits of scripts, and 32 more for subscribers |
-    /// | … | for each its number in 1 and its keys |
+    /// | … | for each its number in 1 and its keys; in a sharded store, staged keys have the number 1 and database 1 has 16 |
     /// | … | the scripts, if there are any (``ScriptCache/write(to:)``) |
     /// | … | the users, if there are any (``UserTable/write(to:)``) |
     /// | … | the libraries of functions, if there are any (``FunctionLibraries/write(to:)``) |

@@ -25,7 +25,7 @@ extension KVStore {
 
 extension Databases {
     static func name(ofKey key: [UInt8], in position: UInt8) -> String {
-        "database \(position == staging ? stagingNumber : position), key \(quoted(key))"
+        "\(position == staging ? "incoming move" : "database \(position)"), key \(quoted(key))"
     }
 
     /// As redis-cli reads and prints a key.

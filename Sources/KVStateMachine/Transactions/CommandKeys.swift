@@ -6,8 +6,8 @@ import SwiftRaftSlots
 /// The keys that a command or a `MULTI` block uses, for routing and for locks.
 package struct CommandKeys {
     /// In the order of the arguments, and then the watched keys. A shard channel counts as a key.
-    package private(set) var names: [[UInt8]] = []
-    /// True if it reads or flushes all keys of a group.
+    package private(set) var names: [DatabaseKey] = []
+    /// True if it uses all keys of database 0.
     package private(set) var usesAllKeys: Bool = false
     /// Why a sharded cluster cannot run it, wherever its keys are.
     package private(set) var refusal: KVError?
@@ -15,7 +15,14 @@ package struct CommandKeys {
     /// True for `SORT` with patterns that name keys.
     private(set) var hasPatterns: Bool = false
 
-    package init(names: [[UInt8]]) { self.names = names }
+    package init(names: [DatabaseKey]) {
+        self.names = names
+        usesAllKeys = names.contains { $0.isWhole && $0.database == 0 }
+    }
+
+    package init(names: [[UInt8]], in database: UInt8) {
+        self.names = names.map { DatabaseKey($0, in: database) }
+    }
 
     /// - Parameter arguments: In their log format.
     package init(of command: CommandID, _ arguments: UnsafeRawBufferPointer) {
@@ -29,10 +36,11 @@ package struct CommandKeys {
             add(call)
             return
         }
-        var (rest, watched): (CommandCall, [[UInt8]]) = (call, [])
+        var (rest, watched): (CommandCall, [DatabaseKey]) = (call, [])
         while !rest.isEmpty {
             switch rest.item() {
-            case .watched(let key, _, _): watched.append(key.bytes.bytes)
+            case .watched(let key, let database, _):
+                watched.append(DatabaseKey(key.bytes.bytes, in: database))
             case .command(let item): add(item)
             }
         }
@@ -42,26 +50,42 @@ package struct CommandKeys {
     /// True if it may also use other keys in the slots of ``names``.
     var usesWholeSlots: Bool { hasScripts || hasPatterns }
 
-    package var slots: [UInt16] { names.map { KeySlot.of($0) } }
+    package var slots: [UInt16] { names.map(\.slot) }
 
     /// The slots in which it may use any key.
-    package var wholeSlots: [UInt16] { usesWholeSlots ? slots : [] }
+    package var wholeSlots: [UInt16] {
+        usesWholeSlots ? slots : names.filter(\.isWhole).map(\.slot)
+    }
 
     private mutating func add(_ call: CommandCall) {
         if call.command.isOfOneKey, call.position == 0, !call.isEmpty {
             var rest: CommandCall = call
-            return names.append(rest.next().bytes)
+            return names.append(DatabaseKey(rest.next().bytes, in: call.command.database))
         }
-        let arguments: [ByteView] = call.allArguments
-        names += call.command.keyUses(in: arguments).map { arguments[$0.place - 1].bytes }
-        if call.command.isScript { hasScripts = true }
-        switch call.command.spec.routing {
-        case .keys: break
-        case .firstArgument: names += arguments.prefix(1).map(\.bytes)
-        case .readsAll, .flushes: usesAllKeys = true
-        case .otherDatabases: refusal = .onlyDatabase0
+        let (command, arguments): (CommandID, [ByteView]) = (call.command, call.allArguments)
+        let named: [DatabaseKey] = command.keys(in: arguments).map(\.key)
+        names += named
+        if command.isScript {
+            hasScripts = true
+            // Any key routes the script to its database.
+            if named.isEmpty, command.database != 0 {
+                names.append(DatabaseKey([], in: command.database))
+            }
+        }
+        for database in command.wholeDatabases(in: arguments) {
+            if database == 0 {
+                usesAllKeys = true
+            } else {
+                names.append(DatabaseKey(allOf: database))
+            }
+        }
+        switch command.spec.routing {
+        case .keys, .readsAll, .flushes, .move, .swap, .copy: break
+        case .firstArgument: names += arguments.prefix(1).map { DatabaseKey($0.bytes, in: 0) }
         case .checked(let check):
-            refusal = refusal ?? arguments.first.flatMap { check(arguments, .slot($0.slot)) }
+            if command.database == 0 {
+                refusal = refusal ?? arguments.first.flatMap { check(arguments, .slot($0.slot)) }
+            }
             // Any pattern that names keys fails the check for a slot that does not exist.
             if check(arguments, .slot(.max)) == .sortPattern { hasPatterns = true }
         }
@@ -69,6 +93,27 @@ package struct CommandKeys {
 }
 
 extension CommandID {
+    /// The keys that a command names, each with its index among the arguments.
+    func keys(in arguments: [ByteView]) -> [(index: Int, key: DatabaseKey)] {
+        let keys: [(index: Int, key: DatabaseKey)] = keyUses(in: arguments).map {
+            ($0.place - 1, DatabaseKey(arguments[$0.place - 1].bytes, in: database))
+        }
+        guard let target = namedDatabases(in: arguments).last, let (index, last) = keys.last else {
+            return keys
+        }
+        return [keys[0], (index, DatabaseKey(last.name, in: target))]
+    }
+
+    /// The databases of which a command uses all keys.
+    func wholeDatabases(in arguments: [ByteView]) -> [UInt8] {
+        switch spec.routing {
+        case .keys, .firstArgument, .move, .copy, .checked: []
+        case .readsAll: [spec.usesIndexes ? 0 : database]
+        case .flushes: flushesAllDatabases ? Array(0..<UInt8(KVStore.databaseCount)) : [database]
+        case .swap: namedDatabases(in: arguments)
+        }
+    }
+
     /// True if its first argument is the only key that it uses.
     package var isOfOneKey: Bool {
         if case .keys = spec.routing { spec.hasOnlyFirstKey } else { false }

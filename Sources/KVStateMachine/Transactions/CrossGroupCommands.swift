@@ -71,7 +71,7 @@ extension TransactionStep {
     /// True if one of the keys that it takes does not exist.
     func mayAddKeys(to store: borrowing KVStore) -> Bool {
         (part?.keys ?? []).contains { key in
-            key.withView { store.databases.first.storedEntry(Key($0)) == nil }
+            !key.isWhole && key.read(in: store.databases) { $1.storedEntry($0) == nil }
         }
     }
 
@@ -80,7 +80,7 @@ extension TransactionStep {
         switch self {
         case .prepare(let step):
             let bytes: Int = step.exports.reduce(0) { sum, key in
-                sum + (key.withView { store.databases.first.peek(Key($0)) }?.contentBytes ?? 0)
+                sum + (key.read(in: store.databases) { $1.peek($0) }?.contentBytes ?? 0)
             }
             return step.optionalBytes == 0 && step.wholeKeys.isEmpty
                 ? 0 : min(bytes, TransactionLimits.shippedBytes)
@@ -103,8 +103,8 @@ extension TransactionStep {
                     let count = try? item.command.spec.action.check?(&checked).elementCount
                 else { continue }
                 for key in CommandKeys(of: item).names {
-                    sum += key.withView {
-                        unsafe store.valueLength(of: $0.buffer, in: 0, elements: count)
+                    sum += key.name.withView {
+                        unsafe store.valueLength(of: $0.buffer, in: key.database, elements: count)
                     }
                 }
             }

@@ -33,6 +33,7 @@ struct DecisionWork: StoreWork {
         let keys: CommandKeys = CommandKeys(of: step.part.commands)
         workspace = keys.hasScripts || !imports.isEmpty ? Workspace(state, in: &store) : nil
         (state.workspace, state.scriptSlots) = (workspace, keys.hasScripts ? Set(keys.slots) : nil)
+        for key in step.part.keys where key.isWhole { workspace?.loadAll(key, from: &store) }
         if workspace == nil { marker.note(.transactionBegan, in: store.news) }
     }
 

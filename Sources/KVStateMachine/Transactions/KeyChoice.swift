@@ -40,6 +40,8 @@ package struct KeyChoice {
 
     package var isPop: Bool { !id.spec.keys.areInStreams }
 
+    var database: UInt8 { id.database }
+
     /// True for `XREAD`.
     package var isRead: Bool { id.kind == .read }
 
@@ -92,7 +94,7 @@ package struct KeyChoice {
         let decisive: Int? = exists.firstIndex(of: isPop)
         let conditions: [KeyCondition] = zip(keys, exists).prefix((decisive ?? keys.count) + 1).map
         {
-            KeyCondition(key: $0, test: .exists($1, group: group))
+            KeyCondition(key: DatabaseKey($0, in: id.database), test: .exists($1, group: group))
         }
         return (decisive.map { $0..<$0 + 1 } ?? (isPop ? 0..<1 : keys.indices), conditions)
     }

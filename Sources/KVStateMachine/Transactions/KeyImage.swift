@@ -4,13 +4,13 @@ import Raft
 
 /// A key on its way from a participant to the home.
 struct KeyImage {
-    let key: [UInt8]
+    let key: DatabaseKey
     /// The key as in a snapshot. It is empty if the key does not exist, or has a stand-in.
     var bytes: [UInt8] = []
     var standIn: StandIn?
     var isWatched: Bool = false
 
-    var byteCount: Int { key.count + bytes.count }
+    var byteCount: Int { key.name.count + bytes.count }
 
     static func bytes(of entry: Entry?) -> [UInt8] {
         var writer: ByteWriter = ByteWriter()
@@ -20,13 +20,13 @@ struct KeyImage {
 
     /// Adds a key that ``bytes(of:)`` has encoded to the keyspace of the ``Workspace``.
     /// - Returns: False if the bytes are not those of that key.
-    static func restore(_ bytes: [UInt8], as key: [UInt8], in store: inout KVStore) -> Bool {
+    static func restore(_ bytes: [UInt8], as key: DatabaseKey, in store: inout KVStore) -> Bool {
         guard !bytes.isEmpty else { return true }
         var (head, reader): (ByteReader, ByteReader) = (ByteReader(bytes), ByteReader(bytes))
-        guard let name = try? KeyHead(from: &head).key, bytes[name] == key[...] else {
+        guard let name = try? KeyHead(from: &head).key, bytes[name] == key.name[...] else {
             return false
         }
-        return store.databases.change(Databases.workspace) { keyspace in
+        return store.databases.change(Databases.workspace + key.database) { keyspace in
             keyspace.withStorage { (try? SnapshotCodec.stageKey(from: &reader, into: &$0)) != nil }
         }
     }
@@ -44,29 +44,33 @@ struct KeyResult {
         var byteCount: Int { 16 + (value?.count ?? 0) }
     }
 
-    let key: [UInt8]
+    let key: DatabaseKey
     /// As in a ``KeyImage``.
     var bytes: [UInt8] = []
     let events: [Event]
 
-    var byteCount: Int { events.reduce(key.count + bytes.count) { $0 + $1.byteCount } }
+    var byteCount: Int { events.reduce(key.name.count + bytes.count) { $0 + $1.byteCount } }
 
-    /// Moves the key from the keyspace of the ``Workspace`` into database 0, or deletes it there.
+    /// Moves the key from the keyspace of the ``Workspace`` into its database, or deletes it there.
+    ///
+    /// The result for a whole database only reports that it has been flushed or swapped.
     func install(in store: inout KVStore) {
-        key.withView { name in
+        let database: UInt8 = key.database
+        guard !key.isWhole else { return store.news.note(.replaced, in: database) }
+        key.name.withView { name in
             let key: Key = Key(name)
             let taken: (entry: Entry, deadline: Int64?)? = store.databases.change(
-                Databases.workspace
+                Databases.workspace + database
             ) { keyspace in
                 keyspace.withStorage { $0[key.hash].find(key) }.map { keyspace.take(key, at: $0) }
             }
-            if let old = store.databases.first.withStorage({ $0[key.hash].find(key) }) {
-                store.databases.first.remove(key, at: old)
+            store.databases.change(database) { keyspace in
+                if let old = keyspace.withStorage({ $0[key.hash].find(key) }) {
+                    keyspace.remove(key, at: old)
+                }
+                if let taken { keyspace.adopt(taken.entry, as: key, deadline: taken.deadline) }
             }
-            if let taken {
-                store.databases.first.adopt(taken.entry, as: key, deadline: taken.deadline)
-            }
-            for event in events { store.news.note(event, of: name) }
+            for event in events { store.news.note(event, of: name, in: database) }
         }
     }
 }
@@ -79,7 +83,7 @@ extension KeyImage: WireCodable {
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(counted: key)
+        key.write(to: &writer)
         writer.write(counted: bytes)
         writer.write(fields: standIn, isWatched)
     }
@@ -91,7 +95,7 @@ extension KeyResult: WireCodable {
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(counted: key)
+        key.write(to: &writer)
         writer.write(counted: bytes)
         writer.write(fields: events)
     }

@@ -7,7 +7,7 @@ import SwiftRaftSlots
 package struct TransactionLock {
     /// The expiry time of a key that became due while it was locked.
     struct SuspendedExpiry {
-        let key: [UInt8]
+        let key: DatabaseKey
         let deadline: Int64
     }
 
@@ -21,16 +21,18 @@ package struct TransactionLock {
     var suspended: [SuspendedExpiry] = []
 
     /// The slot that identifies its group.
-    package var slot: UInt16 { KeySlot.of(part.keys[0]) }
+    package var slot: UInt16 { part.keys[0].slot }
 
-    var slots: [UInt16] { Set(part.keys.map { KeySlot.of($0) }).sorted() }
+    var slots: [UInt16] { Set(part.keys.map(\.slot)).sorted() }
 }
 
 /// Owns the locks of a group.
 package struct LockTable {
     private(set) var byteCount: Int = 0
     private var locks: [TransactionID: TransactionLock] = [:]
-    private var byKey: [[UInt8]: TransactionID] = [:]
+    private var byKey: [DatabaseKey: TransactionID] = [:]
+    /// The locks on all keys of a database.
+    private var byDatabase: [UInt8: TransactionID] = [:]
     private var bySlot: [UInt16: [TransactionID]] = [:]
 
     package var isEmpty: Bool { locks.isEmpty }
@@ -42,17 +44,31 @@ package struct LockTable {
 
     package subscript(id: TransactionID) -> TransactionLock? { locks[id] }
 
-    package func contains(_ key: [UInt8]) -> Bool { byKey[key] != nil }
+    package func contains(_ key: DatabaseKey) -> Bool { holder(of: key) != nil }
+
+    func locksAll(of database: UInt8) -> Bool { byDatabase[database] != nil }
+
+    private func holder(of key: DatabaseKey) -> TransactionID? {
+        byKey[key] ?? byDatabase[key.database]
+    }
 
     @inline(__always)
-    func contains(_ key: ByteView) -> Bool { !isEmpty && contains(key.bytes) }
+    func contains(_ key: ByteView, in database: UInt8) -> Bool {
+        !isEmpty && contains(DatabaseKey(key.bytes, in: database))
+    }
 
     /// A lock that a command has to wait for.
     package func conflict(with keys: CommandKeys) -> TransactionLock? {
         guard !isEmpty else { return nil }
-        if keys.usesAllKeys { return all.first }
+        if keys.usesAllKeys,
+            let lock = all.first(where: { $0.part.keys.contains { $0.database == 0 } })
+        {
+            return lock
+        }
         for name in keys.names {
-            if let id = keys.usesWholeSlots ? bySlot[KeySlot.of(name)]?.first : byKey[name] {
+            let inSlot: TransactionID? =
+                keys.usesWholeSlots || name.isWhole ? bySlot[name.slot]?.first : nil
+            if let id = inSlot ?? holder(of: name) {
                 return locks[id]
             }
         }
@@ -62,14 +78,20 @@ package struct LockTable {
     mutating func add(_ lock: TransactionLock) {
         locks[lock.id] = lock
         byteCount += Int(lock.byteCount)
-        for key in lock.part.keys { byKey[key] = lock.id }
+        for key in lock.part.keys {
+            byKey[key] = lock.id
+            if key.isWhole { byDatabase[key.database] = lock.id }
+        }
         for slot in lock.slots { bySlot[slot, default: []].append(lock.id) }
     }
 
     mutating func remove(_ id: TransactionID) -> TransactionLock? {
         guard let lock = locks.removeValue(forKey: id) else { return nil }
         byteCount -= Int(lock.byteCount)
-        for key in lock.part.keys { byKey[key] = nil }
+        for key in lock.part.keys {
+            byKey[key] = nil
+            if key.isWhole { byDatabase[key.database] = nil }
+        }
         for slot in lock.slots {
             bySlot[slot]?.removeAll { $0 == id }
             if bySlot[slot]?.isEmpty == true { bySlot[slot] = nil }
@@ -78,8 +100,8 @@ package struct LockTable {
     }
 
     /// Keeps the expiry time of a locked key until it is unlocked.
-    mutating func suspendExpiry(of key: [UInt8], at deadline: Int64) {
-        guard let id = byKey[key] else { return }
+    mutating func suspendExpiry(of key: DatabaseKey, at deadline: Int64) {
+        guard let id = holder(of: key) else { return }
         locks[id]?.suspended.append(TransactionLock.SuspendedExpiry(key: key, deadline: deadline))
     }
 

@@ -93,7 +93,7 @@ extension StandIn: WireCodable {
             throw DecodingFailure("a kind of stand-in", at: reader.position)
         }
         self.kind = kind
-        (hiddenCount, lastID, deadline) = try (reader.read(), reader.key(), reader.field())
+        (hiddenCount, lastID, deadline) = try (reader.read(), reader.key().name, reader.field())
     }
 
     func write(to writer: inout ByteWriter) {

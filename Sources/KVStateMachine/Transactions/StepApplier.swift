@@ -43,7 +43,7 @@ struct StepApplier {
         guard !wasLocked, table.locks[step.id] != nil else { return prepared }
         let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
             guard let limit else { return prepared }
-            table.unlock(step.id, in: &store.databases.first)
+            table.unlock(step.id, in: &store.databases)
             return FinishedWork(reply: StepOutcome.ended(.error(limit)).reply)
         }
         return trial ?? prepared
@@ -79,7 +79,7 @@ struct StepApplier {
         -> TransactionLock?
     {
         guard table.locks[step.marker.id]?.slot == step.slot else { return nil }
-        return table.unlock(step.marker.id, in: &store.databases.first)
+        return table.unlock(step.marker.id, in: &store.databases)
     }
 
     /// Why a transaction cannot take some keys; nil if it can.
@@ -92,7 +92,7 @@ struct StepApplier {
         if let move = state.slots.outgoing, move.id == table.drainingMove, move.stage == .copying {
             draining = move.slots
         }
-        guard keys.slots.allSatisfy({ state.slots.serves($0) && draining?.contains($0) != true })
+        guard part.keys.allSatisfy({ $0.isServed(by: state.slots) && !$0.overlaps(draining) })
         else { return .redirect }
         guard table.locks.conflict(with: keys) == nil else { return .locked }
         return table.isFull ? .error(.tooManyOpenTransactions) : nil
@@ -101,7 +101,7 @@ struct StepApplier {
     private func failure(of conditions: [KeyCondition], in store: borrowing KVStore) -> StepOutcome?
     {
         for condition in conditions {
-            if let failure = condition.failure(in: store.databases.first) { return failure }
+            if let failure = condition.failure(in: store.databases) { return failure }
         }
         return nil
     }
@@ -110,9 +110,9 @@ struct StepApplier {
         store.lookups.pass(64 * step.part.keys.count)
         if let reply = obstacle(to: step.id, step.part) { return reply }
         if let failure = failure(of: step.part.conditions, in: store) { return failure.reply }
-        let watched: Set<[UInt8]> = Set(step.part.conditions.map(\.key))
+        let watched: Set<DatabaseKey> = Set(step.part.conditions.map(\.key))
         var images: [KeyImage] = []
-        let shipped: Int = step.visitExports(in: store.databases.first) { key, entry, standIn in
+        let shipped: Int = step.visitExports(in: store.databases) { key, entry, standIn in
             images.append(
                 KeyImage(
                     key: key, bytes: KeyImage.bytes(of: entry), standIn: standIn,
@@ -122,7 +122,7 @@ struct StepApplier {
             return StepOutcome.ended(.error(.shipsTooMuch)).reply
         }
         let byteCount: Int = step.part.keys.reduce(shipped + step.part.commands.byteCount) {
-            $0 + $1.count + 64
+            $0 + $1.name.count + 64
         }
         let lock: TransactionLock = TransactionLock(
             id: step.id, homeSlot: step.homeSlot, time: store.now,
@@ -141,7 +141,7 @@ struct StepApplier {
     private func refusal(of step: TransactionStep.Decide, in store: inout KVStore) -> KVReply? {
         store.lookups.pass(64 * step.part.keys.count)
         let wasPrepared: Bool =
-            !table.isDecided(step.id) && table.unlock(step.id, in: &store.databases.first) != nil
+            !table.isDecided(step.id) && table.unlock(step.id, in: &store.databases) != nil
         let obstacle: KVReply? = wasPrepared ? nil : obstacle(to: step.id, step.part)
         // The coordinator aborts the participants after any refusal, so a duplicate of this step must not succeed.
         table.ended.add(step.id)
@@ -172,7 +172,7 @@ struct StepApplier {
             keep(whole, of: step, in: store)
             return StepOutcome.ended(whole).reply
         }
-        let slot: UInt16 = KeySlot.of(step.part.keys[0])
+        let slot: UInt16 = step.part.keys[0].slot
         let isKept: Bool = step.identity.isSome && RetryRecords.mayKeep(reply)
         table.add(
             TransactionDecision(
@@ -194,21 +194,21 @@ struct StepApplier {
         _ reply: KVReply, of step: TransactionStep.Decide, in store: borrowing KVStore
     ) {
         state.retries.keep(
-            reply, of: step.identity, command: step.digest, slot: KeySlot.of(step.part.keys[0]),
+            reply, of: step.identity, command: step.digest, slot: step.part.keys[0].slot,
             index: store.index.rawValue, at: store.now)
     }
 
     private func abort(_ id: TransactionID, _ slot: UInt16, in store: inout KVStore) -> KVReply {
         guard state.slots.serves(slot) else { return .redirect }
         guard !table.isDecided(id) else { return StepOutcome.alreadyDecided.reply }
-        table.unlock(id, in: &store.databases.first)
+        table.unlock(id, in: &store.databases)
         table.ended.add(id)
         return StepOutcome.aborted.reply
     }
 
     private func finish(_ id: TransactionID, _ replies: [KVReply]?, in store: inout KVStore) {
         guard let decision = table.removeDecision(id) else { return }
-        table.unlock(id, in: &store.databases.first)
+        table.unlock(id, in: &store.databases)
         var reply: KVReply = .error(.transactionReplyLost)
         if let replies, let layout = decision.layout, let own = decision.reply {
             reply = layout.merge([own] + replies)
@@ -223,13 +223,31 @@ extension TransactionStep.Prepare {
     /// Calls `body` for each exported key, with either its entry or its stand-in if it exists. It stops at the limit.
     /// - Returns: The bytes to ship.
     @discardableResult
-    func visitExports(in keyspace: borrowing Keyspace, _ body: ([UInt8], Entry?, StandIn?) -> Void)
+    func visitExports(
+        in databases: borrowing Databases, _ body: (DatabaseKey, Entry?, StandIn?) -> Void
+    )
         -> Int
     {
-        let whole: Set<[UInt8]> = Set(wholeKeys)
+        let whole: Set<DatabaseKey> = Set(wholeKeys)
         var byteCount: Int = 0
         for key in exports {
-            let entry: Entry? = key.withView { keyspace.peek(Key($0)) }
+            guard !key.isWhole else {
+                body(key, nil, nil)
+                databases.read(key.database) { keyspace in
+                    let now: Int64 = keyspace.now
+                    keyspace.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
+                        // The overhead bounds the number of keys.
+                        byteCount += 64 + entry.key.count + entry.contentBytes
+                        guard byteCount <= TransactionLimits.shippedBytes else { return false }
+                        if !entry.isDue(at: now) {
+                            body(DatabaseKey(entry.key.bytes, in: key.database), entry, nil)
+                        }
+                        return true
+                    }
+                }
+                continue
+            }
+            let entry: Entry? = key.read(in: databases) { $1.peek($0) }
             var standIn: StandIn?
             if let entry, !whole.contains(key) {
                 let isLarge: Bool =
@@ -239,7 +257,7 @@ extension TransactionStep.Prepare {
                     standIn = StandIn(entry)
                 }
             }
-            byteCount += key.count + (standIn == nil ? entry?.contentBytes ?? 0 : 0)
+            byteCount += key.name.count + (standIn == nil ? entry?.contentBytes ?? 0 : 0)
             guard byteCount <= TransactionLimits.shippedBytes else { break }
             body(key, standIn == nil ? entry : nil, standIn)
         }

@@ -10,8 +10,8 @@ import SwiftRaftSlots
 package struct TransactionPlan {
     /// What earlier attempts have found out.
     package struct Hints {
-        package var undeclaredKeys: [[UInt8]] = []
-        package var wholeKeys: [[UInt8]] = []
+        package var undeclaredKeys: [DatabaseKey] = []
+        package var wholeKeys: [DatabaseKey] = []
         /// The reply to ``KeyChoice/survey()``.
         package var survey: [KVReply]?
 
@@ -21,14 +21,14 @@ package struct TransactionPlan {
     /// One group's part.
     package struct Part {
         package let group: GroupNumber
-        package fileprivate(set) var keys: [[UInt8]] = []
+        package fileprivate(set) var keys: [DatabaseKey] = []
         package fileprivate(set) var makesDataGrow: Bool = false
         package fileprivate(set) var expands: Bool = false
         fileprivate var conditions: [KeyCondition] = []
         fileprivate var pieces: [KVCommand] = []
-        fileprivate var exports: [[UInt8]] = []
+        fileprivate var exports: [DatabaseKey] = []
 
-        package var slot: UInt16 { KeySlot.of(keys[0]) }
+        package var slot: UInt16 { keys[0].slot }
 
         package var commands: KVCommand { KVCommand(atomically: pieces) }
 
@@ -44,8 +44,8 @@ package struct TransactionPlan {
     private let command: KVCommand
     private let hints: Hints
     /// The index of each key's part. Only looked up, like `shipped`.
-    private var owners: [[UInt8]: Int] = [:]
-    private var shipped: Set<[UInt8]> = []
+    private var owners: [DatabaseKey: Int] = [:]
+    private var shipped: Set<DatabaseKey> = []
     private var pieceBytes: Int = 0
 
     package init(_ command: KVCommand, _ map: SlotOwners, _ hints: Hints = Hints()) throws(KVError)
@@ -65,12 +65,23 @@ package struct TransactionPlan {
             return
         }
         let (items, watches): ([KVCommand], [KeyCondition]) = Self.items(of: command)
-        try place(keys.names + hints.undeclaredKeys, watches, by: map)
-        let names: [[[UInt8]]] = items.map { CommandKeys(of: $0).names }
+        let database0: [DatabaseKey] = keys.usesAllKeys ? Self.sharesOfDatabase0(by: map) : []
+        try place(keys.names + database0 + hints.undeclaredKeys, watches, by: map)
+        var sharedCount: Int = 0
+        let names: [[DatabaseKey]] = try items.map { item throws(KVError) in
+            let own: CommandKeys = CommandKeys(of: item)
+            guard own.usesAllKeys else { return own.names }
+            sharedCount += database0.count
+            guard sharedCount <= TransactionLimits.keyCount else { throw .tooManyTransactionKeys }
+            return own.names + database0
+        }
         findShippedKeys(items, names)
         for (item, names) in zip(items, names) { try add(item, names) }
         for index in parts.indices.dropFirst() {
-            parts[index].exports = parts[index].keys.filter(shipped.contains)
+            let whole: [UInt8] = parts[index].keys.filter(\.isWhole).map(\.database)
+            parts[index].exports = parts[index].keys.filter {
+                shipped.contains($0) && ($0.isWhole || !whole.contains($0.database))
+            }
             if !parts[index].exports.isEmpty, parts[0].makesDataGrow {
                 parts[index].makesDataGrow = true
             }
@@ -81,6 +92,7 @@ package struct TransactionPlan {
     package var isPlainRead: Bool {
         parts.allSatisfy {
             $0.exports.isEmpty && $0.conditions.isEmpty && $0.pieces.allSatisfy(\.isRead)
+                && $0.keys.allSatisfy { $0.database == 0 && !$0.isWhole }
         }
     }
 
@@ -148,8 +160,11 @@ package struct TransactionPlan {
         command.withCall(at: 0) { call in
             while !call.isEmpty {
                 switch call.item() {
-                case .watched(let key, _, let revision):
-                    watches.append(KeyCondition(key: key.bytes.bytes, test: .revision(revision)))
+                case .watched(let key, let database, let revision):
+                    watches.append(
+                        KeyCondition(
+                            key: DatabaseKey(key.bytes.bytes, in: database),
+                            test: .revision(revision)))
                 case .command(let item): items.append(KVCommand(item))
                 }
             }
@@ -157,19 +172,29 @@ package struct TransactionPlan {
         return (items, watches)
     }
 
-    private mutating func place(_ keys: [[UInt8]], _ conditions: [KeyCondition], by map: SlotOwners)
+    /// What each group has of database 0, in the order of the slots.
+    private static func sharesOfDatabase0(by map: SlotOwners) -> [DatabaseKey] {
+        var seen: Set<GroupNumber> = []
+        return map.runs.filter { seen.insert($0.group).inserted }.map {
+            DatabaseKey(allOf: 0, slots: map.slots(of: $0.group))
+        }
+    }
+
+    private mutating func place(
+        _ keys: [DatabaseKey], _ conditions: [KeyCondition], by map: SlotOwners
+    )
         throws(KVError)
     {
         guard !keys.isEmpty else { throw .syntax }
         guard keys.count <= TransactionLimits.keyCount,
-            keys.reduce(0, { $0 + $1.count }) <= TransactionLimits.keyBytes
+            keys.reduce(0, { $0 + $1.name.count }) <= TransactionLimits.keyBytes
         else { throw .tooManyTransactionKeys }
         var byGroup: [GroupNumber: Int] = [:]
         for key in keys where owners[key] == nil {
-            guard key.count <= KVStore.maximumKeyBytes else {
+            guard key.name.count <= KVStore.maximumKeyBytes else {
                 throw .tooLarge(limit: KVStore.maximumKeyBytes)
             }
-            let group: GroupNumber = map[KeySlot.of(key)].group
+            let group: GroupNumber = map[key.slot].group
             let index: Int = byGroup[group] ?? parts.count
             if index == parts.count { parts.append(Part(group: group)) }
             (byGroup[group], owners[key]) = (index, index)
@@ -180,12 +205,13 @@ package struct TransactionPlan {
         }
     }
 
-    private mutating func findShippedKeys(_ items: [KVCommand], _ names: [[[UInt8]]]) {
-        var pending: [[UInt8]] = hints.undeclaredKeys
+    private mutating func findShippedKeys(_ items: [KVCommand], _ names: [[DatabaseKey]]) {
+        var pending: [DatabaseKey] = hints.undeclaredKeys
         // The keys of a command that cannot be split have to stay together.
-        var neighbors: [[UInt8]: [[UInt8]]] = [:]
+        var neighbors: [DatabaseKey: [DatabaseKey]] = [:]
         for (item, names) in zip(items, names) where item.id.isScript || names.count > 1 {
             guard !item.id.spec.keys.areIndependent, !Self.listsValues(item),
+                !Self.runsInEachGroup(item),
                 KeyChoice(item)?.isRead != true
             else {
                 continue
@@ -198,6 +224,12 @@ package struct TransactionPlan {
                 neighbors[other, default: []].append(one)
             }
         }
+        // Once the home works on copies, a command for a whole database needs copies of all its keys.
+        if hasScripts || !pending.isEmpty {
+            let all: [DatabaseKey] = parts.flatMap(\.keys)
+            let whole: Set<UInt8> = Set(all.filter(\.isWhole).map(\.database))
+            pending += all.filter { whole.contains($0.database) }
+        }
         while let key = pending.popLast() {
             if shipped.insert(key).inserted { pending += neighbors[key] ?? [] }
         }
@@ -208,10 +240,34 @@ package struct TransactionPlan {
         ["mget", "json.mget"].contains(item.id.name)
     }
 
-    /// The index of the part that runs the commands for a key.
-    private func location(of key: [UInt8]) -> Int { shipped.contains(key) ? 0 : owners[key] ?? 0 }
+    /// True for a command that reads or flushes all keys.
+    private static func runsInEachGroup(_ item: KVCommand) -> Bool {
+        switch item.id.spec.routing {
+        case .readsAll, .flushes: true
+        case .keys, .firstArgument, .move, .swap, .copy, .checked: false
+        }
+    }
 
-    private mutating func add(_ item: KVCommand, _ names: [[UInt8]]) throws(KVError) {
+    /// Adds such a command once for each database and each part that has keys of it.
+    private mutating func spread(_ item: KVCommand, over names: [DatabaseKey]) throws(KVError) {
+        let piece: KVCommand = item.id.flushesAllDatabases ? KVCommand(own: "flushdb") : item
+        var (seen, added): (Set<[Int]>, [UInt16]) = ([], [])
+        for key in names where seen.insert([location(of: key), Int(key.database)]).inserted {
+            added.append(
+                try add(
+                    piece.withCall(at: 0) { KVCommand($0.moved(to: key.database)) },
+                    to: location(of: key)))
+        }
+        layout.items.append(ReplyLayout.Item(pieces: added))
+    }
+
+    /// The index of the part that runs the commands for a key.
+    private func location(of key: DatabaseKey) -> Int {
+        shipped.contains(key) ? 0 : owners[key] ?? 0
+    }
+
+    private mutating func add(_ item: KVCommand, _ names: [DatabaseKey]) throws(KVError) {
+        guard !Self.runsInEachGroup(item) else { return try spread(item, over: names) }
         let locations: [Int] = names.map(location)
         guard locations.contains(where: { $0 != locations[0] }) else {
             let piece: UInt16 = try add(item, to: locations.first ?? 0)
@@ -239,7 +295,9 @@ package struct TransactionPlan {
 
     private mutating func add(_ choice: KeyChoice, _ indexes: Range<Int>) throws(KVError) {
         let added: [UInt16] = try indexes.map { index throws(KVError) in
-            try add(choice.command(for: index), to: location(of: choice.keys[index]))
+            try add(
+                choice.command(for: index),
+                to: location(of: DatabaseKey(choice.keys[index], in: choice.database)))
         }
         layout.items.append(ReplyLayout.Item(pieces: added))
     }

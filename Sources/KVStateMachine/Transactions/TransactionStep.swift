@@ -30,7 +30,7 @@ package enum TransactionStep: Sendable {
     /// What one group checks, locks and runs.
     package struct Part: Sendable {
         /// Never empty. The slot of the first identifies the group.
-        package var keys: [[UInt8]]
+        package var keys: [DatabaseKey]
         var conditions: [KeyCondition] = []
         /// A `MULTI` block.
         package var commands: KVCommand = KVCommand(atomically: [])
@@ -43,9 +43,9 @@ package enum TransactionStep: Sendable {
         package let part: Part
         let homeSlot: UInt16
         /// The keys whose values the home needs.
-        let exports: [[UInt8]]
+        let exports: [DatabaseKey]
         /// Those of them for which a stand-in was not enough.
-        let wholeKeys: [[UInt8]]
+        let wholeKeys: [DatabaseKey]
         /// How many bytes of the other values are sent, if they are small. The rest get a ``StandIn``. With the maximum, only
         /// large lists and streams do.
         let optionalBytes: UInt32
@@ -139,9 +139,9 @@ package enum StepOutcome {
     /// The keys are no longer as a ``KeyChoice`` has found them.
     case conditionFailed
     /// The next attempt has to include a key that a script has not declared.
-    case needsKey([UInt8])
+    case needsKey(DatabaseKey)
     /// The next attempt has to send a value in place of its stand-in.
-    case needsValue([UInt8])
+    case needsValue(DatabaseKey)
 }
 
 /// Encloses a transaction's changes in each of its groups, so that a watcher can get all of them together.
@@ -166,17 +166,17 @@ struct KeyCondition: Sendable {
         case exists(Bool, group: [UInt8]?)
     }
 
-    let key: [UInt8]
+    let key: DatabaseKey
     let test: Test
 
     /// nil if the condition holds.
-    func failure(in keyspace: borrowing Keyspace) -> StepOutcome? {
-        key.withView { name in
+    func failure(in databases: borrowing Databases) -> StepOutcome? {
+        key.read(in: databases) { key, keyspace in
             switch test {
             case .revision(let revision):
-                keyspace.revision(of: Key(name)) == revision ? nil : .ended(.unmet)
+                keyspace.revision(of: key) == revision ? nil : .ended(.unmet)
             case .exists(let expected, let group):
-                Self.exists(keyspace.peek(Key(name)), group: group) == expected
+                Self.exists(keyspace.peek(key), group: group) == expected
                     ? nil : .conditionFailed
             }
         }

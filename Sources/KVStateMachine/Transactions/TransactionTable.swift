@@ -54,7 +54,7 @@ package final class TransactionTable {
     /// The start of the oldest transaction that keeps one of some slots from moving; nil if there is none.
     package func oldestTime(in slots: SlotRange) -> Int64? {
         let times: [Int64] =
-            locks.all.filter { $0.slots.contains(where: slots.contains) }.map(\.time)
+            locks.all.filter { $0.part.keys.contains { $0.overlaps(slots) } }.map(\.time)
             + decisions.filter { slots.contains($0.slot) }.map(\.time)
         return times.min()
     }
@@ -79,18 +79,22 @@ package final class TransactionTable {
 
     /// Removes a lock, and lets its keys expire again.
     @discardableResult
-    func unlock(_ id: TransactionID, in keyspace: inout Keyspace) -> TransactionLock? {
+    func unlock(_ id: TransactionID, in databases: inout Databases) -> TransactionLock? {
         let lock: TransactionLock? = locks.remove(id)
         for expiry in lock?.suspended ?? [] {
-            expiry.key.withView { keyspace.restoreDeadline(of: Key($0), to: expiry.deadline) }
+            expiry.key.name.withView { name in
+                databases.change(expiry.key.database) {
+                    $0.restoreDeadline(of: Key(name), to: expiry.deadline)
+                }
+            }
         }
         return lock
     }
 
     /// Drops the transactions of the slots that a repaired group does not get.
-    func keep(only slots: GroupSlots, in keyspace: inout Keyspace) {
+    func keep(only slots: GroupSlots, in databases: inout Databases) {
         for lock in locks.all where !lock.slots.allSatisfy(slots.serves) {
-            unlock(lock.id, in: &keyspace)
+            unlock(lock.id, in: &databases)
         }
         for decision in decisions where !slots.serves(decision.slot) {
             _ = removeDecision(decision.id)

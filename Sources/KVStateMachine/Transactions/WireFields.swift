@@ -8,9 +8,9 @@ extension ByteWriter {
     }
 
     /// The same bytes as those of the array, without its dynamic casts.
-    mutating func write(keys: [[UInt8]]) {
+    mutating func write(keys: [DatabaseKey]) {
         write(UInt32(keys.count))
-        for key in keys { write(counted: key) }
+        for key in keys { key.write(to: &self) }
     }
 
     mutating func write(command: KVCommand) { write(counted: command.encoded) }
@@ -27,8 +27,7 @@ extension ByteReader {
         let isValid: Bool = command.withCall(at: 0) { call in
             guard call.command.kind == .transaction else { return false }
             while !call.isEmpty {
-                guard case .command(let item) = call.item(), !item.command.spec.isInternal,
-                    item.command.database == 0
+                guard case .command(let item) = call.item(), !item.command.spec.isInternal
                 else { return false }
             }
             return true
@@ -37,16 +36,10 @@ extension ByteReader {
         return command
     }
 
-    mutating func key() throws(DecodingFailure) -> [UInt8] {
-        let key: [UInt8] = try readCounted()
-        guard key.count <= KVStore.maximumKeyBytes else {
-            throw DecodingFailure("a key, not \(key.count) bytes", at: position)
-        }
-        return key
-    }
+    mutating func key() throws(DecodingFailure) -> DatabaseKey { try DatabaseKey(from: &self) }
 
-    mutating func keys() throws(DecodingFailure) -> [[UInt8]] {
-        var keys: [[UInt8]] = []
+    mutating func keys() throws(DecodingFailure) -> [DatabaseKey] {
+        var keys: [DatabaseKey] = []
         for _ in 0..<(try read(UInt32.self)) { keys.append(try key()) }
         return keys
     }

@@ -9,7 +9,7 @@ import SwiftRaftSlots
 /// its nodes. The workspace exists during one log command, and is not part of the state.
 final class Workspace {
     private final class Copy {
-        let key: [UInt8]
+        let key: DatabaseKey
         /// The index of its participant; nil for a key of the home.
         let participant: Int?
         /// Its state digest before the commands; nil if it did not exist.
@@ -19,7 +19,7 @@ final class Workspace {
         var replays: [KVCommand] = []
         var events: [KeyResult.Event] = []
 
-        init(_ key: [UInt8], of participant: Int?) {
+        init(_ key: DatabaseKey, of participant: Int?) {
             (self.key, self.participant) = (key, participant)
         }
     }
@@ -27,15 +27,21 @@ final class Workspace {
     /// Why the commands have to stop, and their results be discarded.
     private(set) var failure: StepOutcome?
     private let state: ShardState
-    private let news: News
+    /// The records of changes of the keyspaces in use.
+    private var news: [(database: UInt8, record: News)] = []
+    /// The databases of which all keys are here, with the slots that each group has of them.
+    private var wholes: [(copy: Copy, slots: [SlotRange])] = []
+    /// Those that have been flushed or swapped. Only looked up.
+    private var replaced: Set<UInt8> = []
     private let semantics: Semantics
     /// Only looked up.
-    private var copies: [[UInt8]: Copy] = [:]
+    private var copies: [DatabaseKey: Copy] = [:]
     private var order: [Copy] = []
     /// The running command, if it uses stand-ins.
     private var running: (command: KVCommand, uses: [(copy: Copy, use: StandIn.Use)])?
     private var copiedBytes: Int = 0
     private var resultBytes: Int = 0
+    private var swappedCount: Int = 0
     private var overwrittenBytes: Int = 0
 
     /// Once the changes that later ones have overwritten take so many bytes, watchers get only a key's last change.
@@ -44,8 +50,7 @@ final class Workspace {
     init(_ state: ShardState, in store: inout KVStore) {
         self.state = state
         semantics = store.semantics
-        // This creates the keyspace, which has a record of changes of its own.
-        news = store.databases.change(Databases.workspace) { $0.news }
+
     }
 
     var keyCount: Int { order.count }
@@ -53,12 +58,13 @@ final class Workspace {
     // MARK: Loading
 
     func load(_ image: KeyImage, of participant: Int, into store: inout KVStore) {
-        let copy: Copy = add(image.key, of: participant)
+        let copy: Copy = add(image.key, of: participant, in: &store)
+        guard !image.key.isWhole else { return }
         guard KeyImage.restore(image.bytes, as: image.key, in: &store) else {
             return failure = .ended(.error(.syntax))
         }
-        image.standIn?.creation(as: image.key)?.withCall(at: store.now) { call in
-            var call: CommandCall = call.moved(to: Databases.workspace)
+        image.standIn?.creation(as: image.key.name)?.withCall(at: store.now) { call in
+            var call: CommandCall = call.moved(to: Databases.workspace + image.key.database)
             _ = store.execute(&call)
             collectEvents()
             (copy.standIn, copy.events) = (image.standIn, [])
@@ -77,20 +83,58 @@ final class Workspace {
         }
     }
 
-    private func add(_ key: [UInt8], of participant: Int?) -> Copy {
+    /// Copies all keys that the home has of a database.
+    func loadAll(_ whole: DatabaseKey, from store: inout KVStore) {
+        guard
+            keyCount + store.databases.read(whole.database, { $0.statistics.keys })
+                <= TransactionLimits.keyCount
+        else { return fail(with: .tooManyTransactionKeys) }
+        add(whole, of: nil, in: &store)
+        var keys: [DatabaseKey] = []
+        store.databases.read(whole.database) {
+            $0.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
+                keys.append(DatabaseKey(entry.key.bytes, in: whole.database))
+                return true
+            }
+        }
+        for key in keys where failure == nil { loadOwn(key, from: &store) }
+    }
+
+    @discardableResult
+    private func add(_ key: DatabaseKey, of participant: Int?, in store: inout KVStore) -> Copy {
+        if !news.contains(where: { $0.database == key.database }) {
+            news.append(
+                (
+                    key.database,
+                    store.databases.change(Databases.workspace + key.database) { $0.news }
+                ))
+        }
         let copy: Copy = Copy(key, of: participant)
         copies[key] = copy
         order.append(copy)
+        if key.isWhole { wholes.append((copy, key.ranges)) }
         return copy
     }
 
-    private func loadOwn(_ name: [UInt8], from store: inout KVStore) {
-        guard name.count <= KVStore.maximumKeyBytes else { return }
-        guard state.slots.serves(KeySlot.of(name)), !state.transactions.locks.contains(name) else {
+    /// Adds a key that no participant has sent.
+    private func loadOwn(_ name: DatabaseKey, from store: inout KVStore) {
+        guard name.name.count <= KVStore.maximumKeyBytes else { return }
+        let slot: UInt16 = name.slot
+        if let owner = wholes.first(where: { $0.slots.contains { $0.contains(slot) } })?.copy
+            .participant
+        {
+            add(name, of: owner, in: &store)
+            return
+        }
+        guard state.slots.serves(slot), !state.transactions.locks.contains(name) else {
             return failure = .needsKey(name)
         }
-        let copy: Copy = add(name, of: nil)
-        guard let original = name.withView({ store.databases.first.find(Key($0))?.entry }) else {
+        let copy: Copy = add(name, of: nil, in: &store)
+        guard
+            let original = name.name.withView({ key in
+                store.databases.change(name.database) { $0.find(Key(key))?.entry }
+            })
+        else {
             return
         }
         if !original.isTree { copiedBytes += original.valueLength }
@@ -123,7 +167,7 @@ final class Workspace {
     func admit(_ call: inout CommandCall, isStarting: Bool, in store: inout KVStore) -> Bool {
         guard !call.command.isScript else { return failure == nil }
         if isStarting { prepare(call, in: &store) }
-        call = call.moved(to: Databases.workspace)
+        call = call.moved(to: Databases.workspace + call.command.database)
         return failure == nil
     }
 
@@ -131,19 +175,35 @@ final class Workspace {
         collectEvents()
         let arguments: [ByteView] = call.allArguments
         var uses: [(copy: Copy, use: StandIn.Use)] = []
-        for (place, _) in call.command.keyUses(in: arguments) where failure == nil {
-            let name: [UInt8] = arguments[place - 1].bytes
+        if case .swap = call.command.spec.routing {
+            prepareSwap(of: call.command.namedDatabases(in: arguments), in: &store)
+        }
+        for (index, name) in call.command.keys(in: arguments) where failure == nil {
             guard let copy = copies[name] else {
                 loadOwn(name, from: &store)
                 continue
             }
             guard let standIn = copy.standIn else { continue }
             guard !copy.isTrimmed, entry(of: copy, in: store) != nil,
-                let use = standIn.use(by: call.command, arguments, at: place - 1)
+                let use = standIn.use(by: call.command, arguments, at: index)
             else { return failure = .needsValue(name) }
             uses.append((copy, use))
         }
         running = uses.isEmpty ? nil : (KVCommand(call), uses)
+    }
+
+    /// Gives each key a copy in the other database, which decides its group after the swap.
+    private func prepareSwap(of databases: [UInt8], in store: inout KVStore) {
+        swappedCount += keyCount
+        guard swappedCount <= 2 * TransactionLimits.keyCount else {
+            return fail(with: .tooManyTransactionKeys)
+        }
+        for copy in order where !copy.key.isWhole && databases.contains(copy.key.database) {
+            for database in databases where failure == nil {
+                let key: DatabaseKey = DatabaseKey(copy.key.name, in: database)
+                if copies[key] == nil { loadOwn(key, from: &store) }
+            }
+        }
     }
 
     /// Records what the admitted command has done to stand-ins.
@@ -164,10 +224,10 @@ final class Workspace {
                 return .integer(count &+ (copy.standIn?.hiddenCount ?? 0))
             case .receivesElement(let name):
                 guard case .bytes(let element) = reply else { break }
-                replay(KVCommand(own: name, copy.key, element), on: copy)
+                replay(KVCommand(own: name, copy.key.name, element), on: copy)
             case .receivesMember(let member):
                 if reply == .integer(1) {
-                    replay(KVCommand(own: "sadd", copy.key, member), on: copy)
+                    replay(KVCommand(own: "sadd", copy.key.name, member), on: copy)
                 }
             case .replaces(let isConditional):
                 if !isConditional || reply != .integer(0) {
@@ -182,7 +242,7 @@ final class Workspace {
     func fail(with error: KVError) { failure = failure ?? .ended(.error(error)) }
 
     private func replay(_ command: KVCommand, on copy: Copy) {
-        copy.replays.append(command)
+        copy.replays.append(command.withCall(at: 0) { KVCommand($0.moved(to: copy.key.database)) })
         ship(command.byteCount)
     }
 
@@ -192,10 +252,14 @@ final class Workspace {
     }
 
     private func collectEvents() {
+        for (database, record) in news { collectEvents(from: record, of: database) }
+    }
+
+    private func collectEvents(from news: News, of database: UInt8) {
         while let changes = news.takeChanges() {
             Change.visit(changes.bytes) { change in
-                guard change.kind.isOfKey,
-                    let copy = copies[change.key]
+                if change.kind == .replaced { replaced.insert(database) }
+                guard change.kind.isOfKey, let copy = copies[DatabaseKey(change.key, in: database)]
                 else { return }
                 overwrittenBytes += copy.events.last?.byteCount ?? 0
                 if overwrittenBytes > Self.maximumOverwrittenBytes { _ = copy.events.popLast() }
@@ -219,7 +283,7 @@ final class Workspace {
             replays[participant] += copy.replays
             guard copy.standIn == nil, hasChanged(copy, in: store) else { continue }
             let entry: Entry? = entry(of: copy, in: store)
-            ship(copy.key.count + (entry?.contentBytes ?? 0))
+            ship(copy.key.name.count + (entry?.contentBytes ?? 0))
             guard failure == nil else { return }
             commits[participant].results.append(
                 KeyResult(key: copy.key, bytes: KeyImage.bytes(of: entry), events: copy.events))
@@ -235,6 +299,7 @@ final class Workspace {
         if failure == nil, copy.participant == nil, hasChanged(copy, in: store) {
             return KeyResult(key: copy.key, events: copy.events).install(in: &store)
         }
+        guard !copy.key.isWhole else { return }
         Self.change(copy.key, in: &store) { key, keyspace in
             guard let position = keyspace.withStorage({ $0[key.hash].find(key) }) else { return }
             keyspace.remove(key, at: position)
@@ -242,20 +307,25 @@ final class Workspace {
     }
 
     private func hasChanged(_ copy: Copy, in store: borrowing KVStore) -> Bool {
-        !copy.events.isEmpty
+        guard !copy.key.isWhole else { return replaced.contains(copy.key.database) }
+        return !copy.events.isEmpty
             || entry(of: copy, in: store).map { $0.stateDigest(KeyHash($0.key)) } != copy.digest
     }
 
     private func entry(of copy: Copy, in store: borrowing KVStore) -> Entry? {
-        copy.key.withView { name in
-            store.databases.read(Databases.workspace) { $0.storedEntry(Key(name)) }
+        guard !copy.key.isWhole else { return nil }
+        return copy.key.name.withView { name in
+            store.databases.read(Databases.workspace + copy.key.database) {
+                $0.storedEntry(Key(name))
+            }
         }
     }
 
     private static func change<Result>(
-        _ name: [UInt8], in store: inout KVStore, _ body: (Key, inout Keyspace) -> Result
+        _ key: DatabaseKey, in store: inout KVStore, _ body: (Key, inout Keyspace) -> Result
     ) -> Result {
-        name.withView { name in store.databases.change(Databases.workspace) { body(Key(name), &$0) }
+        key.name.withView { name in
+            store.databases.change(Databases.workspace + key.database) { body(Key(name), &$0) }
         }
     }
 }

@@ -75,6 +75,8 @@ package enum StoreFeature: Sendable {
     case clusterWideClients
     /// The commands that are new in release 0.4.0, and the replies and notifications that it corrects.
     case release4Commands, release4Replies
+    /// Databases 1 to 15 in a sharded cluster, and transactions that lock whole databases.
+    case shardedDatabases
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
@@ -104,7 +106,7 @@ package enum StoreFeature: Sendable {
             .regions:
             15
         case .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
-            .release4Commands, .release4Replies:
+            .release4Commands, .release4Replies, .shardedDatabases:
             16
         }
     }

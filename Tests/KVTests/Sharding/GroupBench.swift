@@ -112,7 +112,7 @@ final class GroupBench {
         case .readsAll, .flushes:
             let epoch: UInt32 = slots.owners.digest(of: slots.group)
             return try apply(command.routed(SlotRoute(slot: SlotRoute.wholeGroup, epoch: epoch)))
-        case .none, .refused: return try apply(command)
+        case .none, .refused, .severalDatabases: return try apply(command)
         }
     }
 

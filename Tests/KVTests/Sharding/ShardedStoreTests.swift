@@ -130,12 +130,12 @@ import Testing
         #expect(try call("GET {a}2", keys: "0") == .error(.foreignKeyInScript.afterRollback))
         #expect(try call("DBSIZE", keys: "0") == .error(.foreignKeyInScript.afterRollback))
         #expect(try call("MGET {a}2 b") == .error(.crossSlot.afterRollback))
-        #expect(try call("MOVE {a}2 1") == .error(.onlyDatabase0.afterRollback))
+        #expect(try call("MOVE {a}2 1") == .error(.otherDatabaseInScript.afterRollback))
         #expect(try call("FLUSHALL") == .error(.flushInScript.afterRollback))
         let select: String = "redis.call('SELECT', 1) return redis.pcall('SET', KEYS[1], 1)"
         #expect(
             try group.run("EVAL", select.bytes, "1".bytes, "a".bytes)
-                == .error(.onlyDatabase0.afterRollback))
+                == .error(.otherDatabaseInScript.afterRollback))
         #expect(group.contents().count == 1 && group.stagedCount == 0)
     }
 

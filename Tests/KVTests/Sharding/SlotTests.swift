@@ -168,8 +168,8 @@ import Testing
         let cases: [(String, SlotUse)] = [
             ("DBSIZE", .readsAll), ("KEYS a", .readsAll), ("SCAN 0", .readsAll),
             ("RANDOMKEY", .readsAll), ("FLUSHALL", .flushes), ("FLUSHDB", .flushes),
-            ("MOVE a 1", .refused(.onlyDatabase0)), ("SWAPDB 0 1", .refused(.onlyDatabase0)),
-            ("COPY a {a}1 DB 0", a), ("COPY a {a}1 REPLACE DB 1", .refused(.onlyDatabase0)),
+            ("MOVE a 1", .severalDatabases), ("SWAPDB 0 1", .severalDatabases),
+            ("COPY a {a}1 DB 0", a), ("COPY a {a}1 REPLACE DB 1", .severalDatabases),
             ("COPY a b", .refused(.crossSlot)), ("SPUBLISH a b", a), ("PUBLISH a b", .none),
             ("SORT a BY nosort GET #", a), ("SORT a BY {a}* GET {a}*->f STORE {a}1", a),
             ("SORT a BY w*", .refused(.sortPattern)),
@@ -178,6 +178,6 @@ import Testing
             ("GEORADIUS a 1 1 1 m STORE b", .refused(.crossSlot)),
         ]
         for (line, expected) in cases { #expect(try use(line.words) == expected, "\(line)") }
-        #expect(try KVCommand("GET a".words, database: 1).slotUse == .refused(.onlyDatabase0))
+        #expect(try KVCommand("GET a".words, database: 1).slotUse == .slot(DatabaseSlot.of(1)))
     }
 }

@@ -31,7 +31,9 @@ import Testing
                 "EVAL", "return redis.pcall(unpack(ARGV))", "\(keys.names.count + 1)",
                 fuzzer.pick(["a", "b", "c"]),
             ]
-            if let script = try? KVCommand(head.map(\.bytes) + keys.names + words) { return script }
+            if let script = try? KVCommand(head.map(\.bytes) + keys.names.map(\.name) + words) {
+                return script
+            }
         }
     }
 
@@ -94,7 +96,7 @@ import Testing
         let command = try KVCommand.multi(
             "INCR {a}n", "INCR {b}n", "PUBLISH news x", "RENAME \(source) c")
         var hints = TransactionPlan.Hints()
-        hints.wholeKeys = [source.bytes]
+        hints.wholeKeys = [DatabaseKey(source.bytes, in: 0)]
         var attempt = try bench.attempt(command, hints)
         #expect(
             try (attempt.prepare() ?? attempt.decide())

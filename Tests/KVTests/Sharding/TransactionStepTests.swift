@@ -27,7 +27,7 @@ import Testing
         try attempt.decide()
         let route = bench["b"].route("b".slot)
         #expect(
-            bench["b"].leader.store.obstacle(to: route) { CommandKeys(names: ["b".bytes]) }
+            bench["b"].leader.store.obstacle(to: route) { CommandKeys(names: ["b".bytes], in: 0) }
                 == .locked)
         #expect(try attempt.complete() == done)
         #expect(try bench.one("GET b") == .text("1"))

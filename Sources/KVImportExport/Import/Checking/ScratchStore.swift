@@ -74,6 +74,7 @@ final class ScratchStore {
         case .readsAll, .flushes:
             return command.routed(
                 SlotRoute(slot: SlotRoute.wholeGroup, epoch: slots.owners.digest(of: slots.group)))
+        case .severalDatabases: throw .onlyDatabase0
         case .refused(let error): throw error
         }
     }

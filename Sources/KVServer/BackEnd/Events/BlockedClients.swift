@@ -174,7 +174,7 @@ final class BlockedClients {
         var isReplaced = false
         Change.visitCollections(in: changes, withStrings: queues.awaitsGroups) { database, bytes in
             guard let bytes else { return isReplaced = true }
-            queues.check(DatabaseKey(database: database, bytes: bytes), in: store)
+            queues.check(DatabaseKey(bytes, in: database), in: store)
         }
         if isReplaced { checkAllKeys(of: store) }
     }
@@ -309,7 +309,7 @@ final class BlockedClients {
         guard store.isTiered else { return true }
         let isLoaded: Bool = store.isLoaded(lease: &blocked.lease) {
             for awaited in blocked.keys {
-                let (key, database): ([UInt8], UInt8) = (awaited.key.bytes, awaited.key.database)
+                let (key, database): ([UInt8], UInt8) = (awaited.key.name, awaited.key.database)
                 _ = awaited.subject.find(under: key, in: database, of: store)
                 _ = awaited.subject.claimableEntries(under: key, in: database, of: store)
             }

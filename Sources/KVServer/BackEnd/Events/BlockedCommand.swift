@@ -68,7 +68,9 @@ final class BlockedCommand {
 
     /// The keys that it uses in this group.
     var commandKeys: CommandKeys {
-        guard turn == nil else { return CommandKeys(names: keys.map(\.key.bytes)) }
+        guard turn == nil else {
+            return CommandKeys(names: keys.map(\.key))
+        }
         return unsafe bytes[LogCommand.headerBytes...].withUnsafeBytes {
             unsafe CommandKeys(of: command.id, $0)
         }

@@ -25,7 +25,7 @@ struct ConsumerHeartbeats {
             guard
                 let command = awaited.subject.heartbeat(
                     of: consumer, unlessSeenAfter: member.clusterTime - Self.interval,
-                    under: awaited.key.bytes, in: awaited.key.database, of: store)
+                    under: awaited.key.name, in: awaited.key.database, of: store)
             else { continue }
             byteCount += command.encoded.count
             commands.append(command)

@@ -79,7 +79,7 @@ final class EarlyPops {
     }
 
     private func add(_ effect: QueueEffect) {
-        guard blocked.queues.isAwaited(DatabaseKey(database: effect.database, bytes: effect.key))
+        guard blocked.queues.isAwaited(DatabaseKey(effect.key, in: effect.database))
         else { return }
         if let source = effect.source {
             let history: History = history(of: source, effect)
@@ -97,7 +97,7 @@ final class EarlyPops {
     private func history(of source: UInt64, _ effect: QueueEffect) -> History {
         let trigger: Trigger = Trigger(
             source: source,
-            key: DatabaseKey(database: effect.database, bytes: Array(effect.key.suffix(64))))
+            key: DatabaseKey(Array(effect.key.suffix(64)), in: effect.database))
         if let history = histories[trigger] { return history }
         if histories.count == 4096 { histories = [:] }
         let history: History = History()
@@ -113,7 +113,7 @@ final class EarlyPops {
             !member.view.isRetiring, member.view.pause == nil, !blocked.isLeaving
         else { return }
         for effect in effects {
-            let key: DatabaseKey = DatabaseKey(database: effect.database, bytes: effect.key)
+            let key: DatabaseKey = DatabaseKey(effect.key, in: effect.database)
             for queue in blocked.queues.queues(of: key, limit: Self.limit) {
                 proposePops(of: queue, after: effect, isCertain: mayBeCertain && effect.isCertain)
             }

@@ -3,12 +3,6 @@
 internal import KVStateMachine
 internal import Raft
 
-/// A key of one of the databases.
-struct DatabaseKey: Hashable {
-    let database: UInt8
-    let bytes: [UInt8]
-}
-
 /// A key, and what a blocked client waits for at that key.
 struct AwaitedKey: Hashable {
     let key: DatabaseKey
@@ -18,7 +12,7 @@ struct AwaitedKey: Hashable {
 extension BlockingRequest {
     func awaitedKeys(in database: UInt8) -> [AwaitedKey] {
         keys.map {
-            AwaitedKey(key: DatabaseKey(database: database, bytes: $0.name), subject: $0.subject)
+            AwaitedKey(key: DatabaseKey($0.name, in: database), subject: $0.subject)
         }
     }
 }
@@ -108,12 +102,12 @@ struct KeyQueues {
     /// Looks up what a key has.
     mutating func check(_ key: AwaitedKey, in store: borrowing KVStore) {
         guard queues[key] != nil else { return }
-        let found = key.subject.find(under: key.key.bytes, in: key.key.database, of: store)
+        let found = key.subject.find(under: key.key.name, in: key.key.database, of: store)
         queues[key]?.type = found.type
         queues[key]?.count = found.count
         if case .delivery(_, _?) = key.subject, found.count < .max {
             let idle = key.subject.claimableEntries(
-                under: key.key.bytes, in: key.key.database, of: store)
+                under: key.key.name, in: key.key.database, of: store)
             queues[key]?.count += idle.count
             claimTimes[key] = idle.nextTime
             if let time = idle.nextTime { nextClaimTime = min(time, nextClaimTime ?? time) }
@@ -166,7 +160,7 @@ struct KeyQueues {
     private func isBefore(_ one: AwaitedKey, _ other: AwaitedKey) -> Bool {
         let numbers: [UInt64] = [one, other].map { queues[$0]?.commands.first?.number ?? 0 }
         guard numbers[0] == numbers[1] else { return numbers[0] < numbers[1] }
-        return one.key.bytes.lexicographicallyPrecedes(other.key.bytes)
+        return one.key.name.lexicographicallyPrecedes(other.key.name)
     }
 
     private func position(of command: BlockedCommand, in key: AwaitedKey) -> Int {

@@ -106,7 +106,8 @@ final class Watchers {
         case .beginning where client.outbox.isLink:
             // A ``MergedWatch`` checks which slots the group owns at the start of the sync.
             watcher.sync = KeyCursor()
-            let digest: UInt32 = store.slots.map { $0.owners.digest(of: $0.group) } ?? 0
+            let digest: UInt32 =
+                store.slots.map { $0.owners.digest(of: $0.group, in: request.database) } ?? 0
             let event = ChangeEvent(name: "begin", revision: "\(digest)")
             client.send(.change(event), byteCount: event.byteCount)
         case .beginning: beginSync(watcher)

@@ -25,7 +25,9 @@ struct ClusterReport {
                     $0.replicas.filter { $0.state != .planned }.map(\.node)
                 )
             }
-        if owners.count(of: .directory) > 0 {
+        if owners.count(of: .directory) > 0
+            || calls.table?.supportsDatabases == true && owners.includes(.directory)
+        {
             groups.insert((.directory, member.status?.leader, nodes), at: 0)
         }
         var rows: [KVReply?] = Array(repeating: nil, count: groups.count)
@@ -40,6 +42,7 @@ struct ClusterReport {
                     "leader": isUp ? group.leader.map { .number($0.rawValue) } ?? .null : .null,
                     "members": .array(group.members.map { .number($0.rawValue) }),
                     "keys": keys ?? .null,
+                    "databases": .array(owners.databases(of: group.id).map { .number($0) }),
                 ])
                 if !rows.contains(nil) { ticket.send(.output(.array(rows.compactMap { $0 }))) }
             }
@@ -70,7 +73,7 @@ struct ClusterReport {
         var steps: [String] = map.map { ClusterPlan(of: $0).steps(from: $0) } ?? []
         if let count = map?.initialGroupCount, count > 0 { steps = ["plan \(count) groups"] }
         if steps.isEmpty {
-            steps = (map?.moves ?? []).map { "end the cancelled move of slots \($0.slots.text)" }
+            steps = (map?.moves ?? []).map { "end the cancelled move of \($0.slots.name)" }
         }
         return .map([
             "sharded": .number(map == nil ? 0 : 1),

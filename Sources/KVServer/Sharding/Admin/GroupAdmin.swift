@@ -99,6 +99,8 @@ final class GroupAdmin {
         }
     }
 
+    private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
+
     private var report: ClusterReport {
         ClusterReport(
             map: map, member: member, calls: calls, health: health,
@@ -180,11 +182,18 @@ final class GroupAdmin {
             switch change {
             case .add(let count): try planner.addGroups(count)
             case .remove(let group): try planner.remove(group)
-            case .move(let slots, let group): try planner.move(slots, to: group)
+            case .move(let slots, let group):
+                guard slots.database == 0 || hasDatabases else {
+                    throw KVError(
+                        ErrorText.notInForce(
+                            "kv.group movedb", StoreFeature.shardedDatabases.version))
+                }
+                try planner.move(slots, to: group)
             case .rebalance: try planner.rebalance(movesSlots: !member.isStandby)
             case .drain(let node, let isDraining): try planner.drain(node, isDraining)
             case .cancel: planner.cancel()
             }
+            if hasDatabases { planner.placeDatabases() }
             let excess: MemoryExcess = MemoryExcess(
                 of: planner.plan, in: map, measured.room, measured.usage)
             let steps: KVReply = .array(
@@ -233,7 +242,8 @@ final class GroupAdmin {
             throw KVError(
                 "ERR cannot add \(count) groups: a cluster has 1 to \(ClusterMap.maximumGroups)")
         }
-        guard member.node.inspect({ $0.keyspace.allSatisfy { $0.database == 0 } }) else {
+        guard hasDatabases || member.node.inspect({ $0.keyspace.allSatisfy { $0.database == 0 } })
+        else {
             throw .otherDatabasesInUse
         }
         let nodeCount: Int = member.status?.configuration?.members.count ?? 1

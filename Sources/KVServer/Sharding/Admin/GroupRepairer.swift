@@ -185,7 +185,7 @@ struct GroupRepairer {
         if !request.parts.isEmpty, let best { notes.append("\(best), is not used") }
         if let move = map.move(involving: group.id) {
             notes.append(
-                "slots \(move.slots.text) were moving, and their keys are lost if the data is from before the move"
+                "the keys of \(move.slots.name) were moving, and are lost if the data is from before the move"
             )
         }
         let missing: [MemberID] = group.replicas.filter { $0.state == .lost && group.repair == nil }
@@ -221,7 +221,7 @@ struct GroupRepairer {
             admin.calls.askState(of: move.target, on: node) { state in
                 guard reply == .ok, let slots = state?.slots else { return ticket.refuse(failure) }
                 guard
-                    let run = slots.owners.runs.first(where: {
+                    let run = (slots.owners.runs + slots.owners.databaseRuns).first(where: {
                         $0.group == move.target && $0.epoch == move.id
                     })
                 else { return proceed() }

@@ -127,14 +127,16 @@ extension GroupCallID: WireCodable {
 
 extension KeyEvent: WireCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        self.init(
-            name: try reader.next(), type: KeyEvents(rawValue: try reader.read()),
-            key: try reader.readCounted(), database: 0)
+        let (name, type): (String, KeyEvents) = (
+            try reader.next(), KeyEvents(rawValue: try reader.read())
+        )
+        let key: DatabaseKey = try reader.next()
+        self.init(name: name, type: type, key: key.name, database: key.database)
     }
 
     func write(to writer: inout ByteWriter) {
         name.write(to: &writer)
         writer.write(type.rawValue)
-        writer.write(counted: key)
+        DatabaseKey(key, in: database).write(to: &writer)
     }
 }

@@ -131,7 +131,11 @@ extension Request {
             writer.write(consistency)
         case (.other, .other(.subscribe(_, let names))): writer.write(tag: 5, names)
         case (.other, .other(.watchChanges(let watch))):
-            writer.write(tag: 6, watch.prefix)
+            if watch.database == 0 {
+                writer.write(tag: 6, watch.prefix)
+            } else {
+                writer.write(tag: 9, watch.database, watch.prefix)
+            }
             switch watch.start {
             case .beginning: "".write(to: &writer)
             case .now: "now".write(to: &writer)
@@ -180,14 +184,19 @@ extension Request {
             details = .other(.blocking(command, extra, wait, isStale: isStale))
         case 4:
             details = .other(
-                .revisions(database: 0, keys: try reader.next(), try reader.consistency()))
+                .revisions(
+                    database: DatabaseSlot.database(of: route.slot), keys: try reader.next(),
+                    try reader.consistency()))
         case 5: details = .other(.subscribe(.shardChannel, try reader.next()))
-        case 6:
+        case let tag where tag == 6 || tag == 9:
+            let database: UInt8 = tag == 6 ? 0 : try reader.read()
+            guard database < KVStore.databaseCount else { throw reader.invalid("database") }
             let (prefix, text): ([UInt8], String) = (try reader.next(), try reader.next())
             let start: WatchRequest.Start =
                 ChangePosition(text).map { .after($0, text: text) }
                 ?? (text.isEmpty ? .beginning : .now)
-            details = .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start)))
+            details = .other(
+                .watchChanges(WatchRequest(database: database, prefix: prefix, start: start)))
         case 7:
             let wait: DurabilityRequest = DurabilityRequest(
                 needsOwnDisk: try reader.next(), otherMembers: try reader.read(),

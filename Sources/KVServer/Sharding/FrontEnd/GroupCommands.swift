@@ -61,7 +61,8 @@ enum GroupCommands {
         if word == "skip" { return skip(arguments, on: connection) }
         if let step = RecoveryCommands.run(word, arguments, on: connection) { return step }
         let counts: [String: Int] = [
-            "list": 0, "status": 0, "add": 1, "remove": 1, "move": 3, "rebalance": 0, "drain": 1,
+            "list": 0, "status": 0, "add": 1, "remove": 1, "move": 3, "movedb": 2, "rebalance": 0,
+            "drain": 1,
             "undrain": 1, "cancel": 0, "pause": 1, "select": 1,
         ]
         guard let count = counts[word] else {
@@ -101,6 +102,14 @@ enum GroupCommands {
                 )
             }
             change = .move(UInt16(numbers[0])...UInt16(numbers[1]), to: group)
+        case "movedb":
+            guard 1..<UInt64(KVStore.databaseCount) ~= numbers[0] else {
+                return connection.refuse(
+                    "ERR invalid database \(numbers[0]): expected 1 to 15, because database 0 moves by slots"
+                )
+            }
+            let slot: UInt16 = DatabaseSlot.of(UInt8(numbers[0]))
+            change = .move(slot...slot, to: group)
         case "drain", "undrain":
             guard let node = MemberID(numbers[0]) else {
                 return connection.refuse(ErrorText.memberID(arguments, 2))

@@ -8,7 +8,7 @@ internal import KVStateMachine
 final class GroupTracking {
     private unowned let router: ConnectionRouter
     private var settings: TrackingSettings = TrackingSettings()
-    /// Each with the checksum of its group's slots at the last flush.
+    /// Each with a checksum of its group's slots and databases at the last flush.
     private var links: [(link: GroupLink, digest: UInt32?)] = []
 
     init(_ router: ConnectionRouter) { self.router = router }
@@ -43,8 +43,8 @@ final class GroupTracking {
             let group: RoutingTable.Group? = table[link.group]
             let isInUse: Bool = group.flatMap(router.links.link) === link
             if !isInUse { router.notify(.tracking(.stopped), on: link) }
-            if !isInUse || group?.digest != digest { isStale = true }
-            return isInUse ? (link, group?.digest) : nil
+            if !isInUse || self.digest(of: link) != digest { isStale = true }
+            return isInUse ? (link, self.digest(of: link)) : nil
         }
         if coverAllGroups() || isStale { flush() }
     }
@@ -69,9 +69,16 @@ final class GroupTracking {
     /// - Returns: True if the link is new.
     private func cover(_ link: GroupLink) -> Bool {
         guard !links.contains(where: { $0.link === link }) else { return false }
-        links.append((link, router.connection.context.view.routing?[link.group]?.digest))
+        links.append((link, digest(of: link)))
         router.notify(.tracking(.started(settings)), on: link)
         return true
+    }
+
+    private func digest(of link: GroupLink) -> UInt32? {
+        guard let table = router.connection.context.view.routing else { return nil }
+        return table.map.owners.databaseRuns.filter { $0.group == link.group }.reduce(
+            table[link.group]?.digest ?? 0
+        ) { $0 &* 31 &+ $1.epoch }
     }
 
     private func flush() { router.connection.receive(.invalidate(.all)) }

@@ -32,6 +32,8 @@ final class MergedWatch {
 
     private unowned let router: ConnectionRouter
     private let prefix: [UInt8]
+    /// Unless it is 0, there is one stream, and the watch starts again when the database moves.
+    private let database: UInt8
     private let suffix: String
     /// Sorted by group.
     private var streams: [Stream] = []
@@ -62,16 +64,20 @@ final class MergedWatch {
     {
         let connection: Connection = router.connection
         guard let table = connection.context.view.routing else { return .wait }
-        if let lost = table.groups.first(where: \.replicas.isEmpty) {
+        let watch: MergedWatch = MergedWatch(router, prefix: prefix, table)
+        let owner: GroupNumber? = watch.owner(in: table.map)
+        if let lost = table.groups.first(where: { $0.replicas.isEmpty && owner ?? $0.id == $0.id })
+        {
             return connection.refuse(ErrorText.unreachable(lost.id))
         }
         connection.subscriptions.beginWatching(prefix)
-        let watch: MergedWatch = MergedWatch(router, prefix: prefix, table)
         router.repeatToGroups(.stoppedWatching)
         watch.startsNow = revision?.uppercased() == "NOW"
         if let positions = revision.flatMap({ watch.positions(in: $0, table.map) }) {
             watch.streams = positions.map { Stream($0.group, at: $0.position) }
             watch.becomeReady()
+        } else if let owner {
+            watch.streams = [Stream(owner, at: nil)]
         } else {
             watch.streams = table.groups.filter { $0.id != .directory || $0.digest != nil }.map {
                 Stream($0.id, at: nil)
@@ -96,6 +102,7 @@ final class MergedWatch {
     private init(_ router: ConnectionRouter, prefix: [UInt8], _ table: RoutingTable) {
         self.router = router
         self.prefix = prefix
+        database = router.connection.database
         suffix = String(ChangePosition(index: .zero).text(in: table.cluster).dropFirst())
     }
 
@@ -115,7 +122,12 @@ final class MergedWatch {
         guard Self.isRevision(revision), revision.hasSuffix(suffix) else { return nil }
         let found = revision.split(separator: ",").compactMap(Self.parse)
         guard found.allSatisfy({ $0.group <= map.lastGroup }) else { return nil }
+        if let owner = owner(in: map), found.map(\.group) != [owner] { return nil }
         return zip(found, found.dropFirst()).allSatisfy { $0.group < $1.group } ? found : nil
+    }
+
+    private func owner(in map: ClusterMap) -> GroupNumber? {
+        database == 0 ? nil : map.owners[DatabaseSlot.of(database)].group
     }
 
     var bufferedBytes: Int { buffer?.byteCount ?? 0 }
@@ -129,6 +141,11 @@ final class MergedWatch {
     /// Adds and removes streams as the table has changed, and requests those that have no link.
     func connect() {
         guard let table = router.connection.context.view.routing else { return }
+        if let owner = owner(in: table.map), streams.first?.group != owner {
+            if let link = streams.first?.link { router.notify(.stoppedWatching, on: link) }
+            streams = [Stream(owner, at: nil)]
+            restart()
+        }
         for stream in streams
         where stream.group <= table.map.lastGroup && stream.group != .directory
             && table.map.group(stream.group) == nil
@@ -138,7 +155,7 @@ final class MergedWatch {
         }
         // A new group starts empty, so its stream starts with its log. That may be older than an initial sync.
         for group in table.groups.dropFirst()
-        where !streams.contains(where: { $0.group == group.id }) {
+        where database == 0 && !streams.contains(where: { $0.group == group.id }) {
             streams.append(Stream(group.id, at: isReady ? ChangePosition(index: .zero) : nil))
         }
         streams.sort { $0.group < $1.group }
@@ -166,7 +183,8 @@ final class MergedWatch {
         }
         router.send(
             Request(reply: number, version: .resp2, bytes: 0..<0, body: .other),
-            .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start))), on: link
+            .other(.watchChanges(WatchRequest(database: database, prefix: prefix, start: start))),
+            on: link
         )
     }
 
@@ -197,7 +215,7 @@ final class MergedWatch {
     /// Starts again with an initial sync of all groups.
     private func restart() {
         (isReady, startsNow, ended, syncOwners, buffer) = (false, false, [:], nil, nil)
-        if !hasJustBegun { send(ChangeEvent(name: "begin")) }
+        if !hasJustBegun, reply == nil { send(ChangeEvent(name: "begin")) }
         for stream in streams {
             stream.position = nil
             if let link = stream.link { request(stream, on: link) }
@@ -310,7 +328,9 @@ final class MergedWatch {
         if name == "begin" {
             guard stream.expectsBegin else { return restart() }
             stream.expectsBegin = false
-            let expected: String? = syncOwners.map { "\($0.digest(of: stream.group))" }
+            let expected: String? = syncOwners.map {
+                "\($0.digest(of: stream.group, in: database))"
+            }
             if event.revision != expected { restartLater() }
             return
         }

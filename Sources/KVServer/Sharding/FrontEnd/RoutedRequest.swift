@@ -66,18 +66,20 @@ final class RoutedRequest {
     }
 
     private var keys: CommandKeys {
-        if case .other(.revisions(_, let keys, _)) = details { return CommandKeys(names: keys) }
+        if case .other(.revisions(let database, let keys, _)) = details {
+            return CommandKeys(names: keys, in: database)
+        }
         if case .read(let id, _) = body {
             return unsafe bytes.withUnsafeBytes { unsafe CommandKeys(of: id, $0) }
         }
         return command.map { CommandKeys(of: $0) } ?? CommandKeys(names: [])
     }
 
-    /// Without slots, a request becomes an operation, which reports why it is refused.
+    /// Without slots, a request becomes an operation, which locks all groups or reports why it is refused.
     func findSlots() {
         let keys: CommandKeys = keys
         // A transaction has no keys left if all of its commands were invalid. Any group can answer it.
-        if keys.refusal == nil { slots = keys.names.isEmpty ? [0] : keys.slots }
+        if keys.refusal == nil, !keys.usesAllKeys { slots = keys.names.isEmpty ? [0] : keys.slots }
     }
 
     var identity: RetryIdentity {

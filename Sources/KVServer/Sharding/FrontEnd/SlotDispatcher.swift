@@ -13,7 +13,10 @@ enum SlotDispatcher {
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
         _ router: ConnectionRouter
     ) -> Step? {
-        router.next = (.directory, router.forwards)
+        var id: CommandID = id
+        id.database = connection.transaction.database ?? connection.database
+        // Cluster clients know only where database 0 is.
+        router.next = (.directory, router.forwards || id.database != 0)
         guard let table = connection.context.view.routing else { return nil }
         let command: Command = Command(id: id, connection: connection, router: router, table: table)
         switch id.kind {
@@ -74,11 +77,18 @@ private struct Command {
             return routeToDirectory()
         case .refused(.crossSlot) where allowsSeveralSlots:
             return connection.transaction.isQueuing ? joinSeveralSlots() : routeByKeys()
+        case .severalDatabases:
+            guard table.supportsDatabases else { return rejectDatabases() }
+            return connection.transaction.isQueuing ? joinSeveralSlots() : routeByKeys()
         case .refused(let error): return TransactionCommands.reject(id, error.text, on: connection)
         case .readsAll, .flushes:
+            let mayLock: Bool =
+                router.next.isForwarded && table.supportsDatabases && id.name != "scan"
+                && !id.spec.usesIndexes
             if connection.transaction.isQueuing {
-                return reject(ErrorText.notInShardedTransaction(id))
+                return mayLock ? joinSeveralSlots() : reject(ErrorText.notInShardedTransaction(id))
             }
+            if mayLock, use == .flushes { return routeByKeys() }
             return id.name == "scan" ? scan(arguments) : routeToAllGroups(isRead: use == .readsAll)
         }
     }
@@ -87,13 +97,14 @@ private struct Command {
         let isQueuing: Bool = connection.transaction.isQueuing
         switch own {
         case .watch where !isQueuing:
-            guard case .slot(let slot) = slots(of: arguments) else {
+            guard case .slot(let slot) = databaseSlot.map(SlotUse.slot) ?? slots(of: arguments)
+            else {
                 guard allowsSeveralSlots else { return reject(KVError.crossSlot.message) }
                 return connection.awaited != nil ? .wait : routeByKeys() ?? joinSeveralSlots()
             }
             return connection.awaited != nil ? .wait : route(to: slot) ?? join(slot)
         case .revision:
-            let slot: UInt16 = unsafe KeySlot.of(arguments[1])
+            let slot: UInt16 = unsafe databaseSlot ?? KeySlot.of(arguments[1])
             return isQueuing ? join(slot) : route(to: slot)
         case .ssubscribe where !isQueuing:
             guard case .slot(let slot) = slots(of: arguments) else {
@@ -102,8 +113,8 @@ private struct Command {
             guard table.map.owners[slot].group == .directory else { return route(to: slot) }
             router.subscriptions.add(slot, .directory, nil)
             return nil
-        case .select where arguments.integer(at: 1) != 0:
-            return reject(KVError.onlyDatabase0.message)
+        case .select where arguments.integer(at: 1) != 0 && !table.supportsDatabases:
+            return rejectDatabases()
         case .client
         where arguments.count > 2 && arguments.matches(1, "TRACKING") && arguments.matches(2, "ON"):
             return table.supportsHealing
@@ -152,7 +163,7 @@ private struct Command {
     func route(to slot: UInt16) -> Step? {
         guard mayRoute else { return .wait }
         // Redis replicas answer the reads of such a client too.
-        if connection.consistency != .linearizable, id.kind == .read {
+        if connection.consistency != .linearizable && id.kind == .read || slot >= KeySlot.count {
             router.next.isForwarded = true
         }
         if let error = table.refusal(of: slot, isForwarded: router.next.isForwarded) {
@@ -166,11 +177,20 @@ private struct Command {
 
     func routeByKeys() -> Step? {
         guard mayRoute else { return .wait }
-        router.next.target = .keys
+        router.next = (.keys, true)
         return nil
     }
 
-    private var allowsSeveralSlots: Bool { router.forwards && table.supportsTransactions }
+    private var databaseSlot: UInt16? { id.database == 0 ? nil : DatabaseSlot.of(id.database) }
+
+    private func rejectDatabases() -> Step {
+        reject(
+            KVError.onlyDatabase0.message
+                + " before machine version \(StoreFeature.shardedDatabases.version): upgrade all nodes"
+        )
+    }
+
+    private var allowsSeveralSlots: Bool { router.next.isForwarded && table.supportsTransactions }
 
     private func joinSeveralSlots() -> Step? {
         connection.transaction.spansSlots = true
@@ -208,7 +228,7 @@ private struct Command {
         guard connection.transaction.slot ?? slot == slot else {
             return allowsSeveralSlots ? joinSeveralSlots() : reject(KVError.crossSlot.message)
         }
-        if let error = table.refusal(of: slot, isForwarded: router.forwards) {
+        if let error = table.refusal(of: slot, isForwarded: router.next.isForwarded) {
             return reject(error)
         }
         connection.transaction.slot = slot
@@ -356,6 +376,8 @@ extension ErrorText {
 
     static func notServed(_ target: ConnectionRouter.Target) -> String {
         switch target {
+        case .slot(let slot) where slot >= KeySlot.count:
+            "TRYAGAIN \((slot...slot).name) is moving, or its group is starting: retry; not executed"
         case .slot(let slot):
             "TRYAGAIN slot \(slot) is moving, or its group is starting: retry; not executed"
         case .keys:

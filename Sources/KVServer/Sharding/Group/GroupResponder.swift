@@ -113,7 +113,7 @@ final class GroupResponder {
                 hasLeader: status.leader != nil, isServing: backEnd.isServing,
                 isTakingSnapshot: status.isTakingSnapshot, voters: status.voters,
                 lastTerm: status.lastTerm.rawValue, lastIndex: status.lastIndex.rawValue,
-                keyCount: store.count, slots: store.slots)
+                keyCount: store.totalCount, slots: store.slots)
         }
         return .bytes(.encoding(state))
     }

@@ -205,7 +205,9 @@ final class GroupService {
             switchboard.send(.result(id, $0), to: id.node)
         }
         guard backEnd.hasCaughtUp, isListed else { return finish(nil) }
-        guard let command else { return finish(.number(backEnd.member.node.inspect { $0.count })) }
+        guard let command else {
+            return finish(.number(backEnd.member.node.inspect { $0.totalCount }))
+        }
         guard command.id.spec.number == TransactionStep.number else {
             return backEnd.writes.append(own: command, completion: finish)
         }
@@ -293,7 +295,7 @@ final class GroupService {
         (report.leader, report.isServing, report.status) = (leader, backEnd.isServing, status)
         report.statistics = backEnd.member.node.inspect { $0.statistics }
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
-        report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.count : 0 }
+        report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.totalCount : 0 }
         report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion, $0.era) }
         report.transactions = resolver.statistics
         report.datasetLimit = backEnd.dataLimit.effective

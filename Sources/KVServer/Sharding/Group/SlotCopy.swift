@@ -41,7 +41,7 @@ final class SlotCopy {
 
     private static var window: Int { 4 }
     /// Under steady writes the passes do not get shorter.
-    private static var maximumPasses: Int { 4 }
+    private var maximumPasses: Int { slots.database == 0 ? 4 : 16 }
     private static var keysPerIteration: Int { 4096 }
     /// How long frozen slots wait for a target that does not answer.
     private static var frozenTimeout: UInt64 { 1000 }
@@ -87,7 +87,7 @@ final class SlotCopy {
         }
         guard unansweredCount == 0 else { return .wait(until: deadline) }
         guard !isFinal else { return .release }
-        guard export.passBytes > limits.chunkBytes, passCount < Self.maximumPasses else {
+        guard export.passBytes > limits.chunkBytes, passCount < maximumPasses else {
             return .freeze
         }
         passCount += 1

@@ -92,7 +92,9 @@ final class NodeAgent {
         guard let table = backEnd.view.routing else { return true }
         return table.map.initialGroupCount > 0
             || table.map.planNumber == 1 && !table.map.isSettled
-                && table.map.owners.count(of: .directory) > 0
+                && table.map.owners.differences(from: table.map.goal).contains {
+                    $0.source == .directory
+                }
     }
 
     /// True while a cluster that was restored from a backup has yet to start its groups.
@@ -194,6 +196,11 @@ final class NodeAgent {
         switchboard.machineVersion.withLock { $0 = backEnd.view.machineVersion }
         let supportsHealing: Bool = backEnd.view.supports(StoreFeature.selfHealing.version)
         if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
+        if backEnd.view.routing?.supportsDatabases
+            != backEnd.view.supports(StoreFeature.shardedDatabases.version)
+        {
+            isOutdated = true
+        }
         if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
         if backEnd.view.routing?.isStandby != backEnd.member.isStandby { isOutdated = true }
         shareLimits(map)
@@ -245,6 +252,7 @@ final class NodeAgent {
         let table: RoutingTable = RoutingTable(
             node: options.node, map: map, places: places, reports: switchboard.reports,
             supportsHealing: backEnd.view.supports(StoreFeature.selfHealing.version),
+            supportsDatabases: backEnd.view.supports(StoreFeature.shardedDatabases.version),
             isCurrent: backEnd.hasCaughtUp, isStandby: backEnd.member.isStandby)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in

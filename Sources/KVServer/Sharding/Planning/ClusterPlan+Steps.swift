@@ -27,7 +27,7 @@ extension ClusterPlan {
             }
         }
         for (slots, source, target) in map.owners.differences(from: goal) {
-            steps.append("move slots \(slots.text) from group \(source) to group \(target)")
+            steps.append("move \(slots.name) from group \(source) to group \(target)")
         }
         return steps + placements.filter(\.isRetiring).map { "remove group \($0.group)" }
     }

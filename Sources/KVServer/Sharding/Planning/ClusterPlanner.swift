@@ -51,6 +51,23 @@ package struct ClusterPlanner {
         placer.balanceLeaders(&plan.placements)
     }
 
+    /// Gives a group to each database that is planned in the directory or in a retiring group.
+    ///
+    /// It needs ``StoreFeature/shardedDatabases``.
+    package mutating func placeDatabases() {
+        let staying: [GroupNumber] = stayingGroups
+        // Otherwise the operator has cancelled the first plan.
+        guard plan.goal.count(of: .directory) == 0 else { return }
+        for run in plan.goal.databaseRuns where !staying.contains(run.group) {
+            guard
+                let group = staying.min(by: {
+                    plan.goal.databases(of: $0).count < plan.goal.databases(of: $1).count
+                })
+            else { return }
+            plan.goal.assign(run.slots, to: group)
+        }
+    }
+
     /// Makes the first plan. The groups of a restored cluster exist already, and keep their slots.
     package mutating func placeInitialGroups() throws(KVError) {
         guard !map.groups.isEmpty else { return try addGroups(map.initialGroupCount) }
@@ -62,7 +79,8 @@ package struct ClusterPlanner {
     /// - Parameter hasWaited: True if a group should rather start with fewer replicas than wait for absent nodes.
     /// - Returns: nil while one of them might not start, because a standby cannot replace such a group.
     static func initialPlan(
-        of map: ClusterMap, members: [MemberID], absent: Set<MemberID>, hasWaited: Bool
+        of map: ClusterMap, members: [MemberID], absent: Set<MemberID>, hasWaited: Bool,
+        placesDatabases: Bool = false
     )
         -> ClusterPlan?
     {
@@ -70,6 +88,7 @@ package struct ClusterPlanner {
         guard map.nodes.allSatisfy({ members.contains($0.id) }),
             (try? planner.placeInitialGroups()) != nil
         else { return nil }
+        if placesDatabases { planner.placeDatabases() }
         let smaller: ClusterPlan = planner.plan
         guard !absent.isEmpty else { return smaller }
         // Absent nodes may only be restarting, so they get the replicas that no other node can take.
@@ -138,9 +157,11 @@ package struct ClusterPlanner {
 
     /// Keeps the slots and replicas where they are, and drops every step that waits for an absent node.
     package mutating func cancel() {
-        for run in map.owners.runs { plan.goal.assign(run.slots, to: run.group) }
+        for (slots, owner, _) in map.owners.differences(from: plan.goal) {
+            plan.goal.assign(slots, to: owner)
+        }
         for (index, group) in map.groups.enumerated() {
-            if map.owners.count(of: group.id) > 0 { plan.placements[index].isRetiring = false }
+            if map.owners.includes(group.id) { plan.placements[index].isRetiring = false }
             keepReplicas(ofGroupAt: index)
             if group.cannotStart(without: absent) { plan.placements[index].isRetiring = true }
             let rest: [MemberID] = plan.placements[index].nodes.filter {
@@ -161,7 +182,7 @@ package struct ClusterPlanner {
             plan.goal.assign(slots, to: owner)
         }
         for (index, placement) in plan.placements.enumerated()
-        where placement.isRetiring && plan.goal.count(of: placement.group) > 0 {
+        where placement.isRetiring && plan.goal.includes(placement.group) {
             plan.placements[index].isRetiring = false
         }
     }
@@ -256,7 +277,7 @@ package struct ClusterPlanner {
         plan.placements.append(ClusterMap.Placement(group: new, nodes: []))
         room.transfer(from: group, to: new, on: present)
         placer.fill(&plan.placements) { $0 == new ? majority : 1 }
-        for slots in plan.goal.slots(of: group) { plan.goal.assign(slots, to: new) }
+        for slots in plan.goal.holdings(of: group) { plan.goal.assign(slots, to: new) }
     }
 
     /// The nodes for the replacement of a lost group, starting with the one that has its data.

@@ -44,6 +44,8 @@ struct MapCoordinator {
             }
     }
 
+    private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
+
     mutating func review(_ map: ClusterMap, _ places: [MemberPlace]) {
         guard let status = member.status, let members = status.configuration?.members.map(\.id)
         else { return }
@@ -58,7 +60,7 @@ struct MapCoordinator {
             guard map.nodes.count >= members.count || hasWaited,
                 let plan = ClusterPlanner.initialPlan(
                     of: map, members: members, absent: member.isStandby ? health.absent : [],
-                    hasWaited: hasWaited)
+                    hasWaited: hasWaited, placesDatabases: hasDatabases && !member.isStandby)
             else { return }
             changes.propose(.plan(plan))
             return
@@ -67,6 +69,7 @@ struct MapCoordinator {
         guard !member.isStandby else { return heal(map, status) }
         var planner: ClusterPlanner = ClusterPlanner(map)
         planner.acceptFinishedMoves()
+        if hasDatabases { planner.placeDatabases() }
         if planner.hasChanges { changes.propose(.plan(planner.plan)) }
         heal(map, status)
         rebalancer?.review(map, absent: health.absent, failing: healer.failingNodes)

@@ -58,7 +58,9 @@ struct NodeRoom {
         var (room, counts): (NodeRoom, [GroupNumber: Int]) = (self, [:])
         for run in map.owners.runs { counts[run.group, default: 0] += run.slots.count }
         for (slots, source, target) in map.owners.differences(from: map.goal) {
-            guard let size = sizes[source], let count = counts[source] else { continue }
+            guard slots.database == 0, let size = sizes[source], let count = counts[source] else {
+                continue
+            }
             // The size of a group that is still loading its slots stays unknown.
             guard sizes[target] != nil || counts[target] == nil else { continue }
             room.sizes[target, default: 0] += size * Double(slots.count) / Double(count)

@@ -64,7 +64,7 @@ struct SlotBalancer {
         // What noise seems to gain grows with an imbalance that cannot be removed, such as a hot slot.
         let isWorthIt: Bool =
             imbalance(of: owners) > Self.tolerance && gain > Self.tolerance * before.squareRoot()
-        var goal: SlotOwners = SlotOwners(.directory)
+        var goal: SlotOwners = owners
         var previous: Int?
         for piece in mustMove || isWorthIt ? pieces : original where piece.owner != previous {
             goal.assign(

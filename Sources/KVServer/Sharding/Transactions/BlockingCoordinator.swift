@@ -116,7 +116,7 @@ final class BlockingCoordinator {
     private func timeOut() {
         guard KeyChoice(command) == nil,
             let exists = try? KVCommand(
-                [Array("EXISTS".utf8)] + CommandKeys(of: command).names.prefix(1))
+                [Array("EXISTS".utf8)] + CommandKeys(of: command).names.prefix(1).map(\.name))
         else { return run(isLast: true) }
         isBusy = true
         operation.restartDeadline()

@@ -50,12 +50,12 @@ final class LockQueue {
     private let member: MemberState
     /// All lists are in the order of arrival. The dictionaries are only looked up.
     private var entries: [Entry] = []
-    private var byKey: [[UInt8]: [Entry]] = [:]
+    private var byKey: [DatabaseKey: [Entry]] = [:]
     private var ofAllKeys: [Entry] = []
     /// The scripts, which wait for whole slots.
     private var bySlot: [UInt16: [Entry]] = [:]
     /// For each key, the step that is about to lock it.
-    private var claims: [[UInt8]: Entry] = [:]
+    private var claims: [DatabaseKey: Entry] = [:]
     private var waiting: [UInt64: Entry] = [:]
     private var seenHistory: UInt64 = 0
     /// The locks for which a request has waited in vain. Later ones fail at once, so that a pipeline does not take minutes.
@@ -166,8 +166,8 @@ final class LockQueue {
             )
         case (.other, .other(.blocking(let command, _, _, isStale: false))):
             return (.read, unsafe CommandKeys(of: command.id, arguments))
-        case (.other, .other(.revisions(_, let keys, .linearizable))):
-            return (.read, CommandKeys(names: keys))
+        case (.other, .other(.revisions(let database, let keys, .linearizable))):
+            return (.read, CommandKeys(names: keys, in: database))
         case (.read, _), (.log, _), (.other, _): return nil
         }
     }
@@ -319,7 +319,7 @@ final class LockQueue {
         guard !removed.isEmpty else { return }
         entries.removeAll(where: \.isRemoved)
         ofAllKeys.removeAll(where: \.isRemoved)
-        let keys: [[UInt8]] = removed.flatMap(\.keys.names)
+        let keys: [DatabaseKey] = removed.flatMap(\.keys.names)
         for key in keys where claims[key]?.isRemoved == true { claims[key] = nil }
         sweep(keys, in: &byKey)
         sweep(removed.flatMap(\.keys.wholeSlots), in: &bySlot)

@@ -24,7 +24,7 @@ struct StampedRead {
         let parts: [TransactionPlan.Part] = plan.parts
         // In each group, the stamp comes first.
         let reads: [(part: TransactionPlan.Part, command: KVCommand)] =
-            parts.map { ($0, CrossGroupCommands.stamp(of: $0.keys)) }
+            parts.map { ($0, CrossGroupCommands.stamp(of: $0.keys.map(\.name))) }
             + parts.map { ($0, $0.commands) }
         operation.gather(reads, send) { answers in
             if let failure = failure(among: answers) { return completion(failure) }
@@ -66,7 +66,7 @@ struct StampedRead {
         else { return false }
         for part in plan.parts {
             if let link = operation.link(to: part.group, toLeader: toLeaders) {
-                tracking.track(part.keys, on: link)
+                tracking.track(part.keys.map(\.name), on: link)
             }
         }
         return true

@@ -10,7 +10,7 @@ struct LoggedStep {
     let kind: Kind
     let id: TransactionID
     /// Empty unless the step is a `prepare` or a `decide`.
-    let keys: [[UInt8]]
+    let keys: [DatabaseKey]
     /// The command as it stands in the log, with its route.
     let command: KVCommand
 

@@ -17,11 +17,11 @@ final class TwoPhaseChecker {
         var end: UInt64?
 
         init(
-            _ id: TransactionID, _ group: GroupNumber, _ keys: some Sequence<[UInt8]>,
+            _ id: TransactionID, _ group: GroupNumber, _ keys: some Sequence<DatabaseKey>,
             at start: UInt64
         ) {
             (self.id, self.group, self.start) = (id, group, start)
-            slots = keys.map { KeySlot.of($0) }
+            slots = keys.map(\.slot)
         }
 
         /// Continues another cluster's span from before the first entry.
@@ -72,7 +72,7 @@ final class TwoPhaseChecker {
                 table.locks[step.id] != nil, table.isDecided(step.id)
             )
             scheduler.log(
-                "group \(group): \(step.kind) of \(step.id.label) \(step.keys.map { String(decoding: $0, as: UTF8.self) }) index=\(index) locked=\(isLocked) decided=\(isDecided)"
+                "group \(group): \(step.kind) of \(step.id.label) \(step.keys.map { String(decoding: $0.name, as: UTF8.self) }) index=\(index) locked=\(isLocked) decided=\(isDecided)"
             )
             if step.kind == .prepare, isLocked,
                 !locks.contains(where: { $0.id == step.id && $0.group == group })

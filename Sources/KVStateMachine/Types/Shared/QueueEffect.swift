@@ -98,7 +98,9 @@ package struct QueueEffect {
             }
         case .blockingPop:
             guard !isAlone else { return }
-            for key in CommandKeys(of: call).names.prefix(maximumItems) { add(key, nil, count: -1) }
+            for key in CommandKeys(of: call).names.prefix(maximumItems) {
+                add(key.name, nil, count: -1)
+            }
         case .container:
             guard call.command.kind == .transaction else { return }
             var left: Int = maximumItems
