@@ -4,8 +4,8 @@
 Queues of tasks, caches, sessions, locks, limits and messages, in Python, Ruby and PHP; what each does stands in the folder
 `applications`. None is told that this is not Redis.
 
-With --groups, they use the proxy port of a sharded cluster while slots move. Those that the manual lists for sharded
-clusters must fail as they are, and work with the listed change.
+With --groups, they use the proxy port of a sharded cluster while their keys move. In database 1, all must work as they are. In
+database 0, those that the manual lists must fail as they are, and work with the listed change.
 """
 
 # [test]
@@ -23,7 +23,7 @@ import _harness  # noqa: F401
 import environment
 import redis
 
-from across_groups import slot_mover
+from across_groups import Repeater, slot_mover
 from cluster import Cluster, expect, wait_until
 from proxied import group_count
 from script import run, say
@@ -34,8 +34,7 @@ PAGE = environment.REPOSITORY / "docs/reference/applications.md"
 #: The uses whose scripts need undeclared keys in other slots.
 NEED_CHANGE = {"bullmq", "channels_core", "dramatiq", "limits", "prefect", "python_redis_lock", "streaq"}
 MUST_RUN_UNCHANGED = {"Django", "RQ", "Celery", "Sidekiq"}
-#: The reset of `limits` finds nothing, instead of getting an error, if its script's group has none of the keys.
-SCRIPT_REFUSAL = re.compile(r"outside the slot|in a sharded cluster|assert storage\.reset")
+SCRIPT_REFUSAL = re.compile(r"outside the slot|in a sharded cluster|which is sharded")
 
 
 def application_names(uses):
@@ -71,15 +70,21 @@ def body(options):
     for name in chosen:
         interpreter(name)
     check_page()
+    for database in options.database or ([0, 1] if options.groups > 1 else [0]):
+        run_all(chosen, database, options)
+
+
+def run_all(chosen, database, options):
     failures = []
     is_sharded = options.groups > 1
-    adapted = NEED_CHANGE.intersection(chosen if is_sharded else [])
+    adapted = NEED_CHANGE.intersection(chosen if is_sharded and database == 0 else [])
     with Sharded(4, options.groups) if is_sharded else Cluster() as cluster, ExitStack() as stack:
         follower = cluster.start().followers()[0]
         port = cluster.proxy_port(follower) if is_sharded else follower.client_port
-        moves = stack.enter_context(slot_mover(cluster)) if is_sharded else None
+        mover = Repeater(lambda: cluster.move_database(database), 0.3) if database else slot_mover(cluster)
+        moves = stack.enter_context(mover) if is_sharded else None
         client = redis.Redis(port=port)
-        address = {"REDIS_PORT": str(port), "REDIS_URL": f"redis://127.0.0.1:{port}/0"}
+        address = {"REDIS_PORT": str(port), "REDIS_URL": f"redis://127.0.0.1:{port}/{database}"}
         for name in chosen:
             if name in adapted:
                 with Program(name, cluster.folder / f"{name}-unchanged", **address) as program:
@@ -96,20 +101,22 @@ def body(options):
             else:
                 say(f"{name:20} FAILS after {seconds:.0f} s: {text}")
                 failures.append(name)
+            expect(database == 0 or client.dbsize() == 0, f"{name} has used database 0")
             client.flushall()
             client.script_flush()
         stack.close()
         if moves:
-            say(f"slots moved {moves.count} times")
+            say(f"keys moved {moves.count} times")
             cluster.wait_replicas_equal()
         cluster.wait_equal()
     expect(not failures, f"{len(failures)} of {len(chosen)} do not work: {' '.join(failures)}")
-    say(f"{len(chosen) - len(adapted)} of {len(chosen)} uses of applications work as they are")
+    say(f"{len(chosen) - len(adapted)} of {len(chosen)} uses of applications work as they are in database {database}")
 
 
 def add_options(parser):
     parser.add_argument("names", nargs="*", help="celery_basic, for instance; all if none is named")
     parser.add_argument("--groups", type=int, default=group_count(4), help="shard the cluster over this many groups")
+    parser.add_argument("--database", type=int, action="append", help="default: 0, and also 1 if sharded")
     parser.add_argument("--limit", type=int, default=180, help="seconds that one may take")
 
 

@@ -2,6 +2,7 @@
 """Job queues drain a backlog and caches clear a prefix while the leader is killed.
 
 Each flow runs on Redis first, and then on three members. Its clients use the two followers.
+In the sharded setting it runs on four groups, in the databases 1 and 0, while a node is added.
 The programs are in the folder `applications`. Their first argument is a phase:
 
     fill    Enqueues the jobs 0 to COUNT - 1, or stores COUNT keys. The odd jobs are delayed.
@@ -22,9 +23,8 @@ lock until it has killed the leader, so the workers cannot finish before the fai
 # release_seconds = 2400
 # timeout = 7200
 # cores = 2
-# settings = ["io-threads", "cold"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--percent 3 --limit 300"
-# no_sharded_setting = "its applications would need hash tags, as in applications.py"
 
 import argparse
 import fcntl
@@ -34,6 +34,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import _harness  # noqa: F401
@@ -41,9 +42,10 @@ import conda_tools
 from application_programs import Program, install
 from cluster import Cluster, Failure, expect, wait_until
 from member_changes import kvcli
+from proxied import group_count
 from redis_server import Redis
 from script import run, say
-from sharded import TIMEOUT, expect_equal, pipeline
+from sharded import TIMEOUT, Sharded, expect_equal, pipeline
 from wire import Wire
 
 WORKERS_PER_PORT = 30
@@ -62,12 +64,15 @@ class Server:
     """Redis or a cluster."""
 
     folder: Path
-    #: Two client ports that survive `kill_leader`.
+    #: Two client ports that survive `disturb`.
     ports: list[int]
-    kill_leader: Callable[[], None]
+    disturb: Callable[[], None]
+    database: int = 0
 
     def connect(self) -> Wire:
-        return Wire(self.ports[0], TIMEOUT)
+        connection = Wire(self.ports[0], TIMEOUT)
+        connection.call("SELECT", self.database)
+        return connection
 
     def keys(self) -> set[bytes]:
         with self.connect() as connection:
@@ -112,6 +117,22 @@ def kvd_cluster() -> Iterator[Server]:
         cluster.wait_equal(TIMEOUT)
 
 
+@contextmanager
+def sharded_cluster(database: int) -> Iterator[Server]:
+    with Sharded(3, 4) as cluster:
+
+        def add_node() -> None:
+            cluster.join()
+            wait_until("the new node", lambda: len(cluster.progress()["nodes"]) == 4, TIMEOUT)
+            cluster.admin("REBALANCE")
+
+        ports = [cluster.proxy_port(member) for member in cluster.start().members[:2]]
+        yield Server(cluster.folder, ports, add_node, database)
+        cluster.settle()
+        expect(any(4 in group.members for group in cluster.groups()), "node 4 has no replica")
+        cluster.wait_replicas_equal()
+
+
 @dataclass
 class Flow:
     check: Callable[["Trial"], str]
@@ -146,7 +167,7 @@ class Trial:
             self.server.folder / f"{phase}-{side}",
             [install(self.flow.runtime), self.flow.program, phase],
             REDIS_PORT=str(port),
-            REDIS_URL=f"redis://127.0.0.1:{port}/0",
+            REDIS_URL=f"redis://127.0.0.1:{port}/{self.server.database}",
             CLIENT=self.flow.client,
             COUNT=str(self.count),
             KEPT=str(KEPT_KEYS),
@@ -191,7 +212,7 @@ def drain_backlog(trial: Trial) -> str:
         workers = [stack.enter_context(trial.start("work", side)) for side in (0, 1)]
         wait_for_jobs(trial, trial.count // 4, workers)
         connections = wait_until("the workers' connections", enough_connections, TIMEOUT, 0.1)
-        trial.server.kill_leader()
+        trial.server.disturb()
         fcntl.flock(gate, fcntl.LOCK_UN)
         wait_for_jobs(trial, trial.count, workers)
         trial.run("check")
@@ -209,7 +230,7 @@ def clear_prefix(trial: Trial) -> str:
     expect_equal((len(before - kept), len(kept)), (trial.count, KEPT_KEYS), "the stored keys")
     with trial.start("clear") as program:
         wait_until("the start of the clear", program.output.read_text, TIMEOUT)
-        trial.server.kill_leader()
+        trial.server.disturb()
         trial.finish(program)
     after = trial.server.keys()
     expect(after == kept, f"{len(after - kept):,} keys remain, and {len(kept - after):,} were lost")
@@ -240,10 +261,19 @@ FLOWS = {
     "rq": Flow(drain_backlog, 20_000, "python", "rq_backlog.py"),
     "rq_debian": Flow(drain_backlog, 20_000, "debian-python", "rq_backlog.py"),
 }
-SERVERS = {"redis": redis_server, "kvd": kvd_cluster}
+SERVERS = {
+    "redis": redis_server,
+    "kvd": kvd_cluster,
+    "db1": partial(sharded_cluster, 1),
+    "db0": partial(sharded_cluster, 0),
+}
+#: Their scripts use undeclared keys, which a sharded database 0 refuses.
+NOT_IN_DATABASE_0 = {"bullmq"}
 
 
 def passes(name: str, system: str, options: argparse.Namespace) -> bool:
+    if system == "db0" and name in NOT_IN_DATABASE_0:
+        return True
     flow = FLOWS[name]
     count = flow.count if flow.check is scan_keys else flow.count * options.percent // 100
     install(flow.runtime)
@@ -262,7 +292,8 @@ def body(options: argparse.Namespace) -> None:
     names = options.names or list(FLOWS)
     expect(set(names) <= set(FLOWS), f"unknown flow; choose from: {' '.join(FLOWS)}")
     expect(options.percent > 0, "--percent must be at least 1")
-    systems = [options.only] if options.only else list(SERVERS)
+    usual = ["db1", "db0"] if group_count() > 1 else ["redis", "kvd"]
+    systems = [options.only] if options.only else usual
     failed = [name for name in names if not all(passes(name, it, options) for it in systems)]
     expect(not failed, f"{len(failed)} of {len(names)} flows fail: {' '.join(failed)}")
 

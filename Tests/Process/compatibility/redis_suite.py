@@ -13,9 +13,6 @@ failed; it is listed with its reasons in redis_suite.skip, and not run.
 # seconds = 300
 # timeout = 3600
 # settings = ["io-threads", "cold", "sharded"]
-# expected_failure.reason = "A sharded cluster has only database 0, and the suite selects database 9"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import hashlib
 import os

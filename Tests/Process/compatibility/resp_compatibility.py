@@ -12,9 +12,6 @@ and name the folder with --suite or KVD_RESP_COMPATIBILITY.
 # seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
-# expected_failure.reason = "A sharded cluster has only database 0, and refuses MOVE and SWAPDB"
-# expected_failure.output = "(?s)has only database 0.*fewer than 99% pass"
-# expected_failure.setting = "sharded"
 
 import os
 import re

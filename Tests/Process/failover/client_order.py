@@ -14,9 +14,6 @@ killed. Data and replies must be equal, and a load that stops must say where.
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--first {seed} --seeds 1"
 # arguments.release = "--first {seed}"
-# expected_failure.reason = "A sharded cluster has only database 0, and the scripts select others"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import contextlib
 import random

@@ -10,7 +10,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Self
 
@@ -87,6 +87,7 @@ class Group:
     leader: int | None
     members: list[int]
     keys: int | None
+    databases: list[int] = field(default_factory=list)
 
     def owns(self, key: str) -> bool:
         slot = slot_of(key)
@@ -249,6 +250,17 @@ class Sharded(Cluster):
         self.settle()
         expect_equal(self.owner(key).id, target.id, f"the owner of slot {slot}")
         return target
+
+    def database_owner(self, database: int) -> Group:
+        return next(group for group in self.groups() if database in group.databases)
+
+    def move_database(self, database: int) -> None:
+        """Moves a database to the next group."""
+        source, ids = self.database_owner(database).id, [group.id for group in self.groups()]
+        target = ids[(ids.index(source) + 1) % len(ids)]
+        self.admin("MOVEDB", database, target)
+        self.settle()
+        expect_equal(self.database_owner(database).id, target, f"the owner of database {database}")
 
     def wait_replicas_equal(self, among: list[Member] | None = None) -> None:
         """Compares the state of each group, and of the directory, by default on all replicas."""

@@ -5,11 +5,11 @@ import asyncio
 from aiocache import Cache
 from aiocache.lock import RedLock
 
-from common import PORT
+from common import DB, PORT
 
 
 async def main():
-    cache = Cache(Cache.REDIS, endpoint="127.0.0.1", port=PORT, namespace="n")
+    cache = Cache(Cache.REDIS, endpoint="127.0.0.1", port=PORT, db=DB, namespace="n")
     await cache.set("a", 1, ttl=30)
     await cache.add("b", 2)
     await cache.multi_set([("x", 1), ("y", 2)], ttl=9)

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from apscheduler.jobstores.redis import RedisJobStore
 from apscheduler.schedulers.background import BackgroundScheduler
 
-from common import PORT, until
+from common import DB, PORT, until
 
 runs = []
 
@@ -15,7 +15,7 @@ def note(word):
 
 
 now = datetime.now().astimezone()
-scheduler = BackgroundScheduler(jobstores={"default": RedisJobStore(host="127.0.0.1", port=PORT)})
+scheduler = BackgroundScheduler(jobstores={"default": RedisJobStore(host="127.0.0.1", port=PORT, db=DB)})
 scheduler.start()
 scheduler.add_job(note, "date", run_date=now + timedelta(seconds=1), args=["once"])
 scheduler.add_job(note, "interval", seconds=1, args=["again"], id="again")

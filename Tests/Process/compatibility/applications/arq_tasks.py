@@ -3,7 +3,7 @@
 from arq import Retry, cron
 from arq.connections import RedisSettings
 
-from common import PORT
+from common import DB, PORT
 
 
 async def add(context, a, b):
@@ -18,6 +18,6 @@ async def flaky(context):
 
 class WorkerSettings:
     functions = [add, flaky]
-    redis_settings = RedisSettings(port=PORT, conn_retries=1)
+    redis_settings = RedisSettings(database=DB, port=PORT, conn_retries=1)
     cron_jobs = [cron(add, second={0, 10, 20, 30, 40, 50}, run_at_startup=False)]
     allow_abort_jobs = True

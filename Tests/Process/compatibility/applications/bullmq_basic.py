@@ -4,9 +4,9 @@ import asyncio
 
 from bullmq import Queue, Worker
 
-from common import IS_ADAPTED, PORT
+from common import DB, IS_ADAPTED, PORT
 
-connection = {"host": "127.0.0.1", "port": PORT}
+connection = {"host": "127.0.0.1", "port": PORT, "db": DB}
 options = {"connection": connection} | ({"prefix": "{bull}"} if IS_ADAPTED else {})
 
 

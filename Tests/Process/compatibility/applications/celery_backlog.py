@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import redis
 from backlog import COUNT, TIMEOUT, WORKERS, batches, in_processes, record, run_phase
 from celery import Celery
-from common import PORT, URL, until
+from common import DB, PORT, URL, until
 
 PRODUCERS = 10
 NODES = 3
@@ -26,7 +26,7 @@ def fill():
             task.apply_async([n], task_id=f"job-{n}", eta=due if n % 2 else None)
 
     in_processes(PRODUCERS, produce)
-    assert redis.Redis(port=PORT).llen("celery") == COUNT
+    assert redis.Redis(port=PORT, db=DB).llen("celery") == COUNT
 
 
 def work():
@@ -37,7 +37,7 @@ def work():
 
 
 def check():
-    client = redis.Redis(port=PORT)
+    client = redis.Redis(port=PORT, db=DB)
     until(lambda: not client.exists("celery", "unacked", "unacked_index"), TIMEOUT)
     for batch in batches():
         stored = client.mget([app.backend.get_key_for_task(f"job-{n}") for n in batch])

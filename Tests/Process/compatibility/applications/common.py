@@ -8,6 +8,7 @@ import time
 
 PORT = int(os.environ["REDIS_PORT"])
 URL = os.environ["REDIS_URL"]
+DB = int(URL.rpartition("/")[2])
 #: Whether to make the change that docs/reference/applications.md gives for a sharded cluster.
 IS_ADAPTED = os.environ.get("ADAPTED") == "1"
 processes = []

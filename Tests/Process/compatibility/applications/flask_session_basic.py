@@ -4,10 +4,10 @@ import redis
 from flask import Flask, session
 from flask_session import Session
 
-from common import PORT
+from common import DB, PORT
 
 site = Flask(__name__)
-site.config.update(SESSION_TYPE="redis", SESSION_REDIS=redis.Redis(port=PORT))
+site.config.update(SESSION_TYPE="redis", SESSION_REDIS=redis.Redis(port=PORT, db=DB))
 Session(site)
 
 

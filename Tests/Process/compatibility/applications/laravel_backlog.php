@@ -35,7 +35,8 @@ function check(bool $holds, string $what)
 
 function connect(): RedisQueue
 {
-    $redis = new RedisManager(null, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => getenv('REDIS_PORT')]]);
+    $redis = new RedisManager(null, 'phpredis', ['default' => [
+        'host' => '127.0.0.1', 'port' => getenv('REDIS_PORT'), 'database' => basename(getenv('REDIS_URL'))]]);
     $queue = new RedisQueue($redis, 'default', 'default', retryAfter: 90, blockFor: 1);
     $queue->setContainer(new Container());
     return $queue;

@@ -18,7 +18,8 @@ function check(bool $holds, string $what)
     }
 }
 
-$redis = new RedisManager(null, 'phpredis', ['default' => ['host' => '127.0.0.1', 'port' => getenv('REDIS_PORT')]]);
+$redis = new RedisManager(null, 'phpredis', ['default' => [
+        'host' => '127.0.0.1', 'port' => getenv('REDIS_PORT'), 'database' => basename(getenv('REDIS_URL'))]]);
 $store = new RedisStore($redis, 'laravel:');
 $cache = new Repository($store);
 $cache->put('a', 1, 30);

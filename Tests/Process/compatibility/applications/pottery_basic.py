@@ -5,10 +5,10 @@ import warnings
 import redis
 from pottery import NextID, RedisCounter, RedisDeque, RedisDict, RedisList, RedisSet, RedisSimpleQueue, Redlock
 
-from common import PORT
+from common import DB, PORT
 
 warnings.simplefilter("ignore")
-client = redis.Redis(port=PORT)
+client = redis.Redis(port=PORT, db=DB)
 colours = RedisDict({"sky": "blue", "sun": "red"}, redis=client, key="dict")
 colours["sun"] = "yellow"
 assert colours.pop("sky") == "blue" and dict(colours) == {"sun": "yellow"}

@@ -5,9 +5,10 @@ import os
 from datetime import datetime, timedelta, timezone
 from uuid import uuid4
 
-from common import IS_ADAPTED, PORT, URL
+from common import DB, IS_ADAPTED, PORT, URL
 
 os.environ |= {"PREFECT_REDIS_MESSAGING_HOST": "127.0.0.1", "PREFECT_REDIS_MESSAGING_PORT": str(PORT),
+               "PREFECT_REDIS_MESSAGING_DB": str(DB),
                "PREFECT_HOME": os.getcwd()}
 from docket import Docket, Worker
 from prefect.server.utilities.messaging import StopConsumer
@@ -41,7 +42,7 @@ async def leases():
 
 
 def locks():
-    manager = RedisLockManager(port=PORT)
+    manager = RedisLockManager(port=PORT, db=DB)
     assert manager.acquire_lock("l", "one", hold_timeout=30)
     assert not manager.acquire_lock("l", "other", acquire_timeout=0.2)
     manager.release_lock("l", "one")

@@ -6,9 +6,9 @@ import time
 import redis
 import redis_lock
 
-from common import IS_ADAPTED, PORT
+from common import DB, IS_ADAPTED, PORT
 
-client = redis.Redis(port=PORT)
+client = redis.Redis(port=PORT, db=DB)
 lock = redis_lock.Lock(client, "l", expire=30, auto_renewal=True)
 assert lock.acquire()
 assert not redis_lock.Lock(client, "l").acquire(blocking=False)

@@ -2,9 +2,9 @@
 """redis-py: its own lock, extended, renewed, and refused to others."""
 import redis
 
-from common import PORT
+from common import DB, PORT
 
-client = redis.Redis(port=PORT)
+client = redis.Redis(port=PORT, db=DB)
 with client.lock("l", timeout=5) as lock:
     lock.extend(5)
     lock.reacquire()

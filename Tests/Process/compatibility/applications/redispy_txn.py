@@ -2,9 +2,9 @@
 """redis-py: a purchase as a transaction, one that is refused because another client was faster, and a pipeline."""
 import redis
 
-from common import PORT
+from common import DB, PORT
 
-client = redis.Redis(port=PORT)
+client = redis.Redis(port=PORT, db=DB)
 client.set("stock", 5)
 
 

@@ -2,9 +2,9 @@
 """redlock-py: a lock that is refused to others until it is released."""
 from redlock import Redlock
 
-from common import PORT
+from common import DB, PORT
 
-servers = [{"host": "127.0.0.1", "port": PORT, "db": 0}]
+servers = [{"host": "127.0.0.1", "port": PORT, "db": DB}]
 locks = Redlock(servers)
 lock = locks.lock("res", 2000)
 assert lock

@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 
 import redis
 from backlog import COUNT, TIMEOUT, WORKERS, batches, in_processes, record, run_phase
-from common import PORT, until
+from common import DB, PORT, until
 from rq import Queue, SimpleWorker
 
 PRODUCERS = 10
 RESULT_TTL = 86_400
 
-client = redis.Redis(port=PORT)
+client = redis.Redis(port=PORT, db=DB)
 queue = Queue("backlog", connection=client)
 
 

@@ -5,10 +5,10 @@ from datetime import timedelta
 import redis
 from rq import Queue, Retry, Worker
 
-from common import PORT, URL, start, until
+from common import DB, PORT, URL, start, until
 from rq_tasks import add, flaky
 
-client = redis.Redis(port=PORT)
+client = redis.Redis(port=PORT, db=DB)
 queue = Queue("default", connection=client)
 start("rq", "worker", "--url", URL, "--with-scheduler", "default")
 first = queue.enqueue(add, 1, 2)

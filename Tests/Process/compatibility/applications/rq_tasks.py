@@ -2,7 +2,7 @@
 """The jobs of rq_basic.py."""
 import redis
 
-from common import PORT
+from common import DB, PORT
 
 
 def add(a, b):
@@ -10,6 +10,6 @@ def add(a, b):
 
 
 def flaky():
-    if redis.Redis(port=PORT).incr("flaky") < 2:
+    if redis.Redis(port=PORT, db=DB).incr("flaky") < 2:
         raise ValueError("again")
     return "done"

@@ -15,6 +15,7 @@ function check(bool $holds, string $what)
 
 $redis = new Redis();
 $redis->connect('127.0.0.1', (int) getenv('REDIS_PORT'));
+$redis->select((int) basename(getenv('REDIS_URL')));
 $factory = new LockFactory(new RedisStore($redis));
 [$one, $other] = [$factory->createLock('l', 30), $factory->createLock('l', 30)];
 check($one->acquire(), 'The lock is refused');

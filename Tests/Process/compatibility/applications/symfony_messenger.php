@@ -15,7 +15,8 @@ class Order
 }
 
 $transport = (new RedisTransportFactory())->createTransport(
-    getenv('REDIS_URL') . '/messages/shop/one?delete_after_ack=true', [], new PhpSerializer());
+    dirname(getenv('REDIS_URL')) . '/messages/shop/one?delete_after_ack=true',
+    ['dbindex' => (int) basename(getenv('REDIS_URL'))], new PhpSerializer());
 $transport->setup();
 $transport->send(new Envelope(new Order(1)));
 $transport->send(new Envelope(new Order(2)));
