@@ -179,8 +179,8 @@ struct HealthMonitor: Sendable {
         for index in peers.indices where peers[index].takesReports {
             guard let report = peers[index].report else { continue }
             let isFailing: Bool = report.awaitsProbe || report.state(from: own) == .blocked
-            // The links of a degraded member are probed until they work again.
-            guard isProbing || report.awaitsProbe || isFailing && (cause ?? report.cause) != nil
+            // A degraded member needs its own links to recover, and those between the others to give up its role.
+            guard isProbing || report.awaitsProbe || isFailing && !summary.degradedMembers.isEmpty
             else { continue }
             if peers[index].outgoing.takeDue(isFailing: isFailing, clock) {
                 probed.append(peers[index].id)

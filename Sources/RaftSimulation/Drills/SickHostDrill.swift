@@ -108,11 +108,15 @@ extension SimulatedCluster where Machine: ~Copyable {
         SickHostDrill(world: world).run(&random)
     }
 
-    /// Requires that no member counts as degraded once its probation has ended. Until then it would not become leader.
+    /// Requires that no healed member counts as degraded once its probation has ended. Until then it would not become leader.
     func demandRecovery() {
         func degraded() -> [MemberID] {
-            world.groups.flatMap(\.members).filter {
-                $0.isServing && $0.replica?.glanceAtHealth().degradedMembers.isEmpty == false
+            world.groups.flatMap(\.members).filter { member in
+                let broken: [MemberID] = member.group.members.filter { $0.primary.breakage != nil }
+                    .map(\.id)
+                let known: [DegradedMember] = member.replica?.glanceAtHealth().degradedMembers ?? []
+                return member.isServing && !broken.contains(member.id)
+                    && known.contains { !broken.contains($0.member) }
             }.map(\.id)
         }
         for _ in 0..<400 where failure == nil {
