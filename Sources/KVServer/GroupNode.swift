@@ -41,6 +41,8 @@ package protocol GroupNode: AnyObject {
 
     func scrub()
 
+    func advanceClock(to time: ClusterTime)
+
     func correctClock()
 
     func stopCorrectingClock()
@@ -86,6 +88,8 @@ extension GroupNode {
     package var logSpace: LogSpace { .sufficient }
 
     package var wallTime: Int64 { .max }
+
+    package func advanceClock(to time: ClusterTime) {}
 
     package func correctClock() {}
 

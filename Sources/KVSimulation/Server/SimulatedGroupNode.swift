@@ -81,6 +81,8 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
 
     func scrub() { node.scrub() }
 
+    func advanceClock(to time: ClusterTime) { node.advanceClock(to: time) }
+
     var standby: StandbyState { node.standby }
 
     func submit(_ step: StandbyStep, after stepCount: UInt64) {

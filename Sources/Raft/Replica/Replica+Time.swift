@@ -46,6 +46,18 @@ extension Replica {
         return timekeeper.nextTick(for: timer, interval: options.tickInterval, at: now)
     }
 
+    /// See ``RaftNode/advanceClock(to:)``.
+    package mutating func advanceClock(to time: ClusterTime, at now: Moment) {
+        let current: ClusterTime = clusterTime(at: now)
+        guard core.mayAppend, time > current, FrameHeader.clockRange.contains(time.milliseconds)
+        else { return }
+        let limit: ClusterTime = Timekeeper.jumpLimit(from: current)
+        guard time <= limit || core.commitIndex == core.log.lastIndex else { return }
+        timekeeper.jump(to: min(time, limit), at: now)
+        append(.tick, at: now)
+        announcer.expedite(core.log.lastIndex)
+    }
+
     /// Moves a leader's cluster time forward to the wall clocks of a majority.
     /// - Parameter sparesTimers: Whether to do nothing if a timer of the state machine would fire.
     package mutating func correctClock(sparingTimers sparesTimers: Bool = false, at now: Moment) {

@@ -186,8 +186,17 @@ package struct Timekeeper: Sendable {
         return agreed.milliseconds - time.milliseconds
     }
 
-    mutating func jump(to time: ClusterTime, at now: Moment, events: inout [ClockEvent]) {
+    /// The latest time that followers accept in one step, if their wall clocks do not confirm it.
+    static func jumpLimit(from time: ClusterTime) -> ClusterTime {
+        ClusterTime(milliseconds: time.milliseconds + 25 * 86_400_000)
+    }
+
+    mutating func jump(to time: ClusterTime, at now: Moment) {
         clock.jump(to: time, at: now.monotonic)
+    }
+
+    mutating func jump(to time: ClusterTime, at now: Moment, events: inout [ClockEvent]) {
+        jump(to: time, at: now)
         events.append(.setByWallClocks(time))
     }
 

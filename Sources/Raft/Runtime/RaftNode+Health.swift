@@ -28,6 +28,20 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
+    /// Moves cluster time forward, for a state machine that has taken over timers from a group with a later time.
+    ///
+    /// It has no effect unless this member leads, and it moves time by at most 25 days. So repeat it while cluster time is behind.
+    /// - Parameter time: The time to reach.
+    /// - Warning: Timers, sessions and tokens that end within the skipped time end at once.
+    public func advanceClock(to time: ClusterTime) {
+        eventLoop.perform { [lane] in
+            if lane.member.takesPart {
+                lane.member.replica?.advanceClock(to: time, at: lane.moment)
+            }
+            lane.wake()
+        }
+    }
+
     /// Keeps this member from activating a higher machine version than `limit` returns.
     ///
     /// Use it if programs outside the group have to read the group's outputs. Call it on every member's event loop, before the node runs.

@@ -26,7 +26,7 @@ extension Replica {
         var time: ClusterTime = timekeeper.stamp(at: now)
         if step.action == .promote, let sourceTime = state.source?.time, sourceTime > time {
             // The state machine's time must not go back, but followers refuse a time that is weeks ahead.
-            let limit: ClusterTime = ClusterTime(milliseconds: time.milliseconds + 25 * 86_400_000)
+            let limit: ClusterTime = Timekeeper.jumpLimit(from: time)
             guard sourceTime < limit else {
                 // Each attempt of the caller moves time by one step.
                 guard core.commitIndex == core.log.lastIndex else { return }

@@ -22,6 +22,7 @@ enum AdminCall {
     case status((NodeStatus) -> Void)
     case takeSnapshot
     case scrub
+    case advanceClock(ClusterTime)
     case ship(ShippingRequest, (ShippingWork.Answer) -> Void)
     case step(StandbyStep, after: UInt64)
     case readSnapshot(LogReader.SnapshotJob, ([UInt8]?) -> Void)

@@ -24,6 +24,10 @@ final class ServerDriver: GroupPart {
             reportStatus(of: member, moment)
         case .takeSnapshot: group.snapshots.requestSnapshot(on: member)
         case .scrub: member.process.requestScrub()
+        case .advanceClock(let time):
+            guard member.takesPart else { return }
+            member.replica?.advanceClock(to: time, at: moment)
+            group.checks.noteClockSet(to: time)
         case .ship(let request, let completion):
             switch member.process.ship(request, at: moment, initialState: machines.initialState) {
             case .done(let answer): completion(answer)

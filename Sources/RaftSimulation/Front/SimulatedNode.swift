@@ -82,6 +82,10 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
 
     package func takeSnapshot() { calls.queued.append(.admin(.takeSnapshot)) }
 
+    package func advanceClock(to time: ClusterTime) {
+        calls.queued.append(.admin(.advanceClock(time)))
+    }
+
     package func scrub() { calls.queued.append(.admin(.scrub)) }
 
     package var standby: StandbyState { station?.applier.standby ?? StandbyState() }

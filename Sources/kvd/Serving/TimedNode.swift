@@ -74,6 +74,8 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     var wallTime: Int64 { SystemClock.wallMilliseconds() }
 
+    func advanceClock(to time: ClusterTime) { node.advanceClock(to: time) }
+
     func correctClock() { node.correctClock() }
 
     func stopCorrectingClock() { node.stopCorrectingClock() }

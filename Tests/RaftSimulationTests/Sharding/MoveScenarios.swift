@@ -55,6 +55,32 @@ struct MoveScenarios {
         #expect(try reply() == "new")
     }
 
+    @Test(
+        "keys keep expiring in a group that has received a slot from a group with a later time",
+        .slow, arguments: [1, 40 * 24] as [Int64])
+    func expiryAfterLaterTime(hours: Int64) throws {
+        let script: MoveScript = try MoveScript()
+        for node in script.nodes(of: script.source) {
+            script.cluster.directory.inject(
+                .stepClock(.member(node), milliseconds: hours * 3_600_000))
+        }
+        // After a restart, each group takes its time from the wall clocks of its own nodes.
+        script.cutPowerEverywhere()
+        script.run(milliseconds: 3000)
+        try script.settle()
+        func time(of group: GroupNumber) throws -> Int64 {
+            try #require(script.cluster.leader(of: group)).calls.clusterTime.milliseconds
+        }
+        try #require(try time(of: script.source) - time(of: script.target) > 3_000_000)
+        script.call("SET moved{a} x PX 2000", "SET kept{a} x PX 60000")
+        try script.move()
+        script.call("SET new{a} x PX 10")
+        script.run(milliseconds: 5000)
+        #expect(
+            script.call("EXISTS moved{a}", "EXISTS new{a}", "EXISTS kept{a}") == ["0", "0", "1"])
+        try script.settle()
+    }
+
     // cockroachdb/cockroach#50265
     @Test("time does not fall for keys that move to a group whose clock lags", .slow)
     func laggingClock() throws {

@@ -33,6 +33,7 @@ final class ClientClock {
         let lead: Int64 = member.clockLead
         member.node.setClockLead(milliseconds: lead)
         if member.node.inspect({ $0.isSharded }) { member.node.stopCorrectingClock() }
+        catchUpWithStore(status)
         let isConfirmed: Bool =
             status.agreedClockOffset.map { $0 + lead >= -Self.tolerance } ?? false
         outvotedSince = isConfirmed && member.isWallClockBehind ? outvotedSince ?? member.now : nil
@@ -53,6 +54,14 @@ final class ClientClock {
         guard member.now - since >= 2000 else { return wrongSince = since }
         isProposing = true
         writes.append(own: ClockLead.command(wanted)) { [weak self] _ in self?.isProposing = false }
+    }
+
+    /// A move or a repair can give the store a later time than its log has. No key would expire until the log got there.
+    private func catchUpWithStore(_ status: NodeStatus) {
+        // A standby's store follows the time of the primary.
+        guard status.role == .leader, !member.isStandby else { return }
+        let time: ClusterTime = member.node.inspect { $0.clusterTime }
+        if time > status.clusterTime { member.node.advanceClock(to: time) }
     }
 
     /// Answers `KV.CLOCK STATUS`.
