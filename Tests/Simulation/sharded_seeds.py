@@ -18,6 +18,11 @@
 # arguments.release = "--profile careless --first {seed} --seeds 40"
 # arguments.soak = "--profile careless --first {seed} --seeds 200"
 #
+# [variant.databases]
+# arguments.nightly = "--profile databases --first {seed} --seeds 40"
+# arguments.release = "--profile databases --first {seed} --seeds 40"
+# arguments.soak = "--profile databases --first {seed} --seeds 200"
+#
 # [variant.transactions]
 # arguments.nightly = "--profile transactions --first {seed} --seeds 120"
 # arguments.release = "--profile transactions --first {seed} --seeds 120"
@@ -48,6 +53,7 @@ from script import run, say
 #: The least that the average seed has to do.
 PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1, "cross_group_commits": 10}
 PER_PROFILE: dict[str, dict[str, float]] = {
+    "databases": {**PER_SEED, "database_moves": 1},
     "transactions": {"calls": 50, "faults": 3, "moves": 2, "cross_group_commits": 15},
     "commands": {"compared_replies": 300, "faults": 3, "cross_group_commits": 20},
     "standby-commands": {"compared_replies": 30, "faults": 5, "compared_hashes": 20},

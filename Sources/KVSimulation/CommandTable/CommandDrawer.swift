@@ -29,7 +29,8 @@ struct CommandDrawer {
     var pool: KeyPool = KeyPool()
     /// The key that most commands use for now, and its kind.
     var focus: (key: String, kind: String)?
-    private let hasDatabases: Bool
+    /// Whether commands may name other databases.
+    var hasDatabases: Bool
     /// The commands of these groups are drawn more often, so that each run goes deep in a few types.
     private let favorites: [CommandSpec.Group]
     private var timeCount: Int = 0
@@ -137,7 +138,7 @@ struct CommandDrawer {
                 : id.spec.group == .generic ? KeyPool.prefix + "*" : random.one(of: ["*", "1*"])
         case "type": return random.one(of: ["u8", "i64", "i1", "list"])
         case "digest": return "0123456789abcdef"
-        case "database": return random.one(of: id.name == "swapdb" ? ["3", "4"] : ["1", "2"])
+        case "database": return "\(random.one(of: DatabaseRoles.besideCommandTable))"
         case "index" where id.spec.usesIndexes: return "scratch"
         case "radius", "width", "height": return random.one(of: ["1", "200", "900"])
         case "min" where random.isOne(in: 2): return random.one(of: ["-", "-inf", "[1", "(2"])

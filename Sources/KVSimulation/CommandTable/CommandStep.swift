@@ -40,6 +40,8 @@ struct CommandStep {
     var query: IndexQuery?
     /// After the step, the client asks for a move of this key's slot.
     var keyToMove: String?
+    /// nil for the client's usual database.
+    var database: UInt8?
 
     /// Runs the commands in `ARGV`, each after its number of words.
     private static var loop: String {
@@ -63,6 +65,8 @@ struct CommandStep {
             return id.kind == .write || words.contains("STORE") || words.contains("STOREDIST")
         }
     }
+
+    var usesOtherDatabase: Bool { commands.contains { $0[0] == "MOVE" || $0.contains("DB") } }
 
     /// True if its effect depends on chance or on the time.
     var isUnpredictable: Bool {

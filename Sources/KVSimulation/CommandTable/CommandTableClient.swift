@@ -5,19 +5,20 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
-internal import SwiftRaftSlots
 
-/// Sends commands of the whole command table, one step at a time, and compares the results with a ``ReferenceStore``.
-///
-/// It repeats a step with its token until the step has an outcome. So both stores execute the same commands in the same order.
-final class CommandTableClient {
+internal
+    /// Sends commands of the whole command table, one step at a time, and compares the results with a ``ReferenceStore``.
+    ///
+    /// It repeats a step with its token until the step has an outcome. So both stores execute the same commands in the same order.
+    final class CommandTableClient
+{
     /// The clusters that it may use.
     var clusters: () -> [ShardedCluster]
     var isActive: Bool = true
 
     private let scheduler: Scheduler
     private let violations: Violations
-    private let reference: ReferenceStore = ReferenceStore()
+    private let reference: ReferenceStore
     private let events: EventComparison
     private var planner: StepPlanner
     private var random: SplitMix64
@@ -34,9 +35,14 @@ final class CommandTableClient {
     init(_ cluster: ShardedCluster, random: SplitMix64) {
         (scheduler, violations, self.random) = (cluster.scheduler, cluster.violations, random)
         clusters = { [unowned cluster] in [cluster] }
+        let profile: SimulationProfile = cluster.directory.profile
+        var choice: SplitMix64 = random.split("database")
+        let selects: Bool =
+            profile.has(.databases) && profile.versions.count <= 1 && choice.isOne(in: 2)
+        reference = ReferenceStore(database: selects ? DatabaseRoles.ofCommandTable : 0)
         events = EventComparison(reference)
         planner = StepPlanner(
-            reference, hasDatabases: !cluster.directory.profile.has(.sharding),
+            reference, profile,
             random: random.split("steps"))
     }
 
@@ -73,7 +79,7 @@ final class CommandTableClient {
         _ = complete(
             [[random.one(of: ["FLUSHALL", "FLUSHDB"])], ["KEYS", KeyPool.prefix + "*"]].map {
                 CommandStep(commands: [$0])
-            } + planner.searchesAfterFlush())
+            } + planner.stepsAfterFlush())
     }
 
     func resume() {
@@ -103,6 +109,11 @@ final class CommandTableClient {
         return false
     }
 
+    /// The slots of its keys.
+    var slots: [UInt16] {
+        reference.database == 0 ? ShardedWorkloads.tagSlots : [DatabaseSlot.of(reference.database)]
+    }
+
     /// The node that coordinates its transactions.
     var node: MemberID? { connection?.node }
 
@@ -124,7 +135,10 @@ final class CommandTableClient {
         }
         if !isUpgraded { attempts.metOldVersion = true }
         // With a cache of a few bytes, an operation on two large sets reads the disk for every element.
-        connection?.call(step.pipeline(events.step), timeout: .seconds(isActive ? 1 : 25)) {
+        connection?.call(
+            step.pipeline(events.step), in: step.database ?? reference.database,
+            timeout: .seconds(isActive ? 1 : 25)
+        ) {
             [weak self] in self?.take($0, of: step)
         }
     }
@@ -145,14 +159,14 @@ final class CommandTableClient {
     }
 
     private func planMove(of key: String) {
-        let slot: UInt16 = KeySlot.of(Array(key.utf8))
+        let slot: UInt16 = DatabaseKey(Array(key.utf8), in: reference.database).slot
         guard isActive, clusters().count == 1, let cluster = clusters().first, let node,
             let map = cluster.groups.map,
             let target = map.groups.filter({ $0.id != map.owners[slot].group }).randomElement(
                 using: &random)
         else { return }
         let admin: ClientConnection = ClientConnection(to: node, kind: .proxy, in: cluster)
-        admin.call([["KV.GROUP", "MOVE", "\(slot)", "\(slot)", "\(target.id)"]]) {
+        admin.call([.move(slot, to: target.id)]) {
             [unowned admin] _ in admin.close()
         }
     }
@@ -186,7 +200,7 @@ final class CommandTableClient {
     private func settle(_ step: CommandStep, _ results: [Value]) {
         count(step, results)
         if step.writes, clusters().first?.groups.map != nil,
-            Set(step.keys.map { $0.suffix(3) }).count > 1
+            Set(step.keys.map { $0.suffix(3) }).count > 1 || step.usesOtherDatabase
         {
             events.keysAcrossGroups.formUnion(step.keys)
         }
@@ -218,7 +232,8 @@ final class CommandTableClient {
                 "a script that ends at a limit gets an error", found: Self.excerpt("\(results)"),
                 expected: "an error")
         } else if step.reference != .undone {
-            let expected: [Value] = step.results(in: reference.call(step.pipeline(events.step)))
+            let expected: [Value] = step.results(
+                in: reference.call(step.pipeline(events.step), in: step.database))
             if !isReplyGone { compare(step, results, expected) }
         }
         if step.writes || step.reference == .awaitsMoves,

@@ -18,9 +18,11 @@ final class EventComparison {
         "del", "rename_from", "lpush", "rpush", "lpop", "rpop", "sadd", "srem", "zrem", "hdel",
         "xadd",
     ]
-    private static var keyspace: String { "__keyspace@0__:" }
-    private static let subscriptions: [[String]] = ["", keyspace].map {
-        ["PSUBSCRIBE", $0 + KeyPool.prefix + "*"]
+    private var keyspace: String { "__keyspace@\(reference.database)__:" }
+    private var subscriptions: [[String]] {
+        ["", keyspace].map {
+            ["PSUBSCRIBE", $0 + KeyPool.prefix + "*"]
+        }
     }
 
     /// By channel.
@@ -35,7 +37,7 @@ final class EventComparison {
 
     init(_ reference: ReferenceStore) {
         self.reference = reference
-        referenceSubscriber = reference.subscribe(Self.subscriptions) { [weak self] in
+        referenceSubscriber = reference.subscribe(subscriptions) { [weak self] in
             self?.expected[$0[position: 2].outline, default: []].append($0[position: 3].outline)
         }
     }
@@ -52,13 +54,13 @@ final class EventComparison {
             guard let self else { return }
             received[$0[position: 2].outline, default: []].append(($0[position: 3].outline, step))
         }
-        connection.call(Self.subscriptions) { [unowned connection] in
+        connection.call(subscriptions) { [unowned connection] in
             if $0.replies.contains(where: { $0.errorCode != nil }) { connection.close() }
         }
     }
 
     func ignore(_ key: String) {
-        for channel in [key, Self.keyspace + key] where unknownFrom[channel] == nil {
+        for channel in [key, keyspace + key] where unknownFrom[channel] == nil {
             unknownFrom[channel] = step
         }
     }
@@ -73,14 +75,14 @@ final class EventComparison {
             }.map(\.text)
             var wanted: [String] = expected[channel] ?? []
             // The message of a script is relayed, so a later one can overtake it.
-            if !channel.hasPrefix(Self.keyspace) {
+            if !channel.hasPrefix(keyspace) {
                 (found, wanted) = (found.sorted(), wanted.sorted())
             }
             var rest: ArraySlice<String> = found[...]
             for text in wanted where text == rest.first { rest.removeFirst() }
             let mayLack: Bool =
                 !isComplete || end < .max || connectionCount > 1 || subscriber?.isOpen != true
-            let isAcross: Bool = keysAcrossGroups.contains { Self.keyspace + $0 == channel }
+            let isAcross: Bool = keysAcrossGroups.contains { keyspace + $0 == channel }
             let isRequired: (String) -> Bool = { !isAcross || Self.changes.contains($0) }
             guard
                 !rest.isEmpty

@@ -7,10 +7,13 @@ internal import RaftSimulation
 
 /// One unsharded member without faults, in a virtual time of its own.
 final class ReferenceStore {
+    /// The database in which the steps run, unless they name another.
+    let database: UInt8
     private let cluster: ShardedCluster
     private let connection: ClientConnection
 
-    init() {
+    init(database: UInt8) {
+        self.database = database
         var profile: SimulationProfile = SimulationProfile()
         (profile.members, profile.member.applySteps) = (1, 1 << 20)
         cluster = ShardedCluster(ClusterSettings(), profile)
@@ -22,12 +25,18 @@ final class ReferenceStore {
     var failure: SimulationFailure? { cluster.directory.failure }
 
     @discardableResult
-    func call(_ commands: [[String]]) -> [Value] { cluster.call(commands, on: connection) }
+    func call(_ commands: [[String]], in other: UInt8? = nil) -> [Value] {
+        cluster.call(commands, in: other ?? database, on: connection)
+    }
 
     /// Reads the state directly, which costs less than a call.
-    func query(_ command: [String]) -> Value { SettlementChecker(cluster: cluster).query(command) }
+    func query(_ command: [String], in other: UInt8? = nil) -> Value {
+        SettlementChecker(cluster: cluster).query(command, in: other ?? database)
+    }
 
-    func type(of key: String) -> String { query(["TYPE", key]).outline }
+    func type(of key: String, in other: UInt8? = nil) -> String {
+        query(["TYPE", key], in: other).outline
+    }
 
     /// - Returns: The subscriber's connection.
     func subscribe(_ commands: [[String]], _ receive: @escaping (Value) -> Void) -> ClientConnection

@@ -59,7 +59,7 @@ final class RepairDrill {
     private func perform(_ name: String, _ body: (DamageDrill, GroupNumber) -> Void) {
         sendCommands()
         guard settle() else { return }
-        let group: GroupNumber = owner(of: random.one(of: ShardedWorkloads.tagSlots))
+        let group: GroupNumber = owner(of: random.one(of: client.slots))
         guard
             let drill = makeDrill(group)
         else { return }
@@ -134,7 +134,7 @@ final class RepairDrill {
 
     /// Returns after some steps of the move.
     private func startMove(involving group: GroupNumber) {
-        let slot: UInt16 = random.one(of: ShardedWorkloads.tagSlots)
+        let slot: UInt16 = random.one(of: client.slots)
         let source: GroupNumber = owner(of: slot)
         let targets: [GroupNumber] = (cluster.groups.map?.groups ?? []).map(\.id).filter {
             $0 != source && (source == group || $0 == group)
@@ -151,7 +151,7 @@ final class RepairDrill {
                 remaining -= 1
             }
         }
-        _ = call(["KV.GROUP", "MOVE", "\(slot)", "\(slot)", "\(target)"])
+        _ = call(.move(slot, to: target))
         cluster.scheduler.run(for: .seconds(1)) { remaining <= 0 }
     }
 

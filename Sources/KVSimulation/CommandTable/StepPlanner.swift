@@ -3,11 +3,13 @@
 internal import KVStateMachine
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 
 /// Chooses the steps of the ``CommandTableClient``.
 struct StepPlanner {
     private let reference: ReferenceStore
     private let scriptHash: String
+    private let isSharded: Bool
     private var drawer: CommandDrawer
     private var random: SplitMix64
     /// Part of the names of the current indexes; 0 before the first.
@@ -18,16 +20,21 @@ struct StepPlanner {
         ["FUNCTION", "LOAD", "REPLACE", CommandStep.library],
     ].map { CommandStep(commands: [$0]) }
 
-    init(_ reference: ReferenceStore, hasDatabases: Bool, random: SplitMix64) {
+    init(_ reference: ReferenceStore, _ profile: SimulationProfile, random: SplitMix64) {
+        isSharded = profile.has(.sharding)
         (self.reference, self.random) = (reference, random)
-        drawer = CommandDrawer(hasDatabases: hasDatabases, random: random.split("commands"))
+        drawer = CommandDrawer(
+            hasDatabases: !isSharded || profile.has(.databases), random: random.split("commands"))
         scriptHash = reference.call(Self.setup[0].commands).first?.outline ?? ""
     }
 
     /// - Parameter isUpgraded: False while the cluster has an earlier machine version.
     mutating func next(isUpgraded: Bool) -> [CommandStep] {
         if isUpgraded {
-            if random.isOne(in: indexNumber == 0 ? 10 : 100) { return replaceIndexes() }
+            // Only database 0 has indexes.
+            if reference.database == 0, random.isOne(in: indexNumber == 0 ? 10 : 100) {
+                return replaceIndexes()
+            }
             switch random.next(below: 32) {
             case 0, 1: return searches(1)
             case 2: return [changeDocuments()] + searches(2)
@@ -62,10 +69,22 @@ struct StepPlanner {
         CommandStep(commands: keys.flatMap { SampleData.inspect($0, type: reference.type(of: $0)) })
     }
 
+    /// The steps that compare some keys in the databases to which commands move and copy them.
+    private func inspectionsOfCopies(of keys: [String]) -> [CommandStep] {
+        guard drawer.hasDatabases, !keys.isEmpty else { return [] }
+        return DatabaseRoles.besideCommandTable.map { database in
+            let commands: [[String]] = keys.flatMap { key -> [[String]] in
+                let type: String = reference.type(of: key, in: database)
+                return type == "none" ? [] : SampleData.inspect(key, type: type)
+            }
+            return CommandStep(commands: [["EXISTS"] + keys] + commands, database: database)
+        }
+    }
+
     /// The steps that compare the whole state.
     mutating func finalSteps() -> [CommandStep] {
         drawer.pool.all.map { inspection(of: [$0]) }
-            + searches()
+            + inspectionsOfCopies(of: drawer.pool.all) + searches()
             + [CommandStep(commands: [["KEYS", KeyPool.prefix + "*"]])]
             + drawer.pool.all.prefix(4).map {
                 CommandStep(
@@ -83,8 +102,10 @@ struct StepPlanner {
     }
 
     /// A flush drops the indexes only in an unsharded cluster, so they are created again.
-    mutating func searchesAfterFlush() -> [CommandStep] {
-        IndexQuery.definitions(number: indexNumber).map { CommandStep(commands: [$0]) } + searches()
+    mutating func stepsAfterFlush() -> [CommandStep] {
+        inspectionsOfCopies(of: drawer.pool.all)
+            + IndexQuery.definitions(number: indexNumber).map { CommandStep(commands: [$0]) }
+            + searches()
     }
 
     private mutating func searches(_ count: Int = 4) -> [CommandStep] {
@@ -177,11 +198,18 @@ struct StepPlanner {
     private mutating func draw() -> CommandStep {
         guard random.isOne(in: 2) else { return CommandStep(commands: [drawer.draw { _ in true }]) }
         let (isScript, onlyReads): (Bool, Bool) = (random.isOne(in: 2), random.isOne(in: 8))
+        // In a sharded cluster, a script stays in its database. Shard channels belong to database 0.
+        let hasDatabases: Bool = drawer.hasDatabases
+        let excluded: String? = isScript && isSharded && reference.database != 0 ? "spublish" : nil
+        if isScript, isSharded { drawer.hasDatabases = false }
+        defer { drawer.hasDatabases = hasDatabases }
         // A long step goes deep in one type.
         let group: CommandSpec.Group? =
             !onlyReads && random.isOne(in: 3)
-            ? drawer.draw { $0.kind == .write && Self.isBatched($0, inScript: true) }.commandID?
-                .spec.group : nil
+            ? drawer.draw {
+                $0.kind == .write && $0.name != excluded && Self.isBatched($0, inScript: true)
+            }.commandID?
+            .spec.group : nil
         var step: CommandStep = CommandStep(
             commands: (0..<random.number(in: 1...(group == nil ? 5 : 30))).map { _ in
                 // Messages and the commands that stand-ins allow have few entries in the table, but paths of their own.
@@ -195,7 +223,7 @@ struct StepPlanner {
                 return drawer.draw { id in
                     names?.contains(id.name)
                         ?? ((group == nil || id.spec.group == group && id.name != "spop")
-                            && (!onlyReads || id.kind == .read)
+                            && id.name != excluded && (!onlyReads || id.kind == .read)
                             && Self.isBatched(id, inScript: isScript))
                 }
             }, form: .transaction)

@@ -19,6 +19,7 @@ final class RegionClients {
     private let retries: [RetryWorkload]
     /// nil after a forced promotion, because the lists have fixed names.
     private let lists: ListWorkload?
+    private let databases: DatabaseWorkloads?
     /// The first and the latest revision of each client's key, which all periods share.
     private var revisions: [ClosedRange<Int64>?]
     private var connections: [(region: Region, connection: ClientConnection)?]
@@ -39,6 +40,10 @@ final class RegionClients {
             violations, database: 0, hashTags: ShardedWorkloads.tags.map { ".\(epoch)" + $0 })
         retries = (0..<count).map { RetryWorkload(user: Int(epoch) * count + $0, violations) }
         lists = epoch == 1 ? ListWorkload(violations) : nil
+        databases =
+            region.cluster.directory.profile.has(.databases)
+                && DatabaseRoles.ofEpochs.contains(epoch)
+            ? DatabaseWorkloads(in: UInt8(epoch), userCount: count, region.cluster) : nil
         (revisions, connections) = (
             Array(repeating: nil, count: count), Array(repeating: nil, count: count)
         )
@@ -77,6 +82,7 @@ final class RegionClients {
         }
         for workload in retries { workload.check(checker.query) }
         lists?.check(checker.query)
+        databases?.inspect(checker)
         checker.checkKeys()
     }
 
@@ -84,6 +90,7 @@ final class RegionClients {
     func check(after earlier: ArraySlice<RegionClients>) {
         use([])
         transactions.check()
+        databases?.checkHistory()
         for case let (old?, new?) in earlier.flatMap({ zip($0.revisions, revisions) }) {
             checkRevision(new.lowerBound, after: old.upperBound)
         }
@@ -111,7 +118,9 @@ final class RegionClients {
     }
 
     private func perform(_ call: ClientCall, by user: Int, on connection: ClientConnection) {
-        connection.call(call.commands, gap: call.gap, timeout: .seconds(isHealed ? 8 : 1)) {
+        connection.call(
+            call.commands, in: call.database, gap: call.gap, timeout: .seconds(isHealed ? 8 : 1)
+        ) {
             [weak self, unowned connection] result in
             guard let self else { return }
             let errors: [Value] = result.replies.filter {
@@ -140,6 +149,7 @@ final class RegionClients {
             user: user, clientID: 0, monitor: nil, now: scheduler.now)
         let tags: [String] = ShardedWorkloads.tags.shuffled(using: &random)
         guard usesAnyKeys else { return transactions.callWithOneKey(context, &random).call }
+        if let databases, random.isOne(in: 3) { return databases.call(context, &random) }
         switch random.next(below: 16) {
         case 0..<4:
             return retries[user].call(tags: Array(tags.prefix(random.number(in: 1...3))), &random)

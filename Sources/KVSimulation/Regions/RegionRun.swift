@@ -24,8 +24,9 @@ final class RegionRun {
         random = SplitMix64(seed: hosts.seed).split("regions")
         let seed: UInt64 = random.next()
         var other: SimulationProfile = .region(seed: seed)
-        other.features.removeAll { $0 == Feature.sharding.rawValue }
-        if profile.has(.sharding) { other.features.append(Feature.sharding.rawValue) }
+        let shared: [String] = [Feature.sharding, .databases].map(\.rawValue)
+        other.features.removeAll(where: shared.contains)
+        other.features += shared.filter(profile.features.contains)
         let first: ShardedCluster = ShardedCluster(on: hosts, .draw(random.split("A"), profile))
         let second: ShardedCluster = ShardedCluster(
             on: hosts.addCluster(seed: seed, profile: other), .draw(random.split("B"), other))
@@ -188,6 +189,7 @@ final class RegionRun {
         result.totals = [
             ("calls", result.acknowledged), ("faults", sum { $0.directory.report.faults }),
             ("moves", sum { $0.groups.releasedCount }),
+            ("database_moves", sum { $0.databases.movedCount }),
             ("cross_group_commits", sum { $0.transactions.committedCount }),
             ("unfit_standbys", admin.isStandbyUnfit ? 1 : 0),
         ]

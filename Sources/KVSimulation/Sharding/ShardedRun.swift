@@ -41,9 +41,7 @@ package final class ShardedRun {
         profile.has(.commandTable)
         ? CommandTableClient(cluster, random: random.split("table")) : nil
     private lazy var clients: [FeatureClient] =
-        Feature.allCases.filter(profile.has).compactMap(makeClient)
-        + (profile.has(.backups)
-            ? [BarrierWorkload(cluster, longestPause: 800, random: random.split("barriers"))] : [])
+        Feature.allCases.filter(profile.has).flatMap(makeClients)
         + workloads.makeClients(random.split("rounds"))
 
     private init(on hosts: SimulatedCluster<KVStore>, _ schedule: [DatedFault]) {
@@ -63,20 +61,29 @@ package final class ShardedRun {
         lateSteps.isActive = profile.has(.lateSteps)
     }
 
-    private func makeClient(of feature: Feature) -> FeatureClient? {
+    private func makeClients(of feature: Feature) -> [FeatureClient] {
         let random: SplitMix64 = random.split(feature.rawValue)
         switch feature {
-        case .sharding, .coldValues, .fieldTTLs: return nil
+        case .sharding, .coldValues, .fieldTTLs: return []
         case .scripts:
             let functions: FunctionWorkload = FunctionWorkload(
                 cluster, longestPause: 400, random: random)
             functions.areNodesReachable = isCalm
-            return functions
-        case .users: return PermissionWorkload(cluster, longestPause: 400, random: random)
-        case .tracking: return TrackingWorkload(cluster, longestPause: 200, random: random)
-        case .backups: return BackupWorkload(cluster, longestPause: 1500, random: random)
-        case .search: return SearchWorkload(cluster, longestPause: 100, random: random)
-        case .eviction: return CacheWorkload(cluster, longestPause: 80, random: random)
+            return [functions]
+        case .users: return [PermissionWorkload(cluster, longestPause: 400, random: random)]
+        case .tracking: return [TrackingWorkload(cluster, longestPause: 200, random: random)]
+        case .backups:
+            return [
+                BackupWorkload(cluster, longestPause: 1500, random: random),
+                BarrierWorkload(cluster, longestPause: 800, random: random.split("barriers")),
+            ]
+        case .search: return [SearchWorkload(cluster, longestPause: 100, random: random)]
+        case .eviction: return [CacheWorkload(cluster, longestPause: 80, random: random)]
+        case .databases:
+            return [
+                CoinWorkload(cluster, longestPause: 500, random: random),
+                FlushWorkload(cluster, longestPause: 400, random: random.split("flushes")),
+            ]
         }
     }
 
@@ -181,6 +188,7 @@ package final class ShardedRun {
         result.totals = [
             ("calls", workloads.answeredCount), ("faults", report.faults),
             ("moves", groups.releasedCount), ("aborted_moves", groups.abortedCount),
+            ("database_moves", cluster.databases.movedCount),
             ("cross_group_commits", cluster.transactions.committedCount),
         ]
         let marks: [SimulationMark] = [

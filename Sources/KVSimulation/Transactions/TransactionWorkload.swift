@@ -54,12 +54,17 @@ final class TransactionWorkload {
     private let violations: Violations
     private let database: UInt8
     private let hashTags: [String]
+    private let declaresKeys: Bool
     private var history = TransactionHistory()
     private var lastValue = 0
     private var startedCount = 0
 
     /// - Parameter hashTags: The ends of the keys, which take them in turn.
-    init(_ violations: Violations, database: UInt8 = 4, hashTags: [String] = [""]) {
+    init(
+        _ violations: Violations, database: UInt8 = 4, hashTags: [String] = [""],
+        declaresKeys: Bool = true
+    ) {
+        self.declaresKeys = declaresKeys
         self.violations = violations
         self.database = database
         self.hashTags = hashTags
@@ -142,7 +147,8 @@ final class TransactionWorkload {
         case 0, 1: return execute(multi, operations, begun, then: next)
         case 2:
             let words = operations.flatMap { ["\($0.command.count)"] + $0.command }
-            let eval = ["EVAL", Self.script, "\(operations.count)"] + operations.map(\.key) + words
+            let declared: [String] = declaresKeys ? operations.map(\.key) : []
+            let eval = ["EVAL", Self.script, "\(declared.count)"] + declared + words
             return execute([eval], operations, begun, then: next)
         case _:
             let watched = Array(keys.shuffled(using: &random).prefix(random.number(in: 2...3)))

@@ -29,7 +29,7 @@ package struct DatabaseKey: Hashable, Sendable {
     }
 
     /// All slots that it has keys in.
-    var ranges: [SlotRange] {
+    package var ranges: [SlotRange] {
         guard isWhole, database == 0 else { return [slot...slot] }
         var (reader, found): (ByteReader, [SlotRange]) = (ByteReader(name), [])
         while let first = try? reader.read(UInt16.self), let last = try? reader.read(UInt16.self),

@@ -8,7 +8,10 @@ enum NodeCoveragePoint: CaseIterable {
     case nodeAdded, nodeRemoved, removalRefused, commandsBackToBack, commandWhileNodeDown,
         volumeCameBack
     case evictionDuringMove, diskFreed, replicaCameBack, deadNodeReplaced, backupAtOneTime
-    case lockAborted, moveWaitedForLock
+    case lockAborted, moveWaitedForLock, workersServed
+    case shardedWithDatabases, databaseLeftDirectory, databaseMoved, databaseThawed,
+        evictionInDatabase
+    case commitAcrossDatabases, databaseLocked, coinsCounted, flushRepeated
 }
 
 /// Owns what one run has reached: features and coverage points.

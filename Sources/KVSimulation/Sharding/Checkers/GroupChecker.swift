@@ -63,7 +63,7 @@ final class GroupChecker {
                     + "\(group.replicas.map { "\($0.member)@\($0.node) \($0.state)" })"
             }
             let moves: [String] = new.moves.map {
-                "\($0.id): \($0.slots) \($0.source)>\($0.target)"
+                "\($0.id): \($0.slots.name) \($0.source)>\($0.target)"
             }
             scheduler.log("map: \(groups.joined(separator: "; ")) moves \(moves)")
         }
@@ -75,7 +75,8 @@ final class GroupChecker {
         // A promoted group begins with the moves of its source.
         if let old, let move = new.outgoing, move != old.outgoing {
             scheduler.log(
-                "group \(new.group): outgoing move \(move.id) of \(move.slots) is \(move.stage)")
+                "group \(new.group): outgoing move \(move.id) of \(move.slots.name) is \(move.stage)"
+            )
             if case .aborted = move.stage { abortedCount += 1 }
             if case .released = move.stage {
                 releasedCount += 1
@@ -95,9 +96,9 @@ final class GroupChecker {
     }
 
     private func checkOwners(of record: GroupSlots) {
-        let own: [SlotRange] = record.owners.slots(of: record.group)
+        let own: [SlotRange] = record.owners.holdings(of: record.group)
         for group in slots.keys.sorted() where group != record.group {
-            for range in slots[group]?.owners.slots(of: group) ?? []
+            for range in slots[group]?.owners.holdings(of: group) ?? []
             where own.contains(where: range.overlaps) {
                 violations.report(
                     "at most one group owns a slot",

@@ -52,7 +52,7 @@ final class ReplicationChecker {
         // A lost replica may go as soon as its group has committed the start of its removal.
         let next: [MemberID]? = cluster.group(name.group)?.configuration.change?.members
         if lost.contains(name), next?.contains(name.member) == false { return }
-        let hasSlots: Bool = cluster.groups.slots[name.group]?.owners.count(of: name.group) ?? 0 > 0
+        let hasSlots: Bool = cluster.groups.slots[name.group]?.owners.includes(name.group) == true
         guard hasSlots || cluster.groups.map?.group(name.group) != nil,
             cluster.group(name.group)?.configuration.contains(name.member) == true
         else { return }

@@ -5,11 +5,14 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
-internal import SwiftRaftSlots
 
-/// Decides whether a cluster has carried out its plan and cleaned up after it. It owns nothing.
-struct SettlementChecker {
+internal
+    /// Decides whether a cluster has carried out its plan and cleaned up after it. It owns nothing.
+    struct SettlementChecker
+{
     let cluster: ShardedCluster
+
+    private static var databases: Range<UInt8> { 0..<UInt8(KVStore.databaseCount) }
 
     /// Runs the cluster until it has settled, and reports a violation if it does not.
     @discardableResult
@@ -26,10 +29,12 @@ struct SettlementChecker {
     }
 
     /// Runs a read on the committed state of the group that owns its key, which is the command's first argument.
-    func query(_ command: [String]) -> Value {
-        let slot: UInt16 = KeySlot.of(Array(command[1].utf8))
+    func query(_ command: [String]) -> Value { query(command, in: 0) }
+
+    func query(_ command: [String], in database: UInt8) -> Value {
+        let slot: UInt16 = DatabaseKey(Array(command[1].utf8), in: database).slot
         let owner: GroupNumber = cluster.groups.map?.owners[slot].group ?? .directory
-        return query(0, command, in: owner)
+        return query(database, command, in: owner)
     }
 
     private func query(_ database: UInt8, _ command: [String], in group: GroupNumber) -> Value {
@@ -41,8 +46,10 @@ struct SettlementChecker {
         guard let map = cluster.groups.map else { return }
         for group in [.directory] + map.groups.map(\.id) {
             let staged: Int = cluster.group(group)?.peekAtReference { $0.stagedKeyCount } ?? 0
-            let strays: [String] = query(0, ["KEYS", "*"], in: group).texts.filter {
-                map.owners[KeySlot.of(Array($0.utf8))].group != group
+            let strays: [String] = Self.databases.flatMap { database in
+                query(database, ["KEYS", "*"], in: group).texts.filter {
+                    map.owners[DatabaseKey(Array($0.utf8), in: database).slot].group != group
+                }
             }
             guard staged > 0 || !strays.isEmpty else { continue }
             cluster.violations.report(
@@ -92,7 +99,9 @@ struct SettlementChecker {
         for group in [.directory] + map.groups.map(\.id) {
             if let work = unfinishedWork(in: group) { return work }
             guard let slots = cluster.groups.slots[group],
-                slots.owners.digest(of: group) == map.owners.digest(of: group)
+                Self.databases.allSatisfy({
+                    slots.owners.digest(of: group, in: $0) == map.owners.digest(of: group, in: $0)
+                })
             else { return "the slots or epochs of group \(group) differ from the map" }
             if slots.incoming?.isOpen == true { return "group \(group) has an open incoming move" }
             if slots.outgoing?.stage == .copying || slots.outgoing?.stage == .frozen {

@@ -7,6 +7,7 @@ internal import RaftSimulation
 
 /// Owns a client's copy of the keys with one prefix, which it keeps with `KV.WATCH` and resumes after a disconnection.
 final class ChangeWatcher {
+    let database: UInt8
     private unowned let cluster: ShardedCluster
     private unowned let workloads: ShardedWorkloads
     private var random: SplitMix64
@@ -23,7 +24,11 @@ final class ChangeWatcher {
     private static let counters: [String] = (0..<6).map { "watched:counter\($0)" }
     private static let registers: [String] = (0..<6).map { "watched:register\($0)" }
 
-    init(_ cluster: ShardedCluster, _ workloads: ShardedWorkloads, random: SplitMix64) {
+    init(
+        in database: UInt8, _ cluster: ShardedCluster, _ workloads: ShardedWorkloads,
+        random: SplitMix64
+    ) {
+        self.database = database
         self.cluster = cluster
         self.workloads = workloads
         self.random = random
@@ -50,9 +55,11 @@ final class ChangeWatcher {
                 self?.connect()
             }
         }
-        connection.call([
-            ["KV.WATCH", "PREFIX", "watched:"] + (revision.map { ["SINCE", $0] } ?? [])
-        ]) { [unowned connection] in
+        connection.call(
+            [
+                ["KV.WATCH", "PREFIX", "watched:"] + (revision.map { ["SINCE", $0] } ?? [])
+            ], in: database
+        ) { [unowned connection] in
             if $0.replies.first?.text != "OK" { connection.close() }
         }
     }
@@ -60,7 +67,8 @@ final class ChangeWatcher {
     func disconnect() { connection?.close() }
 
     /// The first key in which the copy differs from the cluster; nil if there is none.
-    func difference(_ query: ([String]) -> Value) -> String? {
+    func difference(_ checker: SettlementChecker) -> String? {
+        let query: ([String]) -> Value = { [database] in checker.query($0, in: database) }
         guard revision != nil else { return "the initial sync has not ended" }
         return (Self.counters + Self.registers + KeySetWorkload.sets.joined()).lazy.map {
             ($0, self.copy[$0])
@@ -78,7 +86,7 @@ final class ChangeWatcher {
     }
 
     private func receive(_ event: Value) {
-        cluster.scheduler.log("watcher gets \(event.outline)")
+        cluster.scheduler.log("watcher of database \(database) gets \(event.outline)")
         let (name, key, value) = (
             event[position: 1].text, event[position: 3].text ?? "", event[position: 4].text
         )
@@ -106,15 +114,18 @@ final class ChangeWatcher {
 /// Owns a client that waits in `BLPOP` without a timeout, and sends it again whenever it ends without an element.
 final class BlockedClient {
     let key: String
+    let database: UInt8
     private(set) var isServed: Bool = false
 
     private unowned let cluster: ShardedCluster
     private unowned let workloads: ShardedWorkloads
     private var random: SplitMix64
 
-    init(key: String, _ cluster: ShardedCluster, _ workloads: ShardedWorkloads, random: SplitMix64)
-    {
-        self.key = key
+    init(
+        key: String, in database: UInt8 = 0, _ cluster: ShardedCluster,
+        _ workloads: ShardedWorkloads, random: SplitMix64
+    ) {
+        (self.key, self.database) = (key, database)
         self.cluster = cluster
         self.workloads = workloads
         self.random = random
@@ -126,7 +137,7 @@ final class BlockedClient {
         let others: [String] =
             cluster.acceptsAnyKeys(connection.node)
             ? ["empty" + random.one(of: ShardedWorkloads.tags)] : []
-        connection.call([["BLPOP"] + others + [key, "0"]], timeout: .seconds(3600)) {
+        connection.call([["BLPOP"] + others + [key, "0"]], in: database, timeout: .seconds(3600)) {
             [weak self, unowned connection] result in
             connection.close()
             guard let self else { return }

@@ -20,6 +20,8 @@ final class ClientConnection {
     private var pending: (count: Int, completion: (CallResult) -> Void)?
     private var replies: [Value] = []
     private var callCount: Int = 0
+    /// The database of the last call. A `SELECT` among its commands does not change it.
+    private var selected: UInt8 = 0
 
     private var stream: Int { socket?.stream ?? 0 }
 
@@ -36,13 +38,26 @@ final class ClientConnection {
 
     /// Sends a pipeline, and calls back with its replies, or with some of them if the connection ends.
     /// - Parameters:
+    ///   - database: It is selected first. If that fails, the client closes the connection.
     ///   - gap: The time between two commands; nil to send all at once.
     ///   - timeout: After this time the client closes the connection.
     func call(
-        _ commands: [[String]], gap: Interval? = nil, timeout: Interval = .seconds(8),
+        _ commands: [[String]], in database: UInt8 = 0, gap: Interval? = nil,
+        timeout: Interval = .seconds(8),
         completion: @escaping (CallResult) -> Void
     ) {
         precondition(pending == nil, "a connection makes one call at a time")
+        guard database == selected else {
+            return call([.select(database)], in: selected, timeout: timeout) {
+                [unowned self] result in
+                guard result.replies.first == .simpleString("OK") else {
+                    close()
+                    return completion(CallResult(replies: [], isComplete: false, now: result.now))
+                }
+                selected = database
+                call(commands, in: database, gap: gap, timeout: timeout, completion: completion)
+            }
+        }
         scheduler.log(
             "client \(node).\(stream) sends \(Self.outline(commands.map { $0.joined(separator: " ") }))"
         )
@@ -127,9 +142,11 @@ extension ShardedCluster {
     /// Sends a pipeline, and runs the cluster until it has been answered.
     /// - Returns: The replies, which are fewer if the connection has ended.
     @discardableResult
-    func call(_ commands: [[String]], on connection: ClientConnection) -> [Value] {
+    func call(_ commands: [[String]], in database: UInt8 = 0, on connection: ClientConnection)
+        -> [Value]
+    {
         var replies: [Value]?
-        connection.call(commands) { replies = $0.replies }
+        connection.call(commands, in: database) { replies = $0.replies }
         scheduler.run(for: .seconds(10)) { replies != nil }
         return replies ?? []
     }
@@ -138,13 +155,15 @@ extension ShardedCluster {
     ///
     /// A retry starts at the first failed command. With tiny send queues, a long pipeline may never finish in one timeout.
     @discardableResult
-    func callUntilServed(_ commands: [[String]], through node: MemberID? = nil) -> [Value] {
+    func callUntilServed(
+        _ commands: [[String]], in database: UInt8 = 0, through node: MemberID? = nil
+    ) -> [Value] {
         let end: MonotonicTime = scheduler.now + .seconds(20)
         var (served, replies): ([Value], [Value]) = ([], [])
         while scheduler.now < end, !scheduler.isOver {
             let connection: ClientConnection = ClientConnection(
                 to: node ?? nodeIDs[0], kind: .proxy, in: self)
-            replies = call(Array(commands.dropFirst(served.count)), on: connection)
+            replies = call(Array(commands.dropFirst(served.count)), in: database, on: connection)
             connection.close()
             served += replies.prefix { $0.errorCode == nil }
             if served.count == commands.count { return served }

@@ -53,7 +53,7 @@ final class ShardedUser {
         else { return isRunning = false }
         let nodes: [MemberID] = workloads.servingNodes
         if random.isOne(in: 30) || home.map(nodes.contains) != true { home = random.one(of: nodes) }
-        let (tag, call) = workloads.call(of: number, proxy: kind == .proxy ? home : nil, &ticket)
+        let (tag, call) = workloads.call(of: number, on: home, isProxy: kind == .proxy, &ticket)
         guard let node = routes[tag].flatMap({ nodes.contains($0) ? $0 : nil }) ?? home else {
             return
         }
@@ -65,7 +65,8 @@ final class ShardedUser {
     }
 
     private func perform(_ call: ClientCall, _ tag: String, on connection: ClientConnection) {
-        connection.call(call.commands, gap: call.gap, timeout: workloads.timeout) {
+        connection.call(call.commands, in: call.database, gap: call.gap, timeout: workloads.timeout)
+        {
             [weak self, unowned connection] result in
             guard let self else { return }
             let hasFailed: Bool = !review(result, of: call, tag, on: connection)
@@ -88,7 +89,7 @@ final class ShardedUser {
             guard let code = reply.errorCode, code != "EXECABORT", code != "ACKNOWLEDGED" else {
                 continue
             }
-            if code == "MOVED", kind == .client {
+            if code == "MOVED", kind == .client, call.database == 0 {
                 routes[tag] = reply.text?.split(separator: ":").last.flatMap { UInt64($0) }.flatMap
                 { MemberID($0) }
             } else if !isForbidden {

@@ -10,7 +10,7 @@ enum Feature: String, CaseIterable {
     case coldValues = "cold values"
     case eviction
     case fieldTTLs = "field TTLs"
-    case scripts, users, tracking, backups, search
+    case scripts, users, tracking, backups, search, databases
 }
 
 /// Something that happens to a cluster in some seeds, beside the scheduled faults.
@@ -53,6 +53,14 @@ extension NamedProfile {
             if !profile.has(.selfHealing) { profile.add(.selfHealing) }
             return profile
         }
+        let databases: NamedProfile = NamedProfile(
+            "databases", summary: "like sharded, always with databases and eviction"
+        ) { seed in
+            var profile: SimulationProfile = sharded.draw(seed)
+            profile.features += [Feature.databases, .eviction].filter { !profile.has($0) }.map(
+                \.rawValue)
+            return profile
+        }
         let transactions: NamedProfile = NamedProfile(
             "transactions", summary: "short runs with only transactions across groups"
         ) { seed in
@@ -73,7 +81,10 @@ extension NamedProfile {
             profile.add(.commandTable)
             return profile
         }
-        return [sharded, features, careless, transactions, regions, commands, standbyCommands]
+        return [
+            sharded, features, careless, databases, transactions, regions, commands,
+            standbyCommands,
+        ]
     }
 }
 
@@ -102,10 +113,10 @@ extension SimulationProfile {
         profile.member.applySteps = random.one(of: [4, 256])
         if random.isOne(in: 2) { profile.compactOften() }
         profile.features = [ShardedRun.command]
-        var indexes: SplitMix64 = SplitMix64(seed: seed).split("search")
         profile.features += Feature.allCases.filter {
-            // It has its own stream, so that the seeds keep their other choices.
-            guard $0 != .search else { return indexes.isOne(in: 2) }
+            // These have their own streams, so that the seeds keep their other choices.
+            var own: SplitMix64 = SplitMix64(seed: seed).split($0.rawValue)
+            guard $0 != .search, $0 != .databases else { return own.isOne(in: 2) }
             return random.isOne(in: 2) || $0 == .sharding && isSharded == true
         }.map(\.rawValue)
         if profile.has(.coldValues) { profile.valueFiles = .swarm(seed: seed) }

@@ -13,6 +13,7 @@ final class ShardedCluster {
     let findings: Findings
     let groups: GroupChecker
     let transactions: TwoPhaseChecker
+    let databases: DatabaseCoverage
     private(set) lazy var replication: ReplicationChecker = ReplicationChecker(self)
     /// The options of the processes that start from now on.
     var settings: ClusterSettings
@@ -39,6 +40,7 @@ final class ShardedCluster {
         violations.scheduler = scheduler
         random = SplitMix64(seed: directory.seed).split("processes")
         findings = Findings(scheduler)
+        databases = DatabaseCoverage(findings)
         groups = GroupChecker(scheduler, violations)
         transactions = TwoPhaseChecker(scheduler, violations, findings)
         directory.scriptedFront?.serverFactory = { [unowned self] id, _ in startProcess(on: id) }
@@ -88,6 +90,13 @@ final class ShardedCluster {
                 >= StoreFeature.crossGroupTransactions.version)
     }
 
+    /// True if a node runs, and knows of the machine version that lets a sharded cluster have the databases 1 to 15.
+    func acceptsDatabases(_ node: MemberID) -> Bool {
+        guard acceptsAnyKeys(node), let server = processes[node]?.directory else { return false }
+        return server.status.machineVersion ?? .first >= StoreFeature.shardedDatabases.version
+            && server.gateway.frontEnds.allSatisfy { $0.routing?.supportsDatabases != false }
+    }
+
     /// False while a running replica has applied entries, but not yet the machine version of a feature.
     func allGroupsSupport(_ feature: StoreFeature) -> Bool {
         (groups.map?.groups ?? []).flatMap { replicas(of: $0.id) }.allSatisfy {
@@ -127,6 +136,7 @@ final class ShardedCluster {
             group.peekAtReference { store in
                 groups.observe(store, of: number)
                 transactions.observe(entry, store, of: number)
+                if directory.profile.has(.databases) { databases.observe(store, of: number) }
                 onCommit(number, store)
             }
             if number == .directory { addNewGroups() }

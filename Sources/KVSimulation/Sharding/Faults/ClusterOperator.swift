@@ -122,6 +122,12 @@ final class ClusterOperator {
         case 9, 10: return ["KV.GROUP", node.isDraining ? "UNDRAIN" : "DRAIN", "\(node.id)"]
         case 11: return removal()
         case 12: return ["KV.GROUP", "LIST"]
+        case 13..<19 where profile.has(.databases):
+            let slot: UInt16 = DatabaseRoles.slotToMove(profile, &random)
+            return .move(
+                slot,
+                to: map.groups.map(\.id).filter { $0 != map.owners[slot].group }.randomElement(
+                    using: &random) ?? group)
         case _:
             let (slot, reach) = (
                 Int(random.one(of: ShardedWorkloads.tagSlots)), random.one(of: [0, 100, 3000])

@@ -10,8 +10,9 @@ internal import RaftSimulation
 /// A transaction across groups runs at the same time.
 final class BarrierWorkload: FeatureClient {
     /// The writes of this round in order, each with its entry once that is committed.
-    private var writes: [(key: String, value: String, entry: (group: GroupNumber, index: Int)?)] =
-        []
+    private var writes:
+        [(key: String, database: UInt8, value: String, entry: (group: GroupNumber, index: Int)?)] =
+            []
     private var isWriting: Bool = false
     private var lastValue: Int = 0
 
@@ -44,7 +45,7 @@ final class BarrierWorkload: FeatureClient {
 
     override func observe(_ store: borrowing KVStore, of group: GroupNumber) {
         guard isWriting, let last = writes.last, last.entry == nil,
-            store.query(0, ["GET", last.key]).text == last.value
+            store.query(last.database, ["GET", last.key]).text == last.value
         else { return }
         writes[writes.count - 1].entry = (group, (cluster.groups.hashes[group]?.count ?? 1) - 1)
     }
@@ -52,8 +53,10 @@ final class BarrierWorkload: FeatureClient {
     private func write(on connection: ClientConnection) {
         lastValue += 1
         let key: String = "ordered" + random.one(of: ShardedWorkloads.tags)
-        writes.append((key, "\(lastValue)", nil))
-        send([["SET", key, "\(lastValue)"]], on: connection) { [unowned self] result in
+        let database: UInt8 = drawDatabase()
+        writes.append((key, database, "\(lastValue)", nil))
+        send([["SET", key, "\(lastValue)"]], in: database, on: connection) {
+            [unowned self] result in
             if isWriting, writes.count < (cluster.directory.profile.has(.singleSlotCalls) ? 30 : 2),
                 result.replies.first?.text == "OK"
             {

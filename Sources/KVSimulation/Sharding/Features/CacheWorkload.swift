@@ -33,16 +33,20 @@ final class CacheWorkload: FeatureClient {
             random.one(of: keys), random.number(in: 0...keys.count - 4)
         )
         let written: ArraySlice<String> = keys[first..<first + 4]
+        // Only the second half of the keys is in the other database, so that the data hardly grows.
+        let database: UInt8 = first >= keys.count / 2 ? otherDatabase : 0
         let padding: String = String(repeating: " ", count: Self.valueBytes)
         send(
             [["GET", read]] + written.map { ["SET", $0, value + padding, "EX", "3600"] },
-            on: connect()
+            in: database, on: connect()
         ) { [unowned self] result in
             if case .bulk(let bytes)? = result.replies.first {
-                check(String(decoding: bytes.dropLast(Self.valueBytes), as: UTF8.self), of: read)
+                check(
+                    String(decoding: bytes.dropLast(Self.valueBytes), as: UTF8.self),
+                    of: "\(read) in database \(database)")
             }
             for (position, key) in zip(1..., written) {
-                values[key, default: PossibleValues()].record(
+                values["\(key) in database \(database)", default: PossibleValues()].record(
                     value,
                     result.replies.dropFirst(position).first.map(CallResult.Outcome.init)
                         ?? .unknown)

@@ -57,12 +57,32 @@ class FeatureClient {
         return connection
     }
 
+    /// The shared database once the run can use it, and otherwise 0.
+    final var otherDatabase: UInt8 {
+        cluster.directory.profile.has(.databases)
+            && cluster.nodeIDs.contains(where: cluster.acceptsDatabases) ? DatabaseRoles.shared : 0
+    }
+
+    final func drawDatabase() -> UInt8 {
+        otherDatabase == 0 ? 0 : random.one(of: [0, otherDatabase])
+    }
+
+    /// Reports an error that no fault explains.
+    final func expectOnlyRefusals(in result: CallResult, of commands: [[String]]) {
+        for reply in result.replies.flatMap({ $0.elements ?? [$0] })
+        where reply.errorCode != nil && CallResult.Outcome(reply) == .reply(reply) {
+            cluster.violations.report(
+                "clients get errors only for a cause", found: "\(reply) for \(commands)",
+                expected: "a reply, or during faults an error that allows a retry")
+        }
+    }
+
     final func send(
-        _ commands: [[String]], on connection: ClientConnection,
+        _ commands: [[String]], in database: UInt8 = 0, on connection: ClientConnection,
         then body: @escaping (CallResult) -> Void
     ) {
         pendingCount += 1
-        connection.call(commands, timeout: .seconds(1)) { [weak self] result in
+        connection.call(commands, in: database, timeout: .seconds(1)) { [weak self] result in
             guard let self else { return }
             body(result)
             pendingCount -= 1

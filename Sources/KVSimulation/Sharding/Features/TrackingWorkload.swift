@@ -10,6 +10,7 @@ final class TrackingWorkload: FeatureClient {
         let (key, cache): (String, ClientConnection) = (
             "tracked" + random.one(of: ShardedWorkloads.tags), connect()
         )
+        let database: UInt8 = drawDatabase()
         var isInvalidated: Bool = false
         cache.onEvent = {
             if $0[position: 1].elements == nil || $0[position: 1].texts.contains(key) {
@@ -22,13 +23,15 @@ final class TrackingWorkload: FeatureClient {
         let write: [String] =
             random.isOne(in: 2)
             ? ["INCR", key] : ["EVAL", "return redis.call('INCR', KEYS[1])", "1", key]
-        send([["HELLO", "3"], tracking, ["GET", key]], on: cache) { [unowned self] result in
+        send([["HELLO", "3"], tracking, ["GET", key]], in: database, on: cache) {
+            [unowned self] result in
             guard result.isComplete, result.replies.allSatisfy({ $0.errorCode == nil }) else {
                 return
             }
-            send([write], on: connect()) { [unowned self] result in
+            send([write], in: database, on: connect()) { [unowned self] result in
                 guard result.replies.first?.integer != nil else { return }
-                send([["EXISTS", "other" + key]], on: cache) { [unowned self] result in
+                send([["EXISTS", "other" + key]], in: database, on: cache) {
+                    [unowned self] result in
                     guard result.replies.first?.integer != nil else { return }
                     guard !isInvalidated else { return cluster.findings.exercise(.tracking) }
                     cluster.violations.report(

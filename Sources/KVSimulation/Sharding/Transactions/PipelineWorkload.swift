@@ -6,7 +6,7 @@ internal import RESP
 internal import Raft
 internal import RaftSimulation
 
-/// Sends two pipelines and a transaction at once to lists in several groups. The lengths in their replies must fit one
+/// Sends two mixed pipelines and several transactions at once to lists in several groups. The lengths in their replies must fit one
 /// serial order that keeps the order of each pipeline.
 final class PipelineWorkload: FeatureClient {
     /// The position of a command or a transaction in the history of each of its lists.
@@ -28,22 +28,41 @@ final class PipelineWorkload: FeatureClient {
         guard !nodes.isEmpty else { return start() }
         sequences = []
         isOrderPromised = cluster.allGroupsSupport(.crossGroupTransactions)
-        let keys: [String] = ShardedWorkloads.tags.shuffled(using: &random).prefix(
-            random.number(in: 2...4)
-        ).map(lists.orderedKey)
-        let pushes: [[String]] = keys.suffix(2).map(lists.push)
-        send(ClientCall.transaction(pushes), on: connect(to: random.one(of: nodes))) {
-            [unowned self] result in
-            guard result.isComplete, let last = result.replies.last else { return }
-            check([record(pushes, last.elements ?? pushes.map { _ in last })])
+        var tags: [String] = Array(
+            ShardedWorkloads.tags.shuffled(using: &random).prefix(random.number(in: 2...4)))
+        if cluster.directory.profile.has(.databases), nodes.allSatisfy(cluster.acceptsDatabases),
+            random.isOne(in: 2)
+        {
+            tags.insert(ListRequest.databaseTag, at: random.number(in: 0...tags.count))
+        }
+        let keys: [String] = tags.map(lists.orderedKey)
+        // Most of the transactions share a node, which can run them together.
+        let node: MemberID = random.one(of: nodes)
+        for _ in 0..<random.number(in: 1...4) {
+            run(
+                [ListRequest(keys.suffix(2).map(lists.push), &random)],
+                on: random.isOne(in: 4) ? random.one(of: nodes) : node)
         }
         for order in [keys, keys.reversed()] {
-            let commands: [[String]] = (order + order.prefix(random.number(in: 0...2))).map {
-                random.isOne(in: 3) ? ["LLEN", $0] : lists.push(to: $0)
+            let requests: [ListRequest] = (order + order.prefix(random.number(in: 0...4))).map {
+                key in
+                let second: [String] =
+                    isOrderPromised && key != keys[0] && random.isOne(in: 5) ? [keys[0]] : []
+                return ListRequest(
+                    ([key] + second).map {
+                        random.isOne(in: 3) ? ["LLEN", $0] : lists.push(to: $0)
+                    }, &random)
             }
-            send(commands, on: connect(to: random.one(of: nodes))) { [unowned self] result in
-                check(record(commands, result.replies).map { [$0] })
-            }
+            run(requests, on: random.one(of: nodes))
+        }
+    }
+
+    private func run(_ requests: [ListRequest], on node: MemberID) {
+        let commands: [[String]] = requests.flatMap(\.commands)
+        send(commands, on: connect(to: node)) { [unowned self] result in
+            expectOnlyRefusals(in: result, of: commands)
+            var replies: ArraySlice<Value> = result.replies[...]
+            check(requests.map { record($0.operations, $0.takeResults(from: &replies)) })
         }
     }
 

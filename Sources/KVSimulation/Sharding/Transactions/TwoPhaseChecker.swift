@@ -12,16 +12,16 @@ final class TwoPhaseChecker {
     private final class Span {
         let id: TransactionID
         let group: GroupNumber
-        let slots: [UInt16]
+        let slots: [SlotRange]
         let start: UInt64
         var end: UInt64?
 
         init(
-            _ id: TransactionID, _ group: GroupNumber, _ keys: some Sequence<DatabaseKey>,
+            _ id: TransactionID, _ group: GroupNumber, _ slots: [SlotRange],
             at start: UInt64
         ) {
             (self.id, self.group, self.start) = (id, group, start)
-            slots = keys.map(\.slot)
+            self.slots = slots
         }
 
         /// Continues another cluster's span from before the first entry.
@@ -77,11 +77,14 @@ final class TwoPhaseChecker {
             if step.kind == .prepare, isLocked,
                 !locks.contains(where: { $0.id == step.id && $0.group == group })
             {
-                locks.append(Span(step.id, group, step.keys, at: index))
+                locks.append(Span(step.id, group, step.keys.flatMap(\.ranges), at: index))
                 allLocks += locks.suffix(1)
+                if step.keys.contains(where: \.isWhole) { findings.reach(.databaseLocked) }
             }
             if step.kind == .decide, isDecided, !decisions.contains(where: { $0.id == step.id }) {
-                decide(Span(step.id, group, step.keys.prefix(1), at: index), in: table)
+                decide(
+                    Span(step.id, group, step.keys.prefix(1).map { $0.slot...$0.slot }, at: index),
+                    in: table)
             }
         }
         // The home's own lock ends with the decision.
@@ -160,6 +163,9 @@ final class TwoPhaseChecker {
         decisions.append(decision)
         committed.append((decision, held))
         committedCount += 1
+        if held.flatMap(\.slots).contains(where: { $0.database != 0 }) {
+            findings.reach(.commitAcrossDatabases)
+        }
     }
 
     private func release(_ lock: Span, at index: UInt64, isCommit: Bool) {
@@ -182,11 +188,12 @@ final class TwoPhaseChecker {
     private func checkMoves(_ record: GroupSlots) {
         let frozen: SlotRange? = record.outgoing?.stage == .frozen ? record.outgoing?.slots : nil
         for span in locks + decisions where span.group == record.group {
-            for slot in span.slots
-            where record.owners[slot].group != record.group || frozen?.contains(slot) == true {
+            for slots in span.slots
+            where !record.owners.areAll(slots, of: record.group) || frozen?.overlaps(slots) == true
+            {
                 violations.report(
                     "a slot with a lock or a decision never freezes",
-                    found: "group \(record.group) does not serve slot \(slot) of \(span.id.label)",
+                    found: "group \(record.group) does not serve \(slots.name) of \(span.id.label)",
                     expected: "a move that waits for the transaction")
             }
         }

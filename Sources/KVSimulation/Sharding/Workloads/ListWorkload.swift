@@ -20,11 +20,12 @@ final class ListWorkload {
     private var lastValue: Int = 0
 
     /// Elements move between these queues, so they count as one list with the name of the first.
-    private static let linkedQueues: [String] = ShardedWorkloads.tags.prefix(3).map {
-        "linked" + $0
-    }
+    private let linkedKeys: [String]
 
-    init(_ violations: Violations) { self.violations = violations }
+    init(_ violations: Violations, queueName: String = "linked") {
+        self.violations = violations
+        linkedKeys = ShardedWorkloads.tags.prefix(3).map { queueName + $0 }
+    }
 
     /// A list that is only appended to.
     func orderedKey(tag: String) -> String { "ordered:\(lastValue / 200)\(tag)" }
@@ -62,14 +63,31 @@ final class ListWorkload {
 
     /// Appends to one of several queues in different slots, or waits to pop or to move an element.
     func linkedQueues(_ random: inout SplitMix64) -> ClientCall {
-        let keys: [String] = Self.linkedQueues.shuffled(using: &random)
+        let keys: [String] = linkedKeys.shuffled(using: &random)
         let command: [String] =
             switch random.next(below: 7) {
             case 0, 1: ["BLPOP"] + keys.prefix(random.number(in: 2...3)) + ["0.15"]
             case 2, 3: ["BLMOVE", keys[0], keys[1], "LEFT", "RIGHT", "0.15"]
             case _: push(to: keys[0])
             }
-        return call(command, countedIn: Self.linkedQueues[0])
+        return call(command, countedIn: linkedKeys[0])
+    }
+
+    func popFromLinkedQueues() -> ClientCall {
+        call(["BRPOP"] + linkedKeys + ["0.3"], countedIn: linkedKeys[0])
+    }
+
+    /// Most elements go to the last queue, so that a pop depends on the others being empty.
+    func pushToLinkedQueues(count: Int, _ random: inout SplitMix64) -> ClientCall {
+        let commands: [[String]] = (0..<count).map { _ in
+            push(to: linkedKeys[random.one(of: [0, 1, 2, 2, 2, 2])])
+        }
+        return ClientCall(database: 0, commands: commands) { [self] result in
+            for (command, reply) in zip(commands, result.replies) {
+                record(["RPUSH", linkedKeys[0], command[2]], reply)
+            }
+            return nil
+        }
     }
 
     private func call(_ command: [String], countedIn key: String) -> ClientCall {
@@ -91,8 +109,9 @@ final class ListWorkload {
 
     func check(_ query: ([String]) -> Value) {
         for (key, list) in lists.sorted(by: { $0.key < $1.key }) {
-            let stored: [String] = (key == Self.linkedQueues[0] ? Self.linkedQueues : [key]).flatMap
-            { query(["LRANGE", $0, "0", "-1"]).texts }
+            let stored: [String] = (key == linkedKeys[0] ? linkedKeys : [key]).flatMap {
+                query(["LRANGE", $0, "0", "-1"]).texts
+            }
             let all: Set<String> = list.popped.union(stored)
             if all.count != list.popped.count + stored.count {
                 report("\(key) has had an element twice")

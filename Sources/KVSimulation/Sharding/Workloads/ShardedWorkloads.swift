@@ -35,11 +35,12 @@ final class ShardedWorkloads {
     private let metadata: [KeyMetadataWorkload]
     private let lists: ListWorkload
     private let scans: ScanWorkload
+    private let databases: DatabaseWorkloads?
     private var users: [ShardedUser] = []
     private var watchers: [ChangeWatcher] = []
     private var blocked: [BlockedClient] = []
-    /// The indexes of the tags in the latest move, and until when clients prefer them.
-    private var hot: (tags: [Int], until: MonotonicTime) = ([], .zero)
+    /// The indexes of the tags in the latest move, its database, and until when clients prefer them.
+    private var hot: (tags: [Int], database: UInt8, until: MonotonicTime) = ([], 0, .zero)
 
     init(_ cluster: ShardedCluster, isCalm: Bool, random: SplitMix64) {
         self.cluster = cluster
@@ -58,13 +59,24 @@ final class ShardedWorkloads {
         metadata = (0..<userCount).map { KeyMetadataWorkload(user: $0, cluster) }
         lists = ListWorkload(violations)
         scans = ScanWorkload(violations)
+        databases =
+            cluster.directory.profile.has(.databases)
+            ? DatabaseWorkloads(in: DatabaseRoles.shared, userCount: userCount, cluster) : nil
         users = (0..<userCount).map {
             ShardedUser($0, cluster, self, random: random.split("user", UInt64($0)))
         }
-        watchers = (0..<2).map { ChangeWatcher(cluster, self, random: random.split("watcher", $0)) }
+        watchers = (0..<2).map {
+            ChangeWatcher(in: 0, cluster, self, random: random.split("watcher", $0))
+        }
         blocked = Self.tags.prefix(hasSingleSlotCalls ? 4 : 1).map {
             BlockedClient(key: "blocked" + $0, cluster, self, random: random.split($0))
         }
+        guard let database = databases?.database else { return }
+        watchers.append(
+            ChangeWatcher(in: database, cluster, self, random: random.split("watcher", 2)))
+        blocked.append(
+            BlockedClient(
+                key: "blocked", in: database, cluster, self, random: random.split("blocked")))
     }
 
     /// The nodes that clients connect to. A healed cluster has told them which nodes have left.
@@ -84,6 +96,7 @@ final class ShardedWorkloads {
         [
             PipelineWorkload(cluster, lists, random: random.split("pipelines")),
             KeySetClient(cluster, keySets, random: random.split("sets")),
+            WorkerWorkload(cluster, longestPause: 1500, random: random.split("workers")),
         ]
     }
 
@@ -108,19 +121,23 @@ final class ShardedWorkloads {
         cluster.scheduler.run(for: .seconds(20)) { !users.contains(where: \.isRunning) }
     }
 
-    /// Has one watcher reconnect. The other stays connected for as long as it can.
-    func interruptWatcher() { watchers[0].disconnect() }
+    /// Has one watcher of each database reconnect. The other stays connected for as long as it can.
+    func interruptWatcher() {
+        for watcher in watchers where watcher !== watchers[1] { watcher.disconnect() }
+    }
 
     /// Makes clients hurry to the slots of a move for a moment.
     func prefer(_ slots: SlotRange) {
         hot = (
-            Self.tags.indices.filter { slots.contains(Self.tagSlots[$0]) },
+            Self.tags.indices.filter { slots.contains(Self.tagSlots[$0]) }, slots.database,
             cluster.scheduler.now + .milliseconds(hasSingleSlotCalls ? 40 : 15)
         )
     }
 
     func pause(_ random: inout SplitMix64) -> Interval {
-        guard !isHot else { return Interval(nanoseconds: random.next(below: 2_000_000)) }
+        guard !isHot, !isDatabaseHot else {
+            return Interval(nanoseconds: random.next(below: 2_000_000))
+        }
         guard !hasSingleSlotCalls else {
             return Interval(nanoseconds: random.next(below: 80_000_000))
         }
@@ -131,19 +148,25 @@ final class ShardedWorkloads {
                 + random.next(below: 6_000_000))
     }
 
-    /// - Parameter proxy: The node that a proxy client sends the call to; nil for a cluster client.
-    func call(of user: Int, proxy: MemberID?, _ random: inout SplitMix64) -> (
+    /// - Parameter node: The node that gets the call, unless a cluster client knows another one for the tag.
+    func call(of user: Int, on node: MemberID?, isProxy: Bool, _ random: inout SplitMix64) -> (
         tag: String, call: ClientCall
     ) {
         let context: CallContext = CallContext(
             user: user, clientID: 0, monitor: nil, now: cluster.scheduler.now)
-        if proxy.map(cluster.acceptsAnyKeys) == true, !hasSingleSlotCalls || random.isOne(in: 4) {
+        if let databases, node.map(cluster.acceptsDatabases) == true,
+            isDatabaseHot || !isHot && random.isOne(in: 4)
+        {
+            return ("", databases.call(context, &random))
+        }
+        if isProxy, node.map(cluster.acceptsAnyKeys) == true,
+            !hasSingleSlotCalls || random.isOne(in: 4)
+        {
             return ("", crossGroupCall(context, &random))
         }
         guard hasSingleSlotCalls, !random.isOne(in: 16) else {
             return crossGroupTransactions.callWithOneKey(context, &random)
         }
-        let isProxy: Bool = proxy != nil
         let index: Int = random.one(of: isHot ? hot.tags : Array(Self.tags.indices))
         let tag: String = Self.tags[index]
         switch random.next(below: 16) {
@@ -184,13 +207,20 @@ final class ShardedWorkloads {
         for user in users { user.start() }
         scheduler.run(for: .milliseconds(400))
         stop()
-        cluster.callUntilServed(blocked.map { ["RPUSH", $0.key, "x"] }, through: servingNodes[0])
+        // A run can end before its upgrade does.
+        let hasDatabases: Bool = servingNodes.allSatisfy(cluster.acceptsDatabases)
+        let blocked: [BlockedClient] = blocked.filter { hasDatabases || $0.database == 0 }
+        let watchers: [ChangeWatcher] = watchers.filter { hasDatabases || $0.database == 0 }
+        for client in blocked {
+            cluster.callUntilServed(
+                [["RPUSH", client.key, "x"]], in: client.database, through: servingNodes[0])
+        }
         var waiting: String?
         for _ in 0..<100 {
             scheduler.run(for: .milliseconds(50))
             waiting =
                 blocked.first { !$0.isServed }.map { "a client is still blocked on \($0.key)" }
-                ?? watchers.compactMap { $0.difference(checker.query) }.first
+                ?? watchers.compactMap { $0.difference(checker) }.first
             if waiting == nil { break }
         }
         if let waiting {
@@ -206,14 +236,21 @@ final class ShardedWorkloads {
             workload.check()
         }
         for workload in retries + crossGroupRetries { workload.check(checker.query) }
-        lists.check(checker.query)
+        lists.check { checker.query($0, in: ListRequest.database(of: $0[1])) }
+        databases?.inspect(checker)
+        databases?.checkHistory()
         checker.checkKeys()
     }
 
     /// Checks what the clients have seen so far, in a run that has to end early.
     func checkHistories() {
         for user in users { user.disconnect() }
+        databases?.checkHistory()
         for workload in transactions + [crossGroupTransactions] { workload.check() }
+    }
+
+    private var isDatabaseHot: Bool {
+        cluster.scheduler.now < hot.until && hot.database == databases?.database
     }
 
     private var isHot: Bool { cluster.scheduler.now < hot.until && !hot.tags.isEmpty }
