@@ -26,6 +26,12 @@ enum MessageCommands: CommandFamily {
     private static func publish(isSharded: Bool) -> CommandSpec.StoreWrite {
         { store, call throws(KVError) in
             let (channel, text) = (call.next(), call.next())
+            if isSharded, let sharding = store.sharding, let workspace = sharding.workspace,
+                store.semantics.has(.forwardedShardMessages), !sharding.slots.serves(channel.slot)
+            {
+                try workspace.forward(text, to: channel, in: &store)
+                return receivers(of: channel, isSharded: true, in: store)
+            }
             guard
                 let place = store.news.add(channel, text, isSharded: isSharded, of: store.logIndex)
             else {
@@ -35,10 +41,16 @@ enum MessageCommands: CommandFamily {
             guard store.semantics.has(.clusterWideClients),
                 call.turn > 0 || store.sharding?.workspace != nil
             else { return .published(place) }
-            var work: Int = 0
-            let count: Int = store.subscribers.receivers(of: channel, isSharded: isSharded, &work)
-            store.lookups.pass(bytes: work)
-            return .integer(Int64(count))
+            return receivers(of: channel, isSharded: isSharded, in: store)
         }
+    }
+
+    private static func receivers(
+        of channel: ByteView, isSharded: Bool, in store: borrowing KVStore
+    ) -> KVReply {
+        var work: Int = 0
+        let count: Int = store.subscribers.receivers(of: channel, isSharded: isSharded, &work)
+        store.lookups.pass(bytes: work)
+        return .integer(Int64(count))
     }
 }

@@ -23,7 +23,7 @@ struct ScriptScope {
             throw .onlyDatabase0
         }
         if let declared = state.scriptSlots, use != .severalDatabases {
-            return try check(command, within: declared)
+            return try check(command, within: declared, semantics)
         }
         switch use {
         case .none: break
@@ -39,7 +39,9 @@ struct ScriptScope {
         }
     }
 
-    private func check(_ command: KVCommand, within declared: Set<UInt16>) throws(KVError) {
+    private func check(_ command: KVCommand, within declared: Set<UInt16>, _ semantics: Semantics)
+        throws(KVError)
+    {
         let keys: CommandKeys = CommandKeys(of: command)
         if let error = keys.refusal { throw error }
         guard !keys.usesAllKeys, !keys.names.contains(where: \.isWhole) else {
@@ -48,8 +50,8 @@ struct ScriptScope {
         guard keys.slots.allSatisfy(declared.contains) else { throw .undeclaredKey }
         guard state.workspace != nil else { return }
         if keys.hasPatterns { throw .patternAcrossGroups }
-        // The subscribers of a shard channel listen in its own group.
-        if case .firstArgument = command.id.spec.routing, !keys.slots.allSatisfy(state.slots.serves)
+        if case .firstArgument = command.id.spec.routing, !semantics.has(.forwardedShardMessages),
+            !keys.slots.allSatisfy(state.slots.serves)
         {
             throw .crossSlot
         }

@@ -37,6 +37,8 @@ final class Workspace {
     /// Only looked up.
     private var copies: [DatabaseKey: Copy] = [:]
     private var order: [Copy] = []
+    /// The `SPUBLISH` commands that participants run when they commit.
+    private var messages: [(participant: Int, command: KVCommand)] = []
     /// The running command, if it uses stand-ins.
     private var running: (command: KVCommand, uses: [(copy: Copy, use: StandIn.Use)])?
     private var copiedBytes: Int = 0
@@ -238,6 +240,20 @@ final class Workspace {
         return reply
     }
 
+    /// Leaves a message to the participant that has its shard channel, because the subscribers listen there.
+    func forward(_ text: ByteView, to channel: ByteView, in store: inout KVStore) throws(KVError) {
+        guard channel.count <= KVStore.maximumKeyBytes else {
+            throw .tooLarge(limit: KVStore.maximumKeyBytes)
+        }
+        let key: DatabaseKey = DatabaseKey(channel.bytes, in: 0)
+        if copies[key] == nil { loadOwn(key, from: &store) }
+        // Otherwise the attempt has failed, and the next one includes the channel.
+        guard let participant = copies[key]?.participant else { return }
+        let command: KVCommand = KVCommand(own: "spublish", key.name, text.bytes)
+        messages.append((participant, command))
+        ship(command.byteCount)
+    }
+
     /// Discards the results of the commands, and ends the transaction with an error.
     func fail(with error: KVError) { failure = failure ?? .ended(.error(error)) }
 
@@ -278,6 +294,7 @@ final class Workspace {
     func export(to commits: inout [TransactionStep.Commit], from store: borrowing KVStore) {
         collectEvents()
         var replays: [[KVCommand]] = commits.map { _ in [] }
+        for (participant, command) in messages { replays[participant].append(command) }
         for copy in order where failure == nil {
             guard let participant = copy.participant else { continue }
             replays[participant] += copy.replays

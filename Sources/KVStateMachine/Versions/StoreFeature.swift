@@ -73,6 +73,8 @@ package enum StoreFeature: Sendable {
     case shortCursors
     /// The log records subscriptions and polling consumers, so that every member knows of them.
     case clusterWideClients
+    /// The home of a transaction can publish to the shard channels of the other groups.
+    case forwardedShardMessages
     /// The commands that are new in release 0.4.0, and the replies and notifications that it corrects.
     case release4Commands, release4Replies
     /// Databases 1 to 15 in a sharded cluster, and transactions that lock whole databases.
@@ -105,7 +107,8 @@ package enum StoreFeature: Sendable {
         case .selfHealing, .valueRepair, .release3Commands, .json, .search, .crossGroupTransactions,
             .regions:
             15
-        case .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
+        case .forwardedShardMessages,
+            .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .shardedDatabases:
             16
         }
