@@ -245,11 +245,11 @@ final class Workspace {
         guard channel.count <= KVStore.maximumKeyBytes else {
             throw .tooLarge(limit: KVStore.maximumKeyBytes)
         }
-        let key: DatabaseKey = DatabaseKey(channel.bytes, in: 0)
-        if copies[key] == nil { loadOwn(key, from: &store) }
+        let name: DatabaseKey = DatabaseKey(channel.bytes, in: 0)
+        if copies[name] == nil { loadOwn(name, from: &store) }
         // Otherwise the attempt has failed, and the next one includes the channel.
-        guard let participant = copies[key]?.participant else { return }
-        let command: KVCommand = KVCommand(own: "spublish", key.name, text.bytes)
+        guard let participant = copies[name]?.participant else { return }
+        let command: KVCommand = KVCommand(own: "spublish", channel.bytes, text.bytes)
         messages.append((participant, command))
         ship(command.byteCount)
     }
