@@ -70,4 +70,15 @@ import Testing
             #expect(!command.isLong(1 << 20, steps: 1), "\(command.name)")
         }
     }
+
+    @Test func `the limit of an entry ends with that entry`() throws {
+        let kv = StoreBench()
+        kv.store.limits.margin = 0
+        try kv.run("KV.DATALIMIT 1000 1")
+        try kv.run("SETRANGE a 200 x")
+        try kv.run("KV.DATALIMIT 100 ENTRY")
+        kv.index -= 1
+        #expect(try kv.run("COPY a b") == .error(.outOfMemory))
+        #expect(try kv.run("COPY a b") == .integer(1))
+    }
 }

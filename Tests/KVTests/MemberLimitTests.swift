@@ -25,22 +25,12 @@ import Testing
         #expect(client.call("SET b \(String(repeating: "x", count: 2000))") == "+OK")
     }
 
-    @Test func `a data group ignores the limit of a member that is down or removed`() throws {
-        let limit = harness.backEnd.dataLimit
-        limit.presentMembers = [1, 2, 3].compactMap { MemberID($0) }
-        try harness.commitElsewhere("KV.DATALIMIT 1000 2")
-        try harness.commitElsewhere("KV.DATALIMIT 2000 3")
-        #expect(limit.effective == 1000)
-        limit.presentMembers?.remove(at: 1)
-        #expect(limit.effective == 2000)
-    }
-
     @Test(arguments: [false, true])
     func `only a data group withdraws the limit of a member that needs a snapshot`(
         isDirectory: Bool
     ) throws {
-        harness.backEnd.dataLimit.share(
-            DatasetOptions(), of: NodeMemory(), among: 1, isDirectory: isDirectory)
+        harness.backEnd.dataLimit.shared = ReplicaMemory(
+            isDirectory ? .directory : 1, harness.backEnd.member, NodeMemory(node: nodeID(1)))
         try harness.commitElsewhere("KV.DATALIMIT 1000 2")
         try harness.commitElsewhere("KV.DATALIMIT 2000 3")
         var progress = [2, 3].map {
@@ -54,46 +44,6 @@ import Testing
         }
         harness.run()
         #expect(storedLimit == (isDirectory ? 1000 : 2000))
-    }
-
-    @Test func `a member is overfull if its limit would cause an eviction`() throws {
-        let client = harness.connect()
-        #expect(client.call("SET a \(String(repeating: "x", count: 2000))") == "+OK")
-        try harness.commitElsewhere("KV.DATALIMIT 1000 2")
-        try harness.commitElsewhere("KV.DATALIMIT 4000 3")
-        let limit = harness.backEnd.dataLimit
-        #expect(limit.overfullMembers == [])
-        limit.policy = try #require(EvictionPolicy(rawValue: "allkeys-lru"))
-        #expect(limit.overfullMembers == [nodeID(2)])
-    }
-
-    @Test func `a member is overfull by its keys while its limit is ignored`() throws {
-        let limit = harness.backEnd.dataLimit
-        limit.policy = try #require(EvictionPolicy(rawValue: "allkeys-lru"))
-        limit.keys.evicts = true
-        limit.presentMembers = [nodeID(1)]
-        try harness.commitElsewhere("SET \(String(repeating: "k", count: 2000)) 1")
-        try harness.commitElsewhere("KV.KEYLIMIT 1000 2")
-        #expect(limit.overfullMembers == [nodeID(2)])
-    }
-
-    @Test func `a member may be cut off if it is lost or unheard, or there is no leader`() {
-        let members = [1, 2, 3].map(nodeID)
-        var replicas = members.map {
-            ClusterMap.Replica(node: $0, member: $0, addedAt: 0, invitation: [])
-        }
-        replicas[2].state = .lost
-        let unheard = Raft.Progress(member: members[1], next: LogIndex(1), now: .zero)
-        harness.changeStatus { status in
-            func cutOff() -> [MemberID] {
-                members.filter { MemberPresence.mayBeCutOff($0, in: status, replicas: replicas) }
-            }
-            #expect(cutOff() == [members[2]])
-            status.followers = [FollowerStatus(unheard, at: .zero)]
-            #expect(cutOff() == [members[1], members[2]])
-            status.leader = nil
-            #expect(cutOff() == members)
-        }
     }
 
     @Test func `a member without a limit lifts nobody else's`() throws {

@@ -11,11 +11,11 @@ package final class BackEnd {
     let member: MemberState
     let clients: ClientTable
     private let memory: ClientMemory
-    private let inFlight: InFlightLimit
+    let inFlight: InFlightLimit
     private let reads: ReadBatcher
     let writes: WriteBatcher
     let dataLimit: DataLimit
-    private let evictor: Evictor
+    let evictor: Evictor
     let pubSub: PubSub
     let subscribers: SubscriberReporter
     let watchers: Watchers
@@ -261,7 +261,6 @@ package final class BackEnd {
         inFlight.release(0)
         subscribers.observe(status)
         exports.observe(status)
-        // This decides which members' limits count, so it precedes eviction.
         service?.observe(status)
         evictor.enforceLimit()
     }
@@ -368,7 +367,7 @@ package final class BackEnd {
         pubSub.releaseHeldMessages()
         let outbox = clients.outboxes[frontEnd]
         let load = MemberLoad(
-            isOverDataLimit: dataLimit.isExceeded && !evictor.isEnabled,
+            isOverDataLimit: dataLimit.shared == nil && dataLimit.isExceeded && !evictor.isEnabled,
             isShortOfMemory: memory.isShort,
             collectedElsewhere: clients.collectedBytes - outbox.usage.collectedBytes)
         return outbox.takeBatch(

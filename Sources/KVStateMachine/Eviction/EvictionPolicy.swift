@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Which keys a member evicts when a write does not fit under the memory limit. The raw values are Redis' names.
-package enum EvictionPolicy: String, CaseIterable, Sendable {
+package enum EvictionPolicy: String, Codable, CaseIterable, Sendable {
     /// None: the write is refused.
     case noEviction = "noeviction"
     /// Keys with a TTL, those that expire soonest first.

@@ -8,12 +8,17 @@ package import Raft
 package struct EvictionSample {
     private struct Candidate {
         /// The lowest is evicted first.
-        let rank: Int64
+        var rank: Int64
+        /// The entries since its last write, which decide between equal times.
+        var age: UInt32 = 0
         let database: UInt8
         let entry: Entry
     }
 
     private let policy: EvictionPolicy
+    /// The number of keys that the policy allows to be evicted.
+    private let population: Int
+    private let victimCount: Int
     private var candidates: [Candidate] = []
 
     /// These bound the work of choosing and of applying one command.
@@ -29,14 +34,65 @@ package struct EvictionSample {
         freeing bytes: Int, from store: borrowing KVStore, by policy: EvictionPolicy,
         using random: inout SplitMix64
     ) -> (command: KVCommand, freedBytes: Int)? {
+        let list: VictimList = draw(for: bytes, of: .data, from: store, by: policy, using: &random)
+            .list(of: .data, in: store)
+        var (count, freed): (Int, Int) = (0, 0)
+        for victim in list.victims where count == 0 || freed < bytes {
+            (count, freed) = (count + 1, freed + victim.bytes)
+        }
+        return list.command(evicting: count).map { ($0, freed) }
+    }
+
+    /// Chooses about so many bytes of victims in a sharded store, with ranks that compare between groups.
+    ///
+    /// A rank is a deadline or a negated idle time, in milliseconds.
+    /// - Parameter now: Cluster time in milliseconds.
+    package static func victims(
+        for bytes: Int, of kind: MemoryKind, from store: borrowing KVStore,
+        by policy: EvictionPolicy,
+        _ times: WriteTimes, at now: Int64, using random: inout SplitMix64
+    ) -> VictimList {
+        guard let slots = store.slots else { return VictimList(policy: policy) }
+        var sample: EvictionSample = draw(
+            for: bytes, of: kind, from: store, by: policy, using: &random)
+        let recency: ReadRecency? = store.lookups.recency
+        for var candidate in exchange(&sample.candidates, with: []) {
+            let entry: Entry = candidate.entry
+            let slot: UInt16 = entry.key.slot(in: candidate.database)
+            guard slots.serves(slot),
+                !store.databases.read(candidate.database, { $0.isLocked(entry.key) })
+            else { continue }
+            if policy.usesRecency {
+                candidate.age = store.databases.first.revision &- entry.revision
+                let revision: UInt64 = store.index.rawValue &- UInt64(candidate.age)
+                let sinceWrite: Int64 =
+                    now - (times.time(of: revision, epoch: slots.owners[slot].epoch) ?? now)
+                candidate.rank = -max(
+                    0,
+                    min(sinceWrite, recency?.milliseconds(sinceReadOf: Key(entry.key).hash) ?? .max)
+                )
+            }
+            sample.candidates.append(candidate)
+        }
+        return sample.list(of: kind, in: store)
+    }
+
+    private static func draw(
+        for bytes: Int, of kind: MemoryKind, from store: borrowing KVStore,
+        by policy: EvictionPolicy, using random: inout SplitMix64
+    ) -> EvictionSample {
         let total: KVStore.Statistics = store.databases.visibleData
         let population = policy == .allKeysLRU ? total.keys : total.keysWithDeadline
-        guard policy != .noEviction, population > 0 else { return nil }
-        let needed = bytes / ((total.datasetBytes + store.search.byteCount) / total.keys) + 1
+        guard policy != .noEviction, population > 0 else {
+            return EvictionSample(policy: policy, population: 0, victimCount: 0)
+        }
+        let held: Int =
+            kind == .data
+            ? total.datasetBytes + store.search.byteCount : store.keyBytes - store.stagedBytes.keys
+        let needed = bytes / max(2, held / total.keys) + 1
         let victims = min(max(needed, minimumVictims), maximumVictims)
         let size = min(population, victims * samplesPerVictim)
-
-        var sample = EvictionSample(policy: policy)
+        var sample = EvictionSample(policy: policy, population: population, victimCount: victims)
         for number in store.databases.visible {
             store.databases.read(number) { database in
                 for shard in database.shards.indices {
@@ -46,7 +102,7 @@ package struct EvictionSample {
                 }
             }
         }
-        return sample.command(freeing: bytes, from: store, victims: victims)
+        return sample
     }
 
     /// Adds a share of the shard's evictable keys, rounded up.
@@ -98,28 +154,36 @@ package struct EvictionSample {
         return min(sinceWrite, now &+ 1 &- recency.lastRead(Key(entry.key).hash))
     }
 
-    private func command(
-        freeing bytes: Int, from store: borrowing KVStore, victims: Int
-    ) -> (command: KVCommand, freedBytes: Int)? {
-        var words = ["kv.evict", policy == .allKeysLRU ? "ANY" : "VOLATILE"].map { Array($0.utf8) }
-        var freed = KVStore.Statistics()
-        var keyBytes = 0
-        for candidate in candidates.sorted(by: { $0.rank < $1.rank }).prefix(victims) {
-            let entry = candidate.entry
-            let revision = store.revision(of: Key(entry.key), in: candidate.database)
-            words += [
-                Array(String(candidate.database).utf8), entry.key.bytes,
-                Array(String(revision).utf8),
-            ]
-            freed.keys += 1
-            freed.keysWithDeadline += entry.hasDeadline ? 1 : 0
-            freed.payloadBytes += entry.payloadBytes + (entry.tree?.countedBytes ?? 0)
-            if candidate.database == 0 {
-                freed.payloadBytes += store.search.byteCount(of: entry.key)
-            }
+    private func list(of kind: MemoryKind, in store: borrowing KVStore) -> VictimList {
+        var list: VictimList = VictimList(policy: policy)
+        var keyBytes: Int = 0
+        let sorted: [Candidate] = candidates.sorted { ($0.rank, $1.age) < ($1.rank, $0.age) }
+        for candidate in sorted.prefix(victimCount) where keyBytes < Self.maximumKeyBytes {
+            let (entry, database): (Entry, UInt8) = (candidate.entry, candidate.database)
+            let indexed: Int = database == 0 ? store.search.byteCount(of: entry.key) : 0
+            list.victims.append(
+                VictimList.Victim(
+                    rank: candidate.rank, bytes: Self.bytes(of: entry, kind) + indexed,
+                    key: DatabaseKey(entry.key.bytes, in: database),
+                    revision: store.revision(of: Key(entry.key), in: database)))
             keyBytes += entry.key.count
-            if freed.datasetBytes >= bytes || keyBytes >= Self.maximumKeyBytes { break }
         }
-        return (try? KVCommand(words)).map { ($0, freed.datasetBytes) }
+        list.hasMore = list.victims.count < population
+        return list
+    }
+
+    private static func bytes(of entry: Entry, _ kind: MemoryKind) -> Int {
+        let tree: Int? = entry.tree?.countedBytes
+        switch kind {
+        case .data:
+            var freed: KVStore.Statistics = KVStore.Statistics()
+            (freed.keys, freed.keysWithDeadline) = (1, entry.hasDeadline ? 1 : 0)
+            freed.payloadBytes = entry.payloadBytes + (tree ?? 0)
+            return freed.datasetBytes
+        case .keys:
+            let index: Int = tree.map(KeyCost.bytes(ofCollection:)) ?? 0
+            return KeyCost.perKey + KeyCost.bytes(of: entry) + index
+                + (entry.hasDeadline ? KeyCost.perDeadline : 0)
+        }
     }
 }

@@ -5,21 +5,39 @@
 /// Entries have no space for a timestamp, so the times are in a table that is indexed by the key's hash. Keys that share a
 /// slot share a time, which can only make a key look more recently used than it is. A time is the low 32 bits of a log
 /// index, so it compares with ``Entry/revision``, the time of the key's last write.
+/// In a sharded store, it is cluster time instead, which also advances in a group without writes.
 struct ReadRecency {
     private var times = [UInt32](repeating: 0, count: 1 << Self.initialBits)
     private var bits = Self.initialBits
     private var now: UInt32 = 0
+    private var followsClock: Bool = false
 
     private static var initialBits: Int { 14 }
+    /// Such times repeat after 198 days.
+    private static var millisecondsPerTick: Int64 { 4 }
 
     /// Sets the current time, and keeps at least two slots per key.
     mutating func advance(to now: UInt32, keyCount: Int) {
-        self.now = now
+        if !followsClock { self.now = now }
         while times.count < 2 * keyCount {
             let old = times
             times = (0..<2 * old.count).map { old[$0 / 2] }
             bits += 1
         }
+    }
+
+    /// Sets the current time of a sharded store.
+    mutating func advance(toMilliseconds time: Int64) {
+        if !exchange(&followsClock, with: true) { times = Array(repeating: 0, count: times.count) }
+        now = UInt32(truncatingIfNeeded: time / Self.millisecondsPerTick)
+    }
+
+    /// nil if the key was not read, or the store is not sharded.
+    func milliseconds(sinceReadOf hash: KeyHash) -> Int64? {
+        guard followsClock, lastRead(hash) != 0 else { return nil }
+        // A member's estimate of cluster time can step back a little.
+        return abs(Int64(Int32(truncatingIfNeeded: now &+ 1 &- lastRead(hash))))
+            * Self.millisecondsPerTick
     }
 
     /// The read comes after the writes of the current entry, so it counts as one entry later.
@@ -34,6 +52,11 @@ struct ReadRecency {
 }
 
 extension KVStore {
+    /// Sets the cluster time at which a sharded store records its reads.
+    package borrowing func recordReads(atMilliseconds time: Int64) {
+        lookups.recency?.advance(toMilliseconds: time)
+    }
+
     /// Turns the recording of reads on or off. While it is on, call this after every entry.
     package borrowing func recordReads(_ isOn: Bool) {
         lookups.recordsReads = isOn

@@ -40,29 +40,6 @@ package struct SlotSurvey {
         return true
     }
 
-    /// The bytes of data and of keys in some slots, from a small sample that has a key of every slot.
-    package static func estimate(_ ranges: [SlotRange], in store: borrowing KVStore) -> (
-        data: Int, keys: Int
-    ) {
-        guard !ranges.isEmpty, let index = store.databases.first.shards.slotIndex else {
-            return (0, 0)
-        }
-        let keyCount: Int = ranges.joined().reduce(0) { $0 + index.count(in: $1) }
-        guard keyCount > 0 else { return (0, 0) }
-        let oneIn: Int = keyCount / keysPerStep + 1
-        var data: Int = 0
-        for slot in ranges.joined() {
-            let count: Int = index.count(in: slot)
-            var sample: (bytes: Int, count: Int) = (0, 0)
-            _ = index.visit(slot, from: 0) { position in
-                sample = (sample.bytes + measure(slot, at: position, in: store), sample.count + 1)
-                return sample.count * oneIn < count
-            }
-            if sample.count > 0 { data += sample.bytes / sample.count * count }
-        }
-        return (data, store.databases.first.shards.keyBytes / max(keyCount, store.count) * keyCount)
-    }
-
     private static func measure(_ slot: UInt16, at position: UInt64, in store: borrowing KVStore)
         -> Int
     {

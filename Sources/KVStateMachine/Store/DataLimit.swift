@@ -8,7 +8,7 @@ enum DataLimitCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .storeWrite(
             312, "kv.datalimit", -2, [.admin, .noscript], .server, since: "1.0.0",
-            "Record a limit on data in bytes, or 0 for none: bytes [member]", syntax: "",
+            "Record a limit on data in bytes, or 0 for none: bytes [member|ENTRY]", syntax: "",
             keys: .none,
             from: .dataLimit
         ) { store, call throws(KVError) in
@@ -16,6 +16,11 @@ enum DataLimitCommands: CommandFamily {
             // Up to machine version 8 there is one limit, and the latest command wins.
             guard !call.isEmpty else {
                 store.limits.data = bytes
+                return .ok
+            }
+            var rest: CommandCall = call
+            if !store.semantics.lacks(.nodeMemory), rest.next().matches("ENTRY"), rest.isEmpty {
+                store.limits.entry = (store.index, bytes)
                 return .ok
             }
             guard let member = MemberID(UInt64(clamping: try call.integer())), call.isEmpty else {
@@ -33,6 +38,8 @@ struct DataLimits {
     /// The most bytes of data; 0 for no limit. With ``StoreFeature/memberLimits``, it is the smallest limit of a member.
     var data: Int = 0
     var members: MemberLimits = MemberLimits()
+    /// What the nodes of a group had room for when an entry was proposed. It ends with that entry, so it is not part of the state.
+    var entry: (index: LogIndex, bytes: Int) = (.zero, .max)
     /// How far beyond ``data`` commands still begin, so that an admitted transaction or script can finish. It is the same on all
     /// members, and never changes. Tests use less.
     var margin: Int = 64 << 20
@@ -50,13 +57,23 @@ struct DataLimits {
         let command: CommandID = call.command
         let isUnmeasured: Bool =
             command.expands ? !command.isScript : call.turn > 0 && command.makesDataGrow
-        return isUnmeasured && databases.datasetBytes - margin > data
+        guard isUnmeasured else { return false }
+        let limit: Int = entry.index == databases.first.clock.index ? min(data, entry.bytes) : data
+        let size: Int = databases.datasetBytes - margin
+        return size > limit && size - Self.exemptBytes(in: databases).data > limit
+    }
+
+    /// Staged keys still count in the group that they come from.
+    private static func exemptBytes(in databases: borrowing Databases) -> (data: Int, keys: Int) {
+        guard !databases.first.semantics.lacks(.nodeMemory) else { return (0, 0) }
+        return databases.read(Databases.staging) { ($0.shards.datasetBytes, $0.shards.keyBytes) }
     }
 
     /// Whether a script must not add more, because the keys are far beyond the memory that a member has for them.
     func refusesKeys(in databases: borrowing Databases) -> Bool {
         guard let limit = members.keys.smallest() else { return false }
-        return databases.sum { $0.shards.keyBytes } - margin / 4 > limit
+        let size: Int = databases.sum { $0.shards.keyBytes } - Self.exemptBytes(in: databases).keys
+        return size - margin / 4 > limit
     }
 }
 

@@ -7,7 +7,7 @@
 final class SortLimit {
     private var bytes: Int = .max
 
-    /// A group of a sharded cluster records only its share of a node's memory, which may be very small.
+    /// In logs of release 0.3.0, a group has only its share of a node's memory, which may be very small.
     private static var minimumBytes: Int { 16 << 20 }
     /// The two copies of an element's record in a merge sort.
     private static var bytesPerElement: Int { 96 }

@@ -71,6 +71,8 @@ package enum StoreFeature: Sendable {
     case scriptSettings
     /// Scan cursors stay below 2^53.
     case shortCursors
+    /// Nodes report their memory to each other. An entry can have its own limit on data, and staged keys count against none.
+    case nodeMemory
     /// The log records subscriptions and polling consumers, so that every member knows of them.
     case clusterWideClients
     /// The home of a transaction can publish to the shard channels of the other groups.
@@ -109,7 +111,7 @@ package enum StoreFeature: Sendable {
             15
         case .forwardedShardMessages,
             .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
-            .release4Commands, .release4Replies, .shardedDatabases:
+            .release4Commands, .release4Replies, .nodeMemory, .shardedDatabases:
             16
         }
     }

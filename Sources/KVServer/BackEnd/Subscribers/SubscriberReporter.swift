@@ -87,7 +87,7 @@ final class SubscriberReporter {
         let timeout: Interval = max(.seconds(3), member.options.process.downAfter)
         for other in log.expected.members where other != id {
             let isAbsent: Bool = status.followers.contains {
-                $0.member == other && MemberPresence.isAbsent($0, downAfter: timeout)
+                $0.member == other && $0.isAbsent(after: timeout)
             }
             guard isAbsent || status.configuration?.contains(other) == false else { continue }
             log.propose(SubscriberCounts(), of: other) { [weak self] _ in self?.nextCheck = 0 }

@@ -15,29 +15,13 @@ final class DataLimit {
     }
 
     var keys: KeyLimit
-    /// The members whose limits count; nil for all.
-    ///
-    /// In a data group, the logged limit of a member that is down, starting or removed is out of date.
-    var presentMembers: [MemberID]? {
-        didSet { if presentMembers != oldValue { findOthers() } }
-    }
-
-    /// The owners of the slots according to the map; nil unless the cluster is sharded.
-    var slotOwners: SlotOwners? {
-        didSet {
-            guard share != nil, slotOwners != oldValue else { return }
-            share?.lag.mapOwners = slotOwners
-            member.node.withStore { learn(from: $0) }
-        }
-    }
+    /// Set in a sharded cluster, where the nodes' memory decides instead of the logged limits.
+    var shared: ReplicaMemory?
 
     private let member: MemberState
     private let writes: WriteBatcher
-    /// nil unless the cluster is sharded and the node has a limit.
-    private var share: MemoryShare?
-    /// True in a data group, where ``own`` follows from the share.
-    private var logsShare: Bool = false
-    private var allowance: Allowance = Allowance()
+    /// The number of batches before the latest one that got a limit for its entry.
+    private var boundedBatch: UInt64?
     /// The smallest limit of the other members.
     private var others: Int?
     /// What `others` was computed from.
@@ -59,78 +43,46 @@ final class DataLimit {
         policy = member.options.dataset.evictionPolicy
     }
 
-    /// The cluster's limit in bytes; nil if there is none.
+    /// This member's own settings.
+    var settings: DatasetOptions {
+        get {
+            DatasetOptions(
+                maximumBytes: own, evictionPolicy: policy, maximumKeyBytes: keys.own,
+                evictsAtKeyLimit: keys.evicts)
+        }
+        set {
+            (own, policy) = (newValue.maximumBytes, newValue.evictionPolicy)
+            keys.own = newValue.maximumKeyBytes
+            keys.evicts = newValue.evictsAtKeyLimit
+        }
+    }
+
+    /// The smallest setting of all members in bytes; nil if there is none.
     @inline(__always)
-    var effective: Int? {
-        allowance.limit(own: own, others: others)
+    var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
+
+    /// The limit on ``usedBytes``; nil if there is none.
+    @inline(__always)
+    var effective: Int? { shared == nil ? configured : shared?.data?.limit }
+
+    /// The data of the store, or of the fullest node of a sharded group.
+    var usedBytes: Int { shared?.data?.used ?? member.node.inspect { $0.datasetBytes } }
+
+    /// The limit on keys that applies to writes, in the same way; nil if there is none.
+    @inline(__always)
+    var effectiveKeys: KeyLimit? {
+        guard let shared else { return keys.configured == nil ? nil : keys }
+        return shared.keys.map { KeyLimit(own: $0.limit, usedBytes: $0.used) }
     }
 
-    /// The ``effective`` limit, for a comparison with the size of the store at this moment.
-    ///
-    /// An entry that is half applied may have staged keys, which do not count and have not been measured yet.
-    func remeasured() -> Int? {
-        if share != nil { member.node.withStore { learn(from: $0) } }
-        return effective
-    }
-
-    /// True if the limits follow the node's free memory.
-    var isShared: Bool { share != nil }
-
-    var isExceeded: Bool {
-        guard let limit = effective else { return false }
-        let size: Int = member.node.inspect { $0.datasetBytes }
-        return size > limit && size > remeasured() ?? .max
-    }
-
-    /// The members whose logged limits would make this one evict keys, now or when the current move ends.
-    var overfullMembers: [MemberID] {
-        guard policy != .noEviction else { return [] }
-        let limits: MemberLimits = source.limits
-        let (size, keyBytes): (Int, Int) = member.node.inspect { ($0.datasetBytes, $0.keyBytes) }
-        return limits.data.members.filter { limits.data[$0] < size }
-            + limits.keys.members.filter { keys.evicts && limits.keys[$0] < keyBytes }
-    }
+    var isExceeded: Bool { effective.map { usedBytes > $0 } ?? false }
 
     /// Takes the limits from the replicated state.
     @inline(__always)
     func learn(from store: borrowing KVStore) {
         learn(store.memberLimits)
-        if share != nil {
-            share?.lag.hasCaughtUp = member.view.isServing
-            share?.measure(store, at: member.now)
-            updateShare()
-        }
-        if keys.effective != nil { keys.usedBytes = store.keyBytes }
+        if keys.configured != nil, shared == nil { keys.usedBytes = store.keyBytes }
     }
-
-    /// Takes the limits of the node, which all of its replicas share.
-    func share(_ limits: DatasetOptions, of node: NodeMemory, among count: Int, isDirectory: Bool) {
-        share = share ?? MemoryShare(of: node)
-        share?.limits = limits
-        share?.replicaCount = count
-        share?.lag.mapOwners = slotOwners
-        logsShare = !isDirectory
-        keys.evicts = limits.evictsAtKeyLimit
-        if policy != limits.evictionPolicy { policy = limits.evictionPolicy }
-        member.node.withStore { learn(from: $0) }
-    }
-
-    /// Looks at what the node's other replicas have left free.
-    func updateShare() {
-        guard let share else { return }
-        allowance = Allowance(room: share.dataRoom ?? .max, exempt: share.exempt.data)
-        keys.allowance = Allowance(room: share.keyRoom ?? .max, exempt: share.exempt.keys)
-        if logsShare { (own, keys.own) = share.loggedLimits }
-    }
-
-    /// Call it when the replica stops.
-    func leaveNode() {
-        share?.withdraw()
-        share = nil
-    }
-
-    /// The limit that `CONFIG GET` shows.
-    var configured: Int? { Allowance().limit(own: own, others: others) }
 
     @inline(__always)
     private func learn(_ limits: MemberLimits) {
@@ -138,19 +90,26 @@ final class DataLimit {
         let id = member.status?.member
         guard limits != source.limits || id != source.member else { return }
         source = (limits, id)
-        findOthers()
-    }
-
-    private func findOthers() {
-        let ignored: [MemberID] = (source.limits.data.members + source.limits.keys.members).filter {
-            $0 == source.member || presentMembers?.contains($0) == false
-        }
+        let ignored: [MemberID] = id.map { [$0] } ?? []
         others = source.limits.data.smallest(excluding: ignored)
         keys.others = source.limits.keys.smallest(excluding: ignored)
     }
 
-    /// Proposes this member's limit unless the store has it. Call it before a command whose growth only the store can check.
-    func proposeOwnLimit() {
+    /// Gives the store the limits for a command whose growth only the store can check.
+    func prepareForExpansion() {
+        proposeOwnLimit()
+        guard let shared, boundedBatch != writes.submittedCount,
+            member.view.supports(StoreFeature.nodeMemory.version),
+            let limit = shared.datasetLimit
+        else { return }
+        boundedBatch = writes.submittedCount
+        // The staged keys may have become the group's own by then.
+        let staged: Int = member.node.inspect { $0.stagedBytes.data }
+        propose(["kv.datalimit", String(min(limit, .max - staged) + staged), "ENTRY"])
+    }
+
+    /// Proposes this member's limit unless the store has it.
+    private func proposeOwnLimit() {
         let limit = own ?? 0
         let inBatch = lastProposal?.batch == writes.submittedCount ? lastProposal?.limit : nil
         guard inBatch != limit, member.view.supports(StoreFeature.dataLimit.version),
@@ -196,7 +155,8 @@ final class DataLimit {
     {
         guard status.role == .leader, let members = status.configuration?.members else { return [] }
         let absent: [FollowerStatus] = status.followers.filter {
-            logsShare && MemberPresence.isAbsent($0, downAfter: member.options.process.downAfter)
+            shared?.usage.group ?? .directory != .directory
+                && $0.isAbsent(after: member.options.process.downAfter)
         }
         return limits.members.filter { id in
             !members.contains { $0.id == id } || absent.contains { $0.member == id }
@@ -219,25 +179,18 @@ final class DataLimit {
     }
 
     private func propose(_ name: String, _ limit: Int, of id: MemberID?) {
-        let words = [name, String(limit)] + (id.map { ["\($0.rawValue)"] } ?? [])
+        propose([name, String(limit)] + (id.map { ["\($0.rawValue)"] } ?? []))
+    }
+
+    private func propose(_ words: [String]) {
         guard let command = try? KVCommand(words.map { Array($0.utf8) }) else {
-            preconditionFailure("there is no '\(name)'")
+            preconditionFailure("there is no command \(words)")
         }
         writes.append(own: command)
     }
 }
 
-/// How the other replicas of a node, and moves, change a limit of one replica.
-struct Allowance {
-    /// What the other replicas have left.
-    var room: Int = .max
-    /// The bytes that do not count.
-    var exempt: Int = 0
-
-    /// The limit that applies; nil if no member has one.
-    @inline(__always)
-    func limit(own: Int?, others: Int?) -> Int? {
-        guard own != nil || others != nil else { return nil }
-        return min(own ?? .max, others ?? .max, room, .max - exempt) + exempt
-    }
+extension FollowerStatus {
+    /// True if the follower cannot keep current what it has recorded in the log.
+    func isAbsent(after timeout: Interval) -> Bool { silence > timeout || isSentSnapshot }
 }

@@ -9,6 +9,8 @@ internal import Raft
 final class Evictor {
     /// True if the latest eviction was not committed, for example because there is no leader.
     private(set) var hasFailed = false
+    /// Set in a sharded cluster, where the ``NodeEvictor`` chooses among the keys of all groups instead.
+    var requests: RoomRequests?
 
     private let member: MemberState
     private let dataLimit: DataLimit
@@ -32,17 +34,27 @@ final class Evictor {
     /// Proposes an eviction, unless one is in flight or the command fits with some space to spare.
     /// - Returns: The bytes that will be freed before the next command of the batch is applied.
     func makeRoom(for byteCount: Int) -> Int {
-        guard isEnabled, let limit = dataLimit.effective, byteCount <= limit else { return 0 }
+        guard isEnabled, requests == nil, let limit = dataLimit.effective, byteCount <= limit else {
+            return 0
+        }
         guard pendingBytes == 0 else { return pendingBytes }
         // The spare space lets many writes share one eviction.
         let target = limit - min(limit / 20, 1 << 20)
         return propose { $0.datasetBytes + byteCount - target }
     }
 
+    /// Has the fullest node of a sharded group make room.
+    /// - Returns: Whether a write can expect room soon.
+    func askNode(for byteCount: Int, at level: MemoryLevel?) -> Bool {
+        guard let requests, let level, isEnabled else { return false }
+        return requests.ask(for: byteCount, at: level, by: dataLimit.policy)
+    }
+
     /// Proposes an eviction if the keys are near their limit, unless one is in flight.
     /// - Returns: Whether writes can expect one to be applied soon.
     func makeRoomForKeys() -> Bool {
-        guard isEnabled, let limit = dataLimit.keys.effective else { return false }
+        if requests != nil { return askNode(for: 0, at: dataLimit.shared?.keys) }
+        guard isEnabled, let limit = dataLimit.keys.configured else { return false }
         let excess: Int = dataLimit.keys.usedBytes - (limit - min(limit / 64, 1 << 20))
         guard pendingBytes == 0, excess > 0 else { return pendingBytes > 0 && !hasFailed }
         // Keys are chosen by the size of their data, which is taken to be proportional.
@@ -72,11 +84,12 @@ final class Evictor {
 
     /// Evicts without a write if the data exceeds the limit, as it does after the limit was lowered. Only the leader does so.
     func enforceLimit() {
-        guard isEnabled, member.view.isLeader, member.view.isServing, !member.isHalted,
+        guard isEnabled, requests == nil, member.view.isLeader, member.view.isServing,
+            !member.isHalted,
             !member.view.isRetiring
         else { return }
         if dataLimit.isExceeded { _ = makeRoom(for: 0) }
-        if dataLimit.keys.evicts, dataLimit.keys.usedBytes > dataLimit.keys.effective ?? .max {
+        if dataLimit.keys.evicts, dataLimit.keys.usedBytes > dataLimit.keys.configured ?? .max {
             _ = makeRoomForKeys()
         }
     }

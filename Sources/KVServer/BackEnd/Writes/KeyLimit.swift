@@ -19,7 +19,6 @@ struct KeyLimit {
     var others: Int?
     /// Whether the eviction policy applies at this limit too.
     var evicts: Bool = false
-    var allowance: Allowance = Allowance()
     /// The store's `keyBytes` after the latest entry. It is current only while there is a limit.
     var usedBytes: Int = 0
 
@@ -28,18 +27,13 @@ struct KeyLimit {
 
     /// The cluster's limit in bytes; nil if there is none.
     @inline(__always)
-    var effective: Int? {
-        allowance.limit(own: own, others: others)
-    }
-
-    /// The limit that `INFO` shows.
-    var configured: Int? { Allowance().limit(own: own, others: others) }
+    var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
 
     /// What happens to a command that makes the data grow.
     /// - Parameter isEvicting: Whether an eviction is on its way through the log.
     @inline(__always)
     func verdict(inFlightBytes: Int, isEvicting: Bool = false) -> Verdict {
-        guard let limit = effective else { return .admit }
+        guard let limit = configured else { return .admit }
         let excess: Int = usedBytes - limit
         if excess > 0, isEvicting { return .wait }
         guard excess <= 0 else { return excess > limit / 8 ? .refuseGrowth : .refuseNewKeys }

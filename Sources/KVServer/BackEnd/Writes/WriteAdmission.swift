@@ -79,7 +79,7 @@ final class WriteAdmission {
         {
             return step
         }
-        if command.makesDataGrow, header == nil, dataLimit.keys.effective != nil,
+        if command.makesDataGrow, header == nil, dataLimit.effectiveKeys != nil,
             let step = unsafe checkKeyLimit(
                 command, mayRestrict: mayRestrict(command, details, bytes), bytes, ticket,
                 header: &header)
@@ -94,7 +94,7 @@ final class WriteAdmission {
         if reservation.answerBytes > 0, !memory.reserve(reservation.answerBytes, for: client) {
             return .wait
         }
-        if command.expands { dataLimit.proposeOwnLimit() }
+        if command.expands { dataLimit.prepareForExpansion() }
         if needsBan {
             header = nil
             unsafe writes.append(
@@ -215,15 +215,18 @@ final class WriteAdmission {
         header: inout CommandID?
     ) -> Step? {
         var text = ErrorText.diskFull
-        if !member.refusesGrowth, var limit = dataLimit.effective {
-            let size = member.node.inspect { $0.datasetBytes } + byteCount
-            if size + inFlight.bytes > limit { limit = dataLimit.remeasured() ?? .max }
-            if size + inFlight.bytes <= limit { return nil }
+        if !member.refusesGrowth, let limit = dataLimit.effective {
+            let size = dataLimit.usedBytes + byteCount
+            let fits: Bool = size + inFlight.bytes <= limit
+            let expectsRoom: Bool =
+                (!fits || evictor.requests?.isBusy == true)
+                && evictor.askNode(for: byteCount, at: dataLimit.shared?.data)
+            if fits { return nil }
             let freed = evictor.makeRoom(for: byteCount)
             if size + inFlight.bytes - freed <= limit { return nil }
             // Whether the commands in flight need the free space is known once they have been applied. After a failed eviction
             // the command does not wait for another, so that its client gets a reply while there is no leader.
-            guard size - freed > limit, freed == 0 || evictor.hasFailed else {
+            guard !expectsRoom, size - freed > limit, freed == 0 || evictor.hasFailed else {
                 inFlight.awaitRelease(ticket.client)
                 return .wait
             }
@@ -240,8 +243,10 @@ final class WriteAdmission {
         header: inout CommandID?
     ) -> Step? {
         let isEvicting: Bool = dataLimit.keys.evicts && evictor.makeRoomForKeys()
-        switch dataLimit.keys.verdict(inFlightBytes: inFlight.bytes, isEvicting: isEvicting) {
-        case .admit: return nil
+        switch dataLimit.effectiveKeys?.verdict(
+            inFlightBytes: inFlight.bytes, isEvicting: isEvicting)
+        {
+        case .admit, nil: return nil
         case .wait:
             inFlight.awaitRelease(ticket.client)
             return .wait

@@ -26,6 +26,8 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case save
     /// For the directory: the answer is a ``NodeCapacity``.
     case capacity
+    /// Another node gets it only once the directory has ``StoreFeature/nodeMemory``.
+    case eviction(EvictionQuestion)
     /// The answer is the replica's ``TransactionStatistics``.
     case transactions
     /// The answer is a ``GroupShipment``.

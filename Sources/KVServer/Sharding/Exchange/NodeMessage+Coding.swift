@@ -21,6 +21,7 @@ extension NodeMessage {
         case .question(let id, let group, let question):
             writer.write(tag: 7, id, group)
             writer.write(counted: [UInt8].encoding(question))
+        case .memory(let report): writer.write(tag: 16, report)
         case .keyEvents(let events, let group, let node):
             writer.write(tag: 8, events, group, node.rawValue)
         }
@@ -48,6 +49,7 @@ extension NodeMessage {
             self = .question(
                 try reader.next(), try reader.next(), try reader.readCounted().decoded())
         case 8: self = .keyEvents(try reader.next(), of: try reader.next(), from: try reader.node())
+        case 16: self = .memory(try reader.next())
         case _: throw reader.invalid("message between nodes")
         }
         try reader.finish()
@@ -91,7 +93,7 @@ extension ByteReader {
             number: try read(), acknowledges: try read(), wantsAcknowledgement: try next())
     }
 
-    fileprivate mutating func node() throws(DecodingFailure) -> MemberID {
+    mutating func node() throws(DecodingFailure) -> MemberID {
         guard let node = MemberID(UInt64(try read(UInt16.self))) else { throw invalid("node") }
         return node
     }

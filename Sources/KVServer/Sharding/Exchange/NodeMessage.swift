@@ -40,6 +40,8 @@ enum NodeMessage: @unchecked Sendable {
     case result(GroupCallID, KVReply?)
     /// It gets a `result`.
     case question(GroupCallID, GroupNumber, GroupQuestion)
+    /// It needs ``StoreFeature/nodeMemory``.
+    case memory(NodeUsage)
     /// See ``GroupQuestion/keyEvents``.
     case keyEvents([KeyEvent], of: GroupNumber, from: MemberID)
 }
@@ -61,8 +63,8 @@ enum GroupMessage: @unchecked Sendable {
     case result(GroupCallID, KVReply?)
     case nodeLost(MemberID)
     case table(RoutingTable)
-    /// The node's limits, which it repeats when its free memory has changed.
-    case limit(DatasetOptions, replicaCount: Int)
+    /// The node's limits, once any node has one.
+    case limit(DatasetOptions)
     /// The process is shutting down.
     case retire
 }

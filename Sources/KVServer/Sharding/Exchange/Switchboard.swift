@@ -40,7 +40,7 @@ final class Switchboard: Sendable {
     let wantsAllKeyEvents: Atomic<Bool> = Atomic(false)
     /// The directory's machine version, which every node supports.
     let machineVersion: Mutex<MachineVersion> = Mutex(.first)
-    let memory: NodeMemory = NodeMemory()
+    let memory: NodeMemory
     let clock: OrderClock = OrderClock()
     /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.
     let reportedReturn: Atomic<UInt32> = Atomic(0)
@@ -62,6 +62,7 @@ final class Switchboard: Sendable {
         self.node = node
         self.frontEnds = frontEnds
         self.agent = agent
+        memory = NodeMemory(node: node)
     }
 
     // MARK: Local replicas
@@ -148,6 +149,7 @@ final class Switchboard: Sendable {
         case .result(let id, let reply): tell(id.caller, .result(id, reply))
         case .question(let id, let group, let question):
             if !tell(group, .question(id, question)) { send(.result(id, nil), to: id.node) }
+        case .memory(let report): memory.change { $0.receive(report) }
         case .keyEvents(let events, let group, let node):
             agent.add(.keyEvents(events, of: group, from: node, isLed: false))
         }

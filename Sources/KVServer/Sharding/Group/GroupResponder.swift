@@ -46,6 +46,7 @@ final class GroupResponder {
         case .save:
             member.node.takeSnapshot()
             awaitSave(of: member.appliedIndex, until: deadline, answer)
+        case .eviction(let question): backEnd.service?.victims.answer(question, id)
         case .capacity:
             answer(.bytes(.encoding(NodeCapacity(backEnd.dataLimit, switchboard.reports))))
         case .transactions:

@@ -19,7 +19,8 @@ final class GroupService {
     let follower: LogFollower
     private var steward: GroupSteward
     private var gate: ReplyGate
-    private var presence: MemberPresence = MemberPresence()
+    private let memory: ReplicaMemory
+    let victims: VictimChooser
     /// In the order in which they were opened.
     private var links: [Link] = []
     private var report: GroupReport
@@ -55,8 +56,19 @@ final class GroupService {
         report = GroupReport(group: group)
         responder = GroupResponder(group, backEnd, calls, switchboard)
         gate = ReplyGate(switchboard)
+        memory = ReplicaMemory(group, backEnd.member, switchboard.memory)
+        victims = VictimChooser(group, backEnd, switchboard, seed: seed)
+        if group != .directory { shareMemory() }
         backEnd.service = self
         switchboard.register(inbox, for: group)
+    }
+
+    /// Makes the memory of the nodes limit the back end's writes.
+    private func shareMemory() {
+        guard backEnd.dataLimit.shared == nil else { return }
+        backEnd.dataLimit.shared = memory
+        backEnd.evictor.requests = RoomRequests(
+            group, backEnd.member, backEnd.inFlight, calls, switchboard)
     }
 
     var nextDeadline: MonotonicTime? {
@@ -71,7 +83,10 @@ final class GroupService {
 
     @inline(__always)
     func receive() {
-        if !inbox.isEmpty { for message in inbox.take() { receive(message) } }
+        let messages: [GroupMessage] = inbox.take()
+        // After the messages are taken, so that the levels show every deletion that their senders have seen.
+        memory.beginIteration()
+        for message in messages { receive(message) }
         if gate.nextCheck != .max, let step = gate.resume(at: backEnd.member.now),
             backEnd.view.isLeader
         {
@@ -111,7 +126,7 @@ final class GroupService {
 
     func close() {
         switchboard.unregister(group)
-        backEnd.dataLimit.leaveNode()
+        memory.close()
         sendReplies()
         for link in links {
             switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node)
@@ -145,13 +160,16 @@ final class GroupService {
         case .table(let table):
             calls.table = table
             backEnd.locks.owners = table.map.owners
-            backEnd.dataLimit.slotOwners = table.isCurrent ? table.map.owners : nil
+            victims.times.origin = table.map.group(group).flatMap {
+                $0.createdAt > 0 ? $0.createdAt : nil
+            }
             let state = table.map.group(group)?.replica(on: table.node)?.state
             backEnd.blocked.isLeaving = isRetiring || state == .leaving
             if backEnd.member.view.isLeader { nextCheck = 0 }
-        case .limit(let limits, let count):
-            backEnd.dataLimit.share(
-                limits, of: switchboard.memory, among: count, isDirectory: false)
+        case .limit(let settings):
+            if group != .directory { backEnd.dataLimit.settings = settings }
+            shareMemory()
+            memory.activate()
             nextCheck = 0
         case .retire:
             isRetiring = true
@@ -191,7 +209,6 @@ final class GroupService {
             outbox.directoryIndex = (batch.directoryIndex, backEnd.member.now)
         }
         responder.load.count(batch, at: backEnd.member.now)
-        backEnd.dataLimit.updateShare()
         backEnd.receive(batch)
     }
 
@@ -246,6 +263,8 @@ final class GroupService {
         }
         backEnd.writes.stamper.observe(store, on: switchboard.clock)
         resolver.applied()
+        memory.measure(store)
+        victims.times.record(store, isNext: isNext)
         // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
         guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
         for message in messages where !message.isSharded {
@@ -298,7 +317,8 @@ final class GroupService {
         report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.totalCount : 0 }
         report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion, $0.era) }
         report.transactions = resolver.statistics
-        report.datasetLimit = backEnd.dataLimit.effective
+        memory.publish()
+        report.datasetLimit = memory.datasetLimit
         report.writeTimes = backEnd.member.node.writeTimes
         report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
@@ -308,23 +328,10 @@ final class GroupService {
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
-        let unheard: [MemberID] = status.followers.filter { $0.matchIndex == .zero }.map(\.member)
-        // A move can take the group far beyond the limit that a member logged before it was cut off.
-        let outdated: [MemberID] = backEnd.dataLimit.overfullMembers.filter {
-            MemberPresence.mayBeCutOff(
-                $0, in: status, replicas: table.map.group(group)?.replicas ?? [])
-        }
-        backEnd.dataLimit.presentMembers = status.configuration.map { configuration in
-            presence.review(
-                configuration.members.map(\.id), unheard: unheard, at: backEnd.member.now
-            ) {
-                table.announcedPlace(of: status.node(of: $0)) != nil && !outdated.contains($0)
-            }
-        }
         let isBusy: Bool = steward.review(
             status, table, mayAct: isLeader && backEnd.isServing && !isRetiring && isListed)
         // A member without followers has no heartbeats to wake it.
-        if isBusy || status.voters.count == 1 || backEnd.dataLimit.isShared {
+        if isBusy || status.voters.count == 1 {
             nextCheck = backEnd.member.now + (isBusy ? 50 : 500)
         }
     }

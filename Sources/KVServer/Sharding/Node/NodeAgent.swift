@@ -34,8 +34,8 @@ final class NodeAgent {
     private var places: [MemberPlace] = []
     /// True if the table has to be built again.
     private var isOutdated: Bool = false
-    /// The limits that the replicas were told last, and the figures from which their shares followed then.
-    private var shared: (limits: DatasetOptions, figures: [Int])?
+    private var memory: MemoryReporter
+    let evictor: NodeEvictor
     /// When to look at the other nodes and the plan next, and when a channel is next due, in milliseconds.
     private var nextReview: UInt64
     private var nextTransmission: UInt64 = .max
@@ -56,6 +56,8 @@ final class NodeAgent {
         changes = RecentChanges(service.calls, backEnd.member)
         replicas = ReplicaManager(
             services, backEnd.member, switchboard, changes, options, seed: random.next())
+        memory = MemoryReporter(backEnd, switchboard)
+        evictor = NodeEvictor(backEnd, service.calls, switchboard)
         health = NodeHealth(backEnd.member, service.calls)
         coordinator = MapCoordinator(
             backEnd.member, service.calls, changes, health, services, options)
@@ -170,7 +172,7 @@ final class NodeAgent {
             nextTransmission = 0
         case .replicaChanged:
             isOutdated = true
-            shared?.figures = []
+            memory.hasNewReplicas = true
             if map != nil { nextReview = 0 }
         case .replicaStopped(let name, let error):
             replicas.stopped(name, error)
@@ -203,7 +205,8 @@ final class NodeAgent {
         }
         if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
         if backEnd.view.routing?.isStandby != backEnd.member.isStandby { isOutdated = true }
-        shareLimits(map)
+        memory.review(map, places)
+        evictor.advance()
         if let cluster = backEnd.member.status?.cluster, map.isFromOtherCluster(than: cluster) {
             if backEnd.hasCaughtUp, backEnd.view.isLeader {
                 changes.propose(.restore(cluster: cluster.high))
@@ -270,37 +273,9 @@ final class NodeAgent {
 
     /// Passes the settings of the directory's back end on to the groups.
     func shareSettings() {
-        guard let map, let table = backEnd.view.routing else { return }
+        guard let table = backEnd.view.routing else { return }
         keyEvents.update(table, at: backEnd.member.now)
-        if limits != shared?.limits { shareLimits(map) }
-    }
-
-    private var limits: DatasetOptions {
-        let limits: DataLimit = backEnd.dataLimit
-        return DatasetOptions(
-            maximumBytes: limits.own, evictionPolicy: limits.policy,
-            maximumKeyBytes: limits.keys.own, evictsAtKeyLimit: limits.keys.evicts)
-    }
-
-    private func shareLimits(_ map: ClusterMap) {
-        let limits: DatasetOptions = limits
-        guard limits.maximumBytes != nil || limits.maximumKeyBytes != nil || shared != nil else {
-            return
-        }
-        let count: Int = max(1, map.groups.count { $0.placement.nodes.contains(options.node) })
-        let figures: [Int] = [
-            count,
-            switchboard.memory.data.load(ordering: .relaxed)
-                / NodeMemory.step(of: limits.maximumBytes ?? .max),
-            switchboard.memory.keys.load(ordering: .relaxed)
-                / NodeMemory.step(of: limits.maximumKeyBytes ?? .max),
-        ]
-        guard limits != shared?.limits || figures != shared?.figures else { return }
-        shared = (limits, figures)
-        backEnd.dataLimit.share(limits, of: switchboard.memory, among: count, isDirectory: true)
-        for report in switchboard.reports.dropFirst() {
-            switchboard.tell(report.group, .limit(limits, replicaCount: count))
-        }
+        memory.shareSettings()
     }
 
     // MARK: Other nodes

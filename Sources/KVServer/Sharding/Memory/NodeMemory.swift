@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import Synchronization
+
+/// Shares a node's ``MemoryLedger`` between its threads.
+final class NodeMemory: Sendable {
+    private let ledger: Mutex<MemoryLedger>
+    private let changes: Atomic<Int> = Atomic(0)
+
+    init(node: MemberID) { ledger = Mutex(MemoryLedger(node: node)) }
+
+    /// Stays the same while the ledger does.
+    var version: Int { changes.load(ordering: .relaxed) }
+
+    func read<Value: Sendable>(_ body: (MemoryLedger) -> Value) -> Value {
+        ledger.withLock { body($0) }
+    }
+
+    func change(_ body: (inout MemoryLedger) -> Void) {
+        ledger.withLock {
+            body(&$0)
+            changes.wrappingAdd(1, ordering: .relaxed)
+        }
+    }
+}

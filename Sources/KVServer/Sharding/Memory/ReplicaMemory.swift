@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Records one replica's size in its node's ledger, and knows how full the nodes of its group are.
+final class ReplicaMemory {
+    /// The levels of the group's fullest nodes; nil if no node has such a limit.
+    private(set) var data: MemoryLevel?
+    private(set) var keys: MemoryLevel?
+    private(set) var usage: ReplicaUsage
+    private let member: MemberState
+    private let node: NodeMemory
+    /// False until a node has had a limit. Nothing is measured before.
+    private var isActive: Bool = false
+    /// nil until the store has been measured.
+    private var owners: SlotOwners?
+    private var version: Int = -1
+    /// The reads that have lost their weight, and when the others are next halved in milliseconds.
+    private var oldReads: UInt64 = 0
+    private var nextDecay: UInt64 = 0
+
+    private static var halfLifeMilliseconds: UInt64 { 30_000 }
+
+    init(_ group: GroupNumber, _ member: MemberState, _ node: NodeMemory) {
+        usage = ReplicaUsage(group: group)
+        (self.member, self.node) = (member, node)
+    }
+
+    /// The size to which the group can grow now; nil if there is no limit.
+    var datasetLimit: Int? {
+        guard let data else { return nil }
+        let size: Int = max(usage.size.data, node.read { $0.newestSize(of: usage.group).data })
+        return max(1, min(data.free, data.limit - size) + size)
+    }
+
+    func activate() {
+        if !exchange(&isActive, with: true) { member.node.withStore { measure($0) } }
+    }
+
+    /// Call it between entries. Within one, a move may have changed the slots but not yet their keys.
+    func measure(_ store: borrowing KVStore) {
+        guard isActive, let slots = store.slots else { return }
+        if slots.owners != owners {
+            owners = slots.owners
+            usage.layout = (0..<UInt8(KVStore.databaseCount)).reduce(UInt32(0)) {
+                $0 &* 0x9E37_79B1 &+ slots.owners.digest(of: slots.group, in: $1)
+            }
+        }
+        let (all, staged): (KVStore.Statistics, (data: Int, keys: Int)) = (
+            store.statistics, store.stagedBytes
+        )
+        usage.size = MemorySize(
+            data: all.datasetBytes - staged.data, keys: all.keyBytes - staged.keys)
+        (usage.hasKeys, usage.hasKeysWithTTL) = (all.keys > 0, all.keysWithDeadline > 0)
+        usage.index = member.appliedIndex.rawValue
+        publish()
+    }
+
+    /// Records the latest measurement with the replica's current role.
+    func publish() {
+        guard let owners else { return }
+        let reads: UInt64 = member.statistics.keyspaceHits
+        oldReads = min(oldReads, reads)
+        if member.now >= nextDecay {
+            (oldReads, nextDecay) = (
+                reads - (reads - oldReads) / 2, member.now + Self.halfLifeMilliseconds
+            )
+        }
+        usage.reads = UInt8(UInt64.bitWidth - (reads - oldReads).leadingZeroBitCount)
+        usage.role = role
+        node.change { $0.record(usage, owners: owners) }
+        readLevels()
+    }
+
+    private var role: ReplicaUsage.Role {
+        guard member.view.isServing else { return .starting }
+        guard member.status?.leader != nil, !member.isHalted else { return .leaderless }
+        return member.view.isLeader ? .leader : .follower
+    }
+
+    @inline(__always)
+    func beginIteration() {
+        guard isActive else { return }
+        member.node.withStore { $0.recordReads(atMilliseconds: member.clusterTime) }
+        readLevels()
+    }
+
+    private func readLevels() {
+        guard version != node.version else { return }
+        (version, data, keys) = node.read {
+            (node.version, $0.level(.data, for: usage.group), $0.level(.keys, for: usage.group))
+        }
+    }
+
+    func close() {
+        (isActive, owners) = (false, nil)
+        node.change { $0.remove(usage.group) }
+    }
+}
