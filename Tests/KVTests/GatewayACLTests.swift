@@ -25,6 +25,19 @@ import Testing
         #expect(lines.count == 2 && !lines.joined().contains("geheim"))
     }
 
+    @Test(arguments: [("-blpop", false), ("resetkeys ~other", false), ("-get", true)])
+    func `a waiting client takes an element only if it is still permitted`(
+        rule: String, isPermitted: Bool
+    ) {
+        let worker = harness.connect()
+        _ = admin.call("ACL SETUSER bob on >pw ~* +@all")
+        #expect(worker.call("AUTH bob pw", "BLPOP q 0") == "+OK")
+        #expect(admin.call("ACL SETUSER bob \(rule)") == "+OK")
+        #expect(admin.call("RPUSH q e") == ":1")
+        #expect(worker.answer.hasPrefix(isPermitted ? "*2" : "-NOPERM"))
+        #expect(admin.call("LLEN q") == (isPermitted ? ":0" : ":1"))
+    }
+
     @Test func `passwords are hashes from the door on`() {
         admin.ask("ACL SETUSER bob on >secret")
         harness.turn()

@@ -47,7 +47,12 @@ struct NoticeReceiver {
         case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
         case .stoppedWatching: watchers.remove(client)
         case .tracking(let notice): tracking.receive(notice, from: client)
-        case .permissionsChanged(let user): client.recheckDeferred(as: user)
+        case .permissionsChanged(let user):
+            client.recheckDeferred(as: user)
+            blocked.recheck(client, as: user)
+            if client.deferred.isEmpty, !blocked.contains(clientID: client.id) {
+                locks.withdraw(client)
+            }
         case .denied(let refusal, let context, let user, let description):
             admin.logRefusal(refusal, context, user: user, client: description)
         case .audit(let line): audit?(line)

@@ -179,6 +179,7 @@ final class RequestRunner {
         case .blocking(let command, let details, let request, let isStale):
             guard inFlight.admits(client) else { return .wait }
             blocked.begin(command, details, unsafe Array(bytes), request, isStale: isStale, ticket)
+        case .reserve: ticket.send(output: .ok, byteCount: 0)
         case .turn(let command, let request, let turn):
             blocked.queue(command, request, turn, ticket)
         case .revisions(let database, let keys, let consistency):

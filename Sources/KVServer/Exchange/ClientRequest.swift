@@ -15,12 +15,14 @@ enum ClientPause: String {
 /// A `CLIENT LIST` or `CLIENT KILL`, which every front end runs on its own connections.
 struct ClientSurvey {
     /// What happens to the matching connections, and what the reply is.
-    enum Action {
+    enum Action: Equatable {
         case list
         /// Replies with their number.
         case kill
         /// The old form of `CLIENT KILL`, which replies with `OK` or an error.
         case killAddress
+        /// `CLIENT UNBLOCK` in a sharded cluster, which replies with the number of clients that were waiting.
+        case unblock(withError: Bool)
     }
 
     let action: Action

@@ -126,6 +126,8 @@ enum OtherRequest {
     case blocking(LogCommand, LogDetails?, BlockingRequest, isStale: Bool)
     /// The same for a command with keys in other groups too, which is not run.
     case turn(LogCommand, BlockingRequest, TurnRequest)
+    /// Waits in the ``LockQueue`` for the command in its bytes, which is not run. See ``KeyReservation``.
+    case reserve
     /// Replies with ``Reply/revisions(_:)``.
     case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
     case subscribe(Topic, [[UInt8]])

@@ -9,7 +9,10 @@ final class ConnectionTable {
 
     init(counter: ConnectionCounter) { self.counter = counter }
 
-    var all: [Connection] { slots.compactMap { $0 } }
+    /// The connections of clients.
+    var all: [Connection] { slots.compactMap { $0?.info.id == Self.internalID ? nil : $0 } }
+
+    private static var internalID: UInt64 { .max }
 
     /// The connection with this id; nil if it has ended.
     subscript(id: ConnectionID) -> Connection? {
@@ -34,6 +37,20 @@ final class ConnectionTable {
             .notice(slot: id.index, .connected(generation: id.generation, clientID: clientID)),
             isUrgent: false)
         return connection
+    }
+
+    /// Adds a connection without a client, on which the front end itself sends requests to groups. It never ends.
+    func addInternal(_ links: GroupLinks, in context: FrontEndContext) -> ConnectionRouter {
+        let connection: Connection = Connection(
+            ConnectionID(index: UInt32(slots.count), generation: 0),
+            ClientInfo(id: Self.internalID, address: "", connectedAt: context.now), context)
+        // It has no socket, so it must never enter the flush queue.
+        connection.socket.isScheduled = true
+        slots.append(connection)
+        let router: ConnectionRouter = ConnectionRouter(
+            connection, links, forwards: true, keepsOrder: true)
+        connection.router = router
+        return router
     }
 
     /// Forgets a connection. Replies that arrive for it later are dropped.

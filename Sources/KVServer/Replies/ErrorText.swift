@@ -48,6 +48,7 @@ enum ErrorText {
         "ERR AUTH <password> called without any password configured for the default user."
         + " Are you sure your configuration is correct?"
 
+    static let unblocked: String = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
     static let permissionsChanged =
         "NOPERM this user's permissions changed while the command was waiting: send it again; not executed"
     static let authenticationRequired = "NOAUTH Authentication required."

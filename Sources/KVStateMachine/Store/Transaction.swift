@@ -195,6 +195,10 @@ struct TransactionProgress {
     private func limitError(of command: CommandID, in store: inout KVStore) -> KVError? {
         if let error = store.scripting.limitError.take() { return error }
         guard case .error(let error) = replies.last else { return nil }
+        // The replies may be those of several clients, which get them all if they run one by one.
+        if hasDroppedReply, scope != .whole, store.semantics.has(.transactionBatches) {
+            return .replyTooLarge
+        }
         if hasDroppedReply, command.kind == .read { return nil }
         // A script can return any text. Only the refusal to compile it comes without ``ScriptEngine/limitError``.
         let isLimit: Bool =

@@ -11,7 +11,7 @@ package struct CommandKeys {
     package private(set) var usesAllKeys: Bool = false
     /// Why a sharded cluster cannot run it, wherever its keys are.
     package private(set) var refusal: KVError?
-    private(set) var hasScripts: Bool = false
+    package private(set) var hasScripts: Bool = false
     /// True for `SORT` with patterns that name keys.
     private(set) var hasPatterns: Bool = false
 

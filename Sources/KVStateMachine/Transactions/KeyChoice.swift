@@ -41,6 +41,7 @@ package struct KeyChoice {
     package var isPop: Bool { !id.spec.keys.areInStreams }
 
     var database: UInt8 { id.database }
+    package var isOfLists: Bool { id.spec.group == .list }
 
     /// True for `XREAD`.
     package var isRead: Bool { id.kind == .read }

@@ -13,7 +13,7 @@ package struct ReplyLayout {
     }
 
     /// True for `MULTI`, whose reply is an array.
-    let isBlock: Bool
+    package let isBlock: Bool
     var items: [Item] = []
 
     /// - Parameter replies: The reply to the commands of each part, that of the home first.

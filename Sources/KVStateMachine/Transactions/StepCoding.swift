@@ -105,6 +105,7 @@ extension KeyCondition: WireCodable {
         switch try reader.read(UInt8.self) {
         case 0: test = .revision(try reader.read())
         case 1: test = try .exists(reader.field(), group: reader.field())
+        case 4: test = try .hasAtMost(reader.read(), isList: reader.field())
         case _: throw DecodingFailure("a condition", at: reader.position)
         }
     }
@@ -113,6 +114,7 @@ extension KeyCondition: WireCodable {
         switch test {
         case .revision(let revision): writer.write(fields: key, UInt8(0), revision)
         case .exists(let expected, let group): writer.write(fields: key, UInt8(1), expected, group)
+        case .hasAtMost(let count, let isList): writer.write(fields: key, UInt8(4), count, isList)
         }
     }
 }

@@ -14,6 +14,10 @@ package struct TransactionPlan {
         package var wholeKeys: [DatabaseKey] = []
         /// The reply to ``KeyChoice/survey()``.
         package var survey: [KVReply]?
+        /// What a ``PopBatch`` relies on.
+        var conditions: [KeyCondition] = []
+
+        package var hasConditions: Bool { !conditions.isEmpty }
 
         package init() {}
     }
@@ -66,7 +70,9 @@ package struct TransactionPlan {
         }
         let (items, watches): ([KVCommand], [KeyCondition]) = Self.items(of: command)
         let database0: [DatabaseKey] = keys.usesAllKeys ? Self.sharesOfDatabase0(by: map) : []
-        try place(keys.names + database0 + hints.undeclaredKeys, watches, by: map)
+        try place(
+            keys.names + database0 + hints.undeclaredKeys + hints.conditions.map(\.key),
+            watches + hints.conditions, by: map)
         var sharedCount: Int = 0
         let names: [[DatabaseKey]] = try items.map { item throws(KVError) in
             let own: CommandKeys = CommandKeys(of: item)
@@ -153,6 +159,12 @@ package struct TransactionPlan {
     }
 
     // MARK: Dividing
+
+    /// The commands of a `MULTI` block, or the command itself; nil if it has watched keys.
+    package static func unconditionalItems(of command: KVCommand) -> [KVCommand]? {
+        let (items, watches): ([KVCommand], [KeyCondition]) = items(of: command)
+        return watches.isEmpty ? items : nil
+    }
 
     private static func items(of command: KVCommand) -> ([KVCommand], [KeyCondition]) {
         guard command.isTransaction else { return ([command], []) }

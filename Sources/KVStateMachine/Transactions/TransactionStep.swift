@@ -164,6 +164,8 @@ struct KeyCondition: Sendable {
         case revision(UInt64)
         /// Whether the key exists, or with a name, whether it is a stream with that consumer group.
         case exists(Bool, group: [UInt8]?)
+        /// The key does not exist, or is a list or else a sorted set of up to so many elements.
+        case hasAtMost(UInt32, isList: Bool)
     }
 
     let key: DatabaseKey
@@ -178,6 +180,11 @@ struct KeyCondition: Sendable {
             case .exists(let expected, let group):
                 Self.exists(keyspace.peek(key), group: group) == expected
                     ? nil : .conditionFailed
+            case .hasAtMost(let count, let isList):
+                keyspace.peek(key).map {
+                    count > 0 && $0.hasType(isList ? .list : .sortedSet)
+                        && $0.elements.count <= count
+                } == false ? .conditionFailed : nil
             }
         }
     }

@@ -81,6 +81,8 @@ package enum StoreFeature: Sendable {
     case release4Commands, release4Replies
     /// Databases 1 to 15 in a sharded cluster, and transactions that lock whole databases.
     case shardedDatabases
+    /// A transaction across groups is refused if the reply of a write would be dropped, and can depend on lengths.
+    case transactionBatches
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
@@ -111,7 +113,7 @@ package enum StoreFeature: Sendable {
             15
         case .forwardedShardMessages,
             .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
-            .release4Commands, .release4Replies, .nodeMemory, .shardedDatabases:
+            .release4Commands, .release4Replies, .nodeMemory, .transactionBatches, .shardedDatabases:
             16
         }
     }

@@ -13,9 +13,6 @@ the end may be no more than what the killed member was handing out: one element 
 # seconds = 20
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 4"
-# expected_failure.reason = "While BLPOP waits for keys in two groups, a failover makes pushes time out"
-# expected_failure.output = "(producer|consumer) at member .*(INDOUBT|TRYAGAIN|TryAgain)"
-# expected_failure.setting = "sharded"
 
 import random
 import threading

@@ -71,7 +71,7 @@ final class ClientControl {
         case .list:
             let text: String = lines(of: matches)
             ticket.answer(byteCount: text.utf8.count) { $0.verbatim(text, to: &$1) }
-        case .kill: ticket.answer { $0.integer(Int64(matches.count), to: &$1) }
+        case .kill, .unblock: ticket.answer { $0.integer(Int64(matches.count), to: &$1) }
         case .killAddress:
             guard !matches.isEmpty else { return ticket.refuse("ERR No such client") }
             ticket.answer { $0.ok(to: &$1) }

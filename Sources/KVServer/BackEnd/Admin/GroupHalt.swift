@@ -52,7 +52,7 @@ extension Request {
         case .other:
             guard case .other(let other) = details else { return false }
             switch other {
-            case .session, .users, .turn: return true
+            case .session, .users, .turn, .reserve: return true
             case .blocking(_, _, _, let isStale): return !isStale
             case .revisions(_, _, let consistency): return consistency != .stale
             case .subscribe, .unsubscribe, .watchChanges, .track, .export, .admin: return false

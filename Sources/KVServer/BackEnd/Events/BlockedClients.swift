@@ -94,9 +94,7 @@ final class BlockedClients {
             command, nil, [], request, ticket, number: earlier?.number ?? nextNumber,
             now: member.now)
         nextNumber += 1
-        blocked.turn = turn
-        blocked.keys = turn.keyIndexes.compactMap { blocked.keys.dropFirst(Int($0)).first }
-        blocked.deadline = turn.milliseconds == 0 ? .max : member.now + UInt64(turn.milliseconds)
+        blocked.queue(for: turn, at: member.now)
         if turn.keyIndexes.first != 0 { uncounted += 1 }
         commands[ticket.client.id] = blocked
         queues.add(blocked)
@@ -110,6 +108,8 @@ final class BlockedClients {
             return check(blocked, consistency)
         }
         guard blocked.stage == .woken else { return }
+        blocked.recheck(among: member.view.users)
+        guard !blocked.isRevoked else { return revoke(blocked) }
         guard blocked.turn == nil else {
             blocked.stage = .notified
             return blocked.ticket.send(output: .ok, byteCount: 0)
@@ -149,6 +149,20 @@ final class BlockedClients {
             blocked.turn == nil ? client.writes.count == 0 : blocked.stage != .notified
         if isOwed { blocked.ticket.confirm() }
         if blocked.turn == nil { locks.release(client) }
+    }
+
+    /// Ends a client's wait if its user may no longer run the command. A command that is in the log is still answered.
+    func recheck(_ client: Client, as user: User?) {
+        guard let blocked = commands[client.id], blocked.stage != .notified else { return }
+        blocked.recheck(as: user)
+        if blocked.isRevoked, blocked.turn != nil || client.writes.count == 0 { revoke(blocked) }
+    }
+
+    private func revoke(_ blocked: BlockedCommand) {
+        // The front end knows the user, and whether the client has been unblocked.
+        guard !blocked.ticket.client.outbox.isLink else { return redirect(blocked) }
+        end(blocked)
+        blocked.ticket.refuse(ErrorText.permissionsChanged)
     }
 
     /// Makes a client's command time out as soon as it is known that there is nothing for it.
@@ -201,7 +215,7 @@ final class BlockedClients {
                 blocked.ticket.client.send(.close)
                 blocked.ticket.confirm()
             } else if blocked.endsWithError {
-                blocked.ticket.refuse("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+                blocked.ticket.refuse(ErrorText.unblocked)
             } else {
                 blocked.ticket.answer { $0.nullArray(to: &$1) }
             }
@@ -239,11 +253,12 @@ final class BlockedClients {
     private func wake(_ queue: KeyQueues.KeyQueue) {
         var left = queue.count
         var earlier: BlockedCommand?
+        // Serving many clients one after the other would take too long.
+        let keepsOrder: Bool = min(left, queue.commands.count) <= 8
         for blocked in queue.commands where blocked.type == queue.type {
             guard left > 0 else { return }
-            // A command across groups takes longer. It runs alone, so that the clients get the elements in their order.
-            if blocked.share > 0, let earlier = exchange(&earlier, with: blocked),
-                earlier.turn != nil || blocked.turn != nil
+            if keepsOrder, blocked.share > 0, let earlier = exchange(&earlier, with: blocked),
+                blocked.mustFollow(earlier)
             {
                 return
             }
@@ -359,6 +374,7 @@ final class BlockedClients {
     }
 
     private func wait(_ blocked: BlockedCommand) {
+        guard !blocked.isRevoked else { return revoke(blocked) }
         blocked.stage = .waiting
         timeouts.insert(blocked, at: timeoutIndex(of: blocked))
         queues.markChanged(blocked)

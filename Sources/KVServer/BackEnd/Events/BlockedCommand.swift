@@ -39,6 +39,12 @@ final class BlockedCommand {
     var lease: ValueLease?
     /// True if `CLIENT UNBLOCK … ERROR` has ended it.
     var endsWithError = false
+    /// True once its user has lost a permission that it needs.
+    var isRevoked: Bool = false
+    /// The user that it was last checked for; nil on a link, where the group checks the version of the users.
+    private var user: User?
+    /// Equal for commands that wait for the same keys in any order; nil unless it has a ``turn``.
+    var keySignature: Int?
     /// Set if the command has keys in other groups too, and only queues here.
     var turn: TurnRequest?
     /// The consumer of an `XREADGROUP`, until ``ConsumerHeartbeats`` has recorded it.
@@ -59,6 +65,7 @@ final class BlockedCommand {
         keys = request.awaitedKeys(in: command.id.database)
         type = request.type
         share = request.share
+        user = ticket.client.outbox.isLink ? nil : request.user
         consumer = request.consumer
         deadline = request.timeout == 0 ? .max : now + UInt64(request.timeout)
     }
@@ -78,4 +85,35 @@ final class BlockedCommand {
 
     /// True if it has a session stamp, and so can be proposed only once.
     var isStamped: Bool { details != nil }
+
+    /// - Parameter user: nil if the connection has no user any more.
+    func recheck(as user: User?) {
+        self.user = user
+        let request: Request = Request(
+            reply: ticket.reply, version: ticket.version, bytes: bytes.indices, body: .log(command))
+        // A front end tells a group only of a command that it has withdrawn.
+        guard let user, !ticket.client.outbox.isLink,
+            unsafe bytes.withUnsafeBytes({ unsafe request.isPermitted(for: user, $0) })
+        else { return isRevoked = true }
+    }
+
+    /// Takes a change of users that its front end may not have seen yet.
+    func recheck(among users: UserTable) {
+        guard let user else { return }
+        let current: User? = users.user(named: user.name)
+        if current !== user { recheck(as: current) }
+    }
+
+    /// True if it has to wait until an earlier command has its element, so that the clients get the elements in their order.
+    ///
+    /// A command across groups takes longer than others. Those with the same keys run as one batch.
+    func mustFollow(_ earlier: BlockedCommand) -> Bool { keySignature != earlier.keySignature }
+
+    /// Makes it a command that only queues here, for some of its keys.
+    func queue(for turn: TurnRequest, at now: UInt64) {
+        self.turn = turn
+        keySignature = keys.reduce(0) { $0 + Int($1.key.slot) }
+        keys = turn.keyIndexes.compactMap { keys.dropFirst(Int($0)).first }
+        deadline = turn.milliseconds == 0 ? .max : now + UInt64(turn.milliseconds)
+    }
 }

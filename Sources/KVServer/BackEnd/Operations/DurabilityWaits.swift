@@ -41,7 +41,11 @@ final class DurabilityWaits {
 
     func begin(_ request: DurabilityRequest, _ ticket: Ticket) {
         // For a client without writes, the count covers everything that it can have read.
-        let written: LogIndex = ticket.client.writes.lastIndex
+        // On a link, another connection may have made its writes in a batch.
+        let written: LogIndex =
+            ticket.client.outbox.isLink
+            ? max(member.appliedIndex, ticket.client.writes.lastIndex)
+            : ticket.client.writes.lastIndex
         waiters.append(
             Waiter(
                 ticket: ticket, request: request,

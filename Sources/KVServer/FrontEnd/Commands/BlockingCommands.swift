@@ -40,7 +40,7 @@ enum BlockingCommands {
         } catch {
             return connection.refuse(error)
         }
-        guard let request else {
+        guard var request else {
             return DataCommands.send(id, arguments, on: connection, as: identity)
         }
         guard request.keys.count < keyLimit else {
@@ -52,6 +52,7 @@ enum BlockingCommands {
         guard connection.canCollect(byteCount) else {
             return connection.refuse(ErrorText.tooManyWaits)
         }
+        request.user = connection.login.user
         let start = connection.context.outbox.payload.bytes.count
         connection.context.outbox.payload.write(raw: encoded.bytes)
         connection.calls.current |= CallStamp.untimed

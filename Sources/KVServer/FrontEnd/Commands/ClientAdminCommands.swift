@@ -41,8 +41,12 @@ enum ClientAdminCommands {
         let matches = connections.filter {
             !$0.socket.isEvicted && survey.filter.matches($0, caller: survey.caller)
         }
-        return matches.map { connection in
+        return matches.compactMap { connection in
             let id = connection.info.id
+            if case .unblock(let withError) = survey.action {
+                return Unblocking.unblock(connection, withError: withError)
+                    ? SurveyedClient(id: id, line: "") : nil
+            }
             guard survey.action != .list else {
                 return SurveyedClient(
                     id: id, line: ClientCommands.description(of: connection) + "\n")

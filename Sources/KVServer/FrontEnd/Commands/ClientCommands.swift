@@ -166,7 +166,13 @@ enum ClientCommands {
             return connection.refuse("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
         }
         guard let id = arguments.unsigned(at: 2) else { return connection.refuse(.notAnInteger) }
-        return connection.ask(.unblock(clientID: id, withError: isError))
+        guard connection.router != nil else {
+            return connection.ask(.unblock(clientID: id, withError: isError))
+        }
+        let survey: ClientSurvey = ClientSurvey(
+            action: .unblock(withError: isError), filter: ClientFilter(id: id),
+            caller: connection.info.id)
+        return connection.ask(.clients(.survey(survey)))
     }
 
     private static let help = [

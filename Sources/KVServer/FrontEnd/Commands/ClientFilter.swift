@@ -55,6 +55,8 @@ struct ClientFilter {
     /// The filter of `CLIENT KILL address`.
     init(address: String) { conditions = [("addr", false, .address(address))] }
 
+    init(id: UInt64) { conditions = [("id", false, .ids([Int64(clamping: id)]))] }
+
     /// Parses the arguments after the subcommand.
     init(_ arguments: RequestArguments, forKill: Bool, users: UserTable) throws(ClientCommandError)
     {

@@ -273,7 +273,7 @@ final class GroupAdmin {
         + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
         + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
         + " searches inside MULTI and scripts;"
-        + " CLIENT UNBLOCK, SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
+        + " SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
         + " backups over HTTP."
         + " Repeat the command with CONFIRM to proceed"
 

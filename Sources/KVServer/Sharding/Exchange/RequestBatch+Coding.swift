@@ -143,6 +143,7 @@ extension Request {
             }
         case (.other, .other(.admin(.operations(.wait(let wait))))):
             writer.write(tag: 7, wait.needsOwnDisk, wait.otherMembers, wait.milliseconds)
+        case (.other, .other(.reserve)): writer.write(UInt8(12))
         case (.other, .other(.turn(let command, _, let turn))):
             writer.write(tag: 8, turn.keyIndexes, turn.milliseconds)
             command.write(nil, to: &writer)
@@ -208,6 +209,7 @@ extension Request {
             let (command, _) = try LogCommand.read(from: &reader, ByteReader(payload, in: range))
             details = .other(
                 .turn(command, try command.blockingRequest(payload[range], reader), turn))
+        case 12: details = .other(.reserve)
         case _: throw reader.invalid("request")
         }
         let request: Request = Request(

@@ -48,7 +48,7 @@ final class ConnectionRouter {
     let links: GroupLinks
     /// True if a request waits for those in flight to other groups, as it does on the proxy port.
     private let keepsOrder: Bool
-    private(set) var attachments: LinkAttachments
+    var attachments: LinkAttachments
     private var backlog: RequestBacklog = RequestBacklog()
     private var operation: GroupOperation?
     /// Where the latest request has gone.
@@ -82,6 +82,13 @@ final class ConnectionRouter {
 
     var isIdle: Bool {
         inFlight.isEmpty && redirected.isEmpty && backlog.isEmpty && operation == nil
+    }
+
+    /// The blocking command that waits. The connection then has no other request.
+    var blockingRequest: RoutedRequest? {
+        let request: RoutedRequest? =
+            operation?.requests.first ?? redirected.first ?? backlog.first ?? inFlight.first ?? nil
+        return request?.isWaiting == true ? request : nil
     }
 
     /// The approximate memory of the kept requests and events.
@@ -155,9 +162,13 @@ final class ConnectionRouter {
     // MARK: Operations
 
     func beginOperation(for requests: [RoutedRequest]) {
+        CrossGroupDispatcher.start(openOperation(for: requests))
+    }
+
+    func openOperation(for requests: [RoutedRequest]) -> GroupOperation {
         let new: GroupOperation = GroupOperation(self, for: requests)
         (operation, isOutdated) = (new, false)
-        CrossGroupDispatcher.start(new)
+        return new
     }
 
     /// - Parameter unanswered: Those of its requests that now have to run one by one.
@@ -244,6 +255,8 @@ final class ConnectionRouter {
             for request in unsent + (0..<inFlight.count).compactMap({ inFlight[$0] }) {
                 (request.fanOut?.request ?? request).recheck(as: user)
             }
+            // Another node would make it queue again.
+            if blockingRequest?.isPermitted == true { return }
         case .tracking(.stopped): tracking = nil
         case .stoppedWatching: watch.take()?.stop()
         case .unsubscribed(.shardChannel, _):
@@ -351,6 +364,10 @@ final class ConnectionRouter {
         let last: UInt32 = connection.replies.lastNumber
         let requests: [RoutedRequest] = redirected.sorted { last &- $0.reply > last &- $1.reply }
         redirected = []
+        // The ``LockQueue`` decides when a wait for locks has failed.
+        if requests.contains(where: \.goesToLeader) {
+            for request in requests { request.deadline = .max }
+        }
         // The request of a ``GroupFence`` must not wait for its own operation.
         if operation == nil {
             backlog.prepend(requests)

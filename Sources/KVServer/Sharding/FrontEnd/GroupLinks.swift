@@ -26,6 +26,7 @@ final class GroupLinks {
     private unowned let context: FrontEndContext
     private unowned let connections: ConnectionTable
     let switchboard: Switchboard
+    let transactions: TransactionQueue = TransactionQueue()
     /// What requests carry to show by which users they were authorized.
     private(set) var stamp: DefinitionsStamp = .none
     private let frontEnd: UInt16
@@ -59,7 +60,9 @@ final class GroupLinks {
         lastNumber = seed
     }
 
-    var hasWork: Bool { !advancing.isEmpty || links.contains { $0.outbox.isUrgent } }
+    var hasWork: Bool {
+        !advancing.isEmpty || transactions.hasWork || links.contains { $0.outbox.isUrgent }
+    }
 
     /// The link for a group's requests; nil if no replica is reachable.
     @inline(__always)
@@ -151,9 +154,14 @@ final class GroupLinks {
     /// Processes what has arrived, and sends the requests again whose time has come.
     func receive() {
         let inbox: Inbox<FrontEndMessage> = switchboard.frontEnds[Int(frontEnd)]
-        guard !inbox.isEmpty || !advancing.isEmpty || context.now >= nextRetry else { return }
+        guard
+            !inbox.isEmpty || transactions.hasWork || !advancing.isEmpty || context.now >= nextRetry
+        else { return }
         context.meter.beginReplies(at: context.options.process.services.currentTime?())
-        defer { context.meter.endRun() }
+        defer {
+            transactions.startBatches { connections.addInternal(self, in: context) }
+            context.meter.endRun()
+        }
         for message in inbox.take() {
             switch message {
             case .replies(let id, let batch):

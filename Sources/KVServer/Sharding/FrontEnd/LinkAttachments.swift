@@ -59,6 +59,17 @@ struct LinkAttachments {
         if !writtenGroups.contains(link.group) { writtenGroups.append(link.group) }
     }
 
+    /// Makes `WAIT` cover the writes that a batch has made for this connection.
+    mutating func adoptWrites(of other: LinkAttachments) {
+        for attachment in other.attachments where attachment.hasLastWrite {
+            prepare(attachment.link, isWrite: true, usesChains: false)
+        }
+    }
+
+    mutating func forgetWrites() {
+        for index in attachments.indices { attachments[index].hasLastWrite = false }
+    }
+
     mutating func breakChain(on link: GroupLink) {
         if let index = index(of: link) { attachments[index].needsChain = true }
     }

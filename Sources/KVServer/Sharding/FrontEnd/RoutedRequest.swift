@@ -25,6 +25,8 @@ final class RoutedRequest {
     var tracked: TrackedRequest?
     /// False once its user has lost a permission that it needs. It is then not sent again.
     private(set) var isPermitted: Bool = true
+    /// Set by `CLIENT UNBLOCK`.
+    var unblockReply: Reply?
     var link: GroupLink?
     /// When it is given up, in milliseconds; set when it is first redirected.
     var deadline: UInt64 = .max
@@ -116,6 +118,7 @@ final class RoutedRequest {
 
     /// True if it takes a ``GroupOperation``.
     func needsOperation(in table: RoutingTable) -> Bool {
+        if goesToLeader, KeyReservation.isNeeded(for: self, in: table) { return true }
         if target == .keys { return group(by: table.map.owners) == nil }
         return target == .allGroups && isForwarded && table.supportsTransactions
             && consistency == .linearizable

@@ -159,7 +159,7 @@ final class GroupService {
             calls.fail(to: node)
         case .table(let table):
             calls.table = table
-            backEnd.locks.owners = table.map.owners
+            backEnd.locks.routing = table
             victims.times.origin = table.map.group(group).flatMap {
                 $0.createdAt > 0 ? $0.createdAt : nil
             }

@@ -32,7 +32,14 @@ final class BlockingCoordinator {
     func start() {
         // A client that has ended its input still gets what is there.
         guard !operation.router.connection.isClosing else { return run(isLast: true) }
-        guard let choice = KeyChoice(command), choice.needsLastIDs,
+        let choice: KeyChoice? = KeyChoice(command)
+        if choice?.isPop == true,
+            operation.router.links.transactions.hasBacklog(
+                in: CommandKeys(of: command).names, at: operation.now)
+        {
+            return run(isLast: false)
+        }
+        guard let choice, choice.needsLastIDs,
             let owners = operation.table?.map.owners
         else { return wait() }
         guard let plan = try? TransactionPlan(choice.survey(), owners) else {
@@ -46,8 +53,9 @@ final class BlockingCoordinator {
             case .value(let reply) where !reply.elements.contains(where: \.isError):
                 command = choice.resolvingLastIDs(by: reply.elements)
                 wait()
-            case .value, .conflict: retry(plan.parts[0].group, start)
-            case .failed(let group, _): retry(group, start)
+            case .value: retry(plan.parts[0].group, after: .unavailable, start)
+            case .conflict: retry(plan.parts[0].group, after: .locked, start)
+            case .failed(let group, let answer): retry(group, after: answer, start)
             }
         }
     }
@@ -59,6 +67,7 @@ final class BlockingCoordinator {
             let all = try? BlockingRequest(
                 logged.id, Array(bytes.dropFirst(LogCommand.headerBytes)))
         else { return operation.end(with: [.short(.encoded(0..<0))]) }
+        guard request.isPermitted else { return end(with: .withdrawn) }
         guard operation.now < deadline else { return timeOut() }
         let slots: [UInt16] = all.keys.map { KeySlot.of($0.name) }
         if let old = exchange(&owners, with: current),
@@ -100,14 +109,18 @@ final class BlockingCoordinator {
         switch answer {
         case .value where operation.router.connection.isClosing: wait()
         case .value(.ok): run(isLast: false)
-        case .value where deadline == .max: retry(group, wait)
+        case .value where deadline == .max: retry(group, after: .unavailable, wait)
         case .value: timeOut()
-        case .refused(let text): operation.end(with: [.refused(text)])
-        case .locked, .unavailable, .unknown: retry(group, wait)
+        case .refused(let text): end(with: .refused(text))
+        case .locked, .unavailable, .unknown: retry(group, after: answer, wait)
         }
     }
 
-    private func retry(_ group: GroupNumber, _ body: @escaping () -> Void) {
+    private func retry(
+        _ group: GroupNumber, after answer: GroupOperation.Answer, _ body: @escaping () -> Void
+    ) {
+        guard request.isPermitted else { return end(with: .withdrawn) }
+        operation.noteProgress(in: answer, from: group)
         operation.isOverdue
             ? operation.end(with: [operation.refusal(by: group)]) : operation.pause(body)
     }
@@ -129,19 +142,19 @@ final class BlockingCoordinator {
         isBusy = true
 
         operation.restartDeadline()
-        let coordinator: TransactionCoordinator = TransactionCoordinator(command, in: operation) {
+        operation.router.links.transactions.run(command, in: operation, isFinal: isLast) {
             [self] result in
+            operation.restartDeadline()
             guard result.reply.success?.isNull == true else { return end(with: result.reply) }
             // A session stamp is used up once the log has a result for it.
             let isRecorded: Bool = if case .done = result { request.identity.isSome } else { false }
             isLast || isRecorded ? end(with: .output(.noArray)) : wait()
         }
-        (coordinator.identity, coordinator.consistency) = (request.identity, request.consistency)
-        coordinator.recordsEmptyPop = false
-        coordinator.start()
     }
 
-    private func end(with reply: Reply) { CrossGroupDispatcher.end(operation, with: reply) }
+    private func end(with reply: Reply) {
+        CrossGroupDispatcher.end(operation, with: Unblocking.reply(to: request, for: reply))
+    }
 }
 
 /// Asks a group to say when it is a blocked client's turn at one of the command's keys.

@@ -11,6 +11,9 @@ enum CrossGroupDispatcher {
             return GroupFence(operation).start()
         }
         guard operation.requests.count == 1 else { return runPipeline(operation) }
+        if let table = operation.table, KeyReservation.isNeeded(for: request, in: table) {
+            return KeyReservation.runRequest(of: operation, in: table)
+        }
         if case .other(.revisions(_, let keys, _)) = request.details {
             return watch(keys, operation)
         }
@@ -22,11 +25,9 @@ enum CrossGroupDispatcher {
             return BlockingCoordinator(command, logged, timeout: wait.timeout, in: operation)
                 .start()
         }
-        let coordinator: TransactionCoordinator = TransactionCoordinator(command, in: operation) {
+        operation.router.links.transactions.run(command, in: operation) {
             end(operation, with: $0.reply)
         }
-        (coordinator.identity, coordinator.consistency) = (request.identity, request.consistency)
-        coordinator.start()
     }
 
     /// Answers a request. If no group tracks the keys that it has read, the client must not cache them.
@@ -79,6 +80,7 @@ enum CrossGroupDispatcher {
             for ((group, indexes), answer) in zip(parts, answers) {
                 if let text = answer.refusal { return operation.end(with: [.refused(text)]) }
                 guard let found = answer.value?.elements else {
+                    operation.noteProgress(in: answer, from: group)
                     guard !operation.isOverdue else {
                         return operation.end(with: [operation.refusal(by: group)])
                     }

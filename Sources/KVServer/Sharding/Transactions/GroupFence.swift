@@ -58,14 +58,11 @@ final class GroupFence {
 
     private func retry(_ index: Int, _ answer: GroupOperation.Answer) {
         operation.releaseHolders()
+        operation.noteProgress(in: answer, from: groups[index].id)
         switch answer {
         case .refused(let text): return operation.end(with: [.refused(text)])
         case .value, .locked:
-            // The first read may have used up the time.
-            if !exchange(&holds, with: true) {
-                operation.restartDeadline()
-                return start()
-            }
+            if !exchange(&holds, with: true) { return start() }
         case .unavailable, .unknown: break
         }
         operation.isOverdue

@@ -29,7 +29,17 @@ final class GroupOperation {
     let requests: [RoutedRequest]
     /// Called if the connection ends first.
     var onDisconnect: (() -> Void)?
+    /// Asked just before a transaction is decided.
+    var mayDecide: () -> Bool = { true }
+    /// True if the decision and the commits go through this node's replicas. See ``KeyReservation``.
+    var survivesFailover: Bool = false
+    /// True once it has been answered, or its connection has ended. ``router`` may then be gone.
+    private(set) var hasEnded: Bool = false
     private var deadline: UInt64 = 0
+    /// The map at which a serving group first failed to take a request; nil after any progress.
+    private var stalledOwners: SlotOwners?
+    /// How many more attempts count as progress although they may fail in the same way for ever.
+    private var repetitionsLeft: Int = 32
     private var timer: (() -> Void)?
     /// The links whose back ends keep something for it until it ends.
     private var holders: [GroupLink] = []
@@ -46,7 +56,25 @@ final class GroupOperation {
     /// True if it is too late for another attempt.
     var isOverdue: Bool { now >= deadline }
 
-    func restartDeadline() { deadline = now + ConnectionRouter.retryTimeout }
+    func restartDeadline() {
+        (deadline, stalledOwners) = (now + ConnectionRouter.retryTimeout, nil)
+    }
+
+    /// Restarts the deadline if an attempt has failed only because other transactions or moves are making progress.
+    func noteProgress(in answer: Answer, from group: GroupNumber) {
+        switch answer {
+        case .locked: restartDeadline()
+        case .value(let reply):
+            if case .conditionFailed = StepOutcome(reply) { return restartDeadline() }
+            repetitionsLeft -= 1
+            if repetitionsLeft >= 0 { restartDeadline() }
+        case .unavailable, .unknown:
+            guard isServing(group), stalledOwners != table?.map.owners else { return }
+            restartDeadline()
+            stalledOwners = table?.map.owners
+        case .refused: break
+        }
+    }
 
     /// Calls `body` when the routes have changed, or after a short pause.
     func pause(_ body: @escaping () -> Void) {
@@ -85,7 +113,7 @@ final class GroupOperation {
 
     /// Drops the closures, which refer back to the operation.
     func discard() {
-        (timer, onDisconnect) = (nil, nil)
+        (timer, onDisconnect, hasEnded) = (nil, nil, true)
         for request in requests { request.completion = nil }
     }
 

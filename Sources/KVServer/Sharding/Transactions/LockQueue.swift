@@ -26,10 +26,14 @@ final class LockQueue {
         var hasWaited: Bool = false
         /// True if it is only left in the lists until the next review.
         var isRemoved: Bool = false
-        /// When it began to wait or was started, in milliseconds.
+        /// True if it only keeps transactions away from a command that another replica proposes.
+        var isReservation: Bool = false
+        /// When it was last examined or was started, in milliseconds.
         var since: UInt64
         /// The lock that it waits for.
         var blocker: (id: TransactionID, since: UInt64)?
+        /// The group's latest step that it has seen while it waited.
+        var progress: (history: UInt64, since: UInt64)?
 
         init(_ ticket: Ticket, _ kind: Kind, _ keys: CommandKeys, at now: UInt64) {
             (self.ticket, self.kind, self.keys, since) = (ticket, kind, keys, now)
@@ -38,7 +42,11 @@ final class LockQueue {
 
     /// nil until the store is sharded.
     var table: TransactionTable?
-    var owners: SlotOwners?
+    var routing: RoutingTable? {
+        didSet {
+            isGroupDown = routing.map { !$0.groups.dropFirst().allSatisfy($0.isServing) } ?? true
+        }
+    }
     /// The numbers of chains start at random in each process.
     var lastChain: UInt64 = 0
     /// The time in milliseconds before which no new lock is taken, because a backup is about to begin.
@@ -58,10 +66,13 @@ final class LockQueue {
     private var claims: [DatabaseKey: Entry] = [:]
     private var waiting: [UInt64: Entry] = [:]
     private var seenHistory: UInt64 = 0
+    private var isGroupDown: Bool = true
     /// The locks for which a request has waited in vain. Later ones fail at once, so that a pipeline does not take minutes.
     private var stuck: Set<TransactionID> = []
 
-    /// How long a request waits, in milliseconds.
+    /// How long a request waits without progress while all groups seem to serve, in milliseconds.
+    private static var longTimeout: UInt64 { 2 * timeout }
+    /// The same while a group is known to be down.
     static var timeout: UInt64 { 2500 }
     /// Long enough for the ``TransactionResolver``, and shorter than a coordinator keeps trying.
     static var drainMilliseconds: UInt64 { 2000 }
@@ -114,6 +125,9 @@ final class LockQueue {
         for entry in entries where entry.ticket.client === client { remove(entry) }
     }
 
+    /// Forgets a client's waiting request, because it has been refused.
+    func withdraw(_ client: Client) { waiting[client.id].map(remove) }
+
     /// Resumes the waiting clients if a lock may have been released.
     @inline(__always)
     func resume() {
@@ -141,10 +155,22 @@ final class LockQueue {
             if entry.ticket.reply == ticket.reply { return admit(entry) }
             remove(entry)
         }
+        if case .other(.reserve) = details { return reserve(unsafe Array(bytes), ticket) }
         guard !isQuiet || request.body.commandID?.spec.isInternal == true,
             let (kind, keys) = unsafe classify(request, details, bytes)
         else { return nil }
         return admit(Entry(ticket, kind, keys, at: member.now))
+    }
+
+    private func reserve(_ bytes: [UInt8], _ ticket: Ticket) -> Step? {
+        guard let command = try? bytes.fromWire(KVCommand.self),
+            let (kind, keys) = TransactionStep(command).map(classify) ?? (
+                .write, CommandKeys(of: command)
+            )
+        else { return nil }
+        let entry: Entry = Entry(ticket, kind, keys, at: member.now)
+        entry.isReservation = true
+        return admit(entry)
     }
 
     /// nil for a request that never waits.
@@ -205,14 +231,19 @@ final class LockQueue {
             return .done
         }
         if entry.blocker?.id != lock?.id { entry.blocker = lock.map { ($0.id, member.now) } }
-        if let blocker = entry.blocker, member.now >= blocker.since + Self.timeout {
+        let history: UInt64 = table?.history ?? 0
+        if entry.progress?.history != history { entry.progress = (history, member.now) }
+        entry.since = member.now
+        let hasTimedOut: Bool = member.now >= deadline(of: entry)
+        if let blocker = entry.blocker, hasTimedOut {
             stuck = stuck.filter { table?.locks[$0] != nil }.union([blocker.id])
         }
-        guard member.now < entry.since + Self.timeout, lock.map({ stuck.contains($0.id) }) != true
+        guard !hasTimedOut, lock.map({ stuck.contains($0.id) }) != true
         else {
             if entry.hasWaited { remove(entry) }
             timeoutCount += 1
-            entry.ticket.refuse(ErrorText.locked(home: lock.flatMap { owners?[$0.homeSlot].group }))
+            entry.ticket.refuse(
+                ErrorText.locked(home: lock.flatMap { routing?.map.owners[$0.homeSlot].group }))
             return .done
         }
         if !exchange(&entry.hasWaited, with: true) {
@@ -221,6 +252,12 @@ final class LockQueue {
             add(entry)
         }
         return .wait
+    }
+
+    /// Only the wait for one lock counts, or without a lock the time in which the group has applied no step.
+    private func deadline(of entry: Entry) -> UInt64 {
+        (entry.blocker?.since ?? entry.progress?.since ?? member.now)
+            + (isGroupDown ? Self.timeout : Self.longTimeout)
     }
 
     private func isBehindOthers(_ entry: Entry) -> Bool {
@@ -234,6 +271,12 @@ final class LockQueue {
         guard case .step = entry.kind else {
             return isBlocked(by: entry.keys.names.compactMap { claims[$0] })
         }
+        let whole: [UInt16] = entry.keys.wholeSlots
+        if !whole.isEmpty,
+            isBlocked(by: entries.filter { $0.keys.slots.contains(where: whole.contains) })
+        {
+            return true
+        }
         return isBlocked(by: ofAllKeys)
             || entry.keys.names.contains { isBlocked(by: byKey[$0] ?? []) }
             || !bySlot.isEmpty && entry.keys.slots.contains { isBlocked(by: bySlot[$0] ?? []) }
@@ -241,6 +284,7 @@ final class LockQueue {
 
     private func mustYield(_ entry: Entry, to other: Entry) -> Bool {
         if !other.isWaiting, case .step(let takesLocks, _) = other.kind {
+            if other.isReservation, case .step(takesLocks: true, _) = entry.kind { return true }
             return takesLocks || entry.keys.usesAllKeys
         }
         guard case .step = entry.kind else { return false }
@@ -255,9 +299,9 @@ final class LockQueue {
             for key in entry.keys.names { claims[key] = entry }
         }
         switch entry.kind {
-        case .write: if entry.hasWaited { remove(entry) }
+        case .write where !entry.isReservation: if entry.hasWaited { remove(entry) }
         case .read: break
-        case .step, .hold: if !entry.hasWaited { add(entry) }
+        case .write, .step, .hold: if !entry.hasWaited { add(entry) }
         }
     }
 
@@ -265,6 +309,7 @@ final class LockQueue {
         let (client, age): (Client, UInt64) = (entry.ticket.client, member.now - entry.since)
         guard client.isOpen, age < 2 * Self.timeout else { return true }
         guard !entry.isWaiting else { return false }
+        guard !entry.isReservation else { return age > Self.stalledMilliseconds }
         return switch entry.kind {
         case .read, .write: client.reads.count == 0 || age > Self.pollMilliseconds
         case .step: client.writes.count == 0
@@ -283,7 +328,8 @@ final class LockQueue {
         nextCheck = entries.isEmpty ? .max : member.now + Self.pollMilliseconds
         for entry in entries where entry.isWaiting {
             let isStillLocked: Bool = entry.blocker.flatMap { table?.locks[$0.id] } != nil
-            if !isStillLocked || member.now >= entry.since + Self.timeout {
+            if !isStillLocked || member.now >= min(entry.since + Self.timeout, deadline(of: entry))
+            {
                 entry.ticket.client.schedule()
             }
         }
@@ -324,13 +370,6 @@ final class LockQueue {
         sweep(keys, in: &byKey)
         sweep(removed.flatMap(\.keys.wholeSlots), in: &bySlot)
     }
-}
-
-/// The requests that a connection has sent on a link since the last was turned away. See `BrokenChains` in the store.
-struct RequestChain {
-    /// 0 if the front end does not use chains.
-    var number: UInt64 = 0
-    var isBroken: Bool = false
 }
 
 extension ErrorText {

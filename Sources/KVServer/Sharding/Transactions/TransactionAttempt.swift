@@ -102,7 +102,10 @@ final class TransactionAttempt {
                 operation.restartDeadline()
                 commit(
                     commits, replies: commits.map { _ in nil }, missing: Array(commits.indices),
-                    own: reply, toLeaders: true)
+                    own: reply, toLeaders: !operation.survivesFailover)
+            case .ended(.error) where !identity.isSome && plan.layout.isBlock:
+                // A `MULTI` block that ends with an error has changed nothing.
+                fail(0, answer)
             case .ended(let reply):
                 abort()
                 completion(.done(.output(reply)))
@@ -196,6 +199,11 @@ final class TransactionAttempt {
             id: command.id, makesDataGrow: part.makesDataGrow && !isEmpty,
             expands: part.expands && !isEmpty,
             hasScripts: hasScripts, answerElements: 1)
+        if case .decide = step {
+            return KeyReservation.decide(
+                logged, command.encoded, owners.route(to: part.slot), in: part.group,
+                hasLocks: prepared.contains(0), for: operation, completion: completion)
+        }
         operation.send(
             .log(logged), nil, command.encoded, owners.route(to: part.slot),
             on: operation.link(to: part.group, toLeader: true), completion: completion)

@@ -26,16 +26,28 @@ final class TransactionCoordinator {
     private var command: KVCommand
     private let operation: GroupOperation
     private let completion: (Result) -> Void
-    private var hints: TransactionPlan.Hints = TransactionPlan.Hints()
+    var hints: TransactionPlan.Hints = TransactionPlan.Hints()
     private var readConflicts: Int = 0
-    private var locksInOrder: Bool = false
+    var locksInOrder: Bool = false
 
     /// After so many conflicts, a read takes locks.
-    private static var optimisticReads: Int { 2 }
+    static var optimisticReads: Int { 2 }
 
     init(_ command: KVCommand, in operation: GroupOperation, completion: @escaping (Result) -> Void)
     {
         (self.command, self.operation, self.completion) = (command, operation, completion)
+    }
+
+    /// Runs the command of an operation's only request.
+    static func runRequest(
+        _ command: KVCommand, in operation: GroupOperation, completion: @escaping (Result) -> Void
+    ) {
+        let request: RoutedRequest = operation.requests[0]
+        let coordinator: TransactionCoordinator = TransactionCoordinator(
+            command, in: operation, completion: completion)
+        (coordinator.identity, coordinator.consistency) = (request.identity, request.consistency)
+        coordinator.recordsEmptyPop = !request.isWaiting
+        coordinator.start()
     }
 
     func start() {
@@ -119,6 +131,7 @@ final class TransactionCoordinator {
 
     private func retry(after answer: GroupOperation.Answer, from group: GroupNumber) {
         var pauses: Bool = false
+        operation.noteProgress(in: answer, from: group)
         switch answer {
         case .refused(let text):
             guard text.starts(with: "OOM ".utf8) || text.starts(with: "NOSPACE ".utf8) else {
@@ -134,6 +147,10 @@ final class TransactionCoordinator {
         case .locked: locksInOrder = true
         case .unavailable, .unknown: pauses = true
         case .value(let reply):
+            // Only the caller can choose other conditions.
+            if hints.hasConditions, case .conditionFailed = StepOutcome(reply) {
+                return completion(.refused(.output(.unmet)))
+            }
             learn(from: StepOutcome(reply))
             guard hints.undeclaredKeys.count <= TransactionLimits.undeclaredKeys else {
                 return refuse(KVError.tooManyUndeclaredKeys.text)

@@ -24,6 +24,8 @@ package struct BlockingRequest {
     package let share: Int
     /// The consumer of an `XREADGROUP`.
     package var consumer: [UInt8]?
+    /// The user whose permissions were checked. It is not sent to other nodes.
+    package var user: User?
 }
 
 extension BlockingRequest {

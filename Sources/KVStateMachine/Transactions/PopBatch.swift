@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Divides pops over several keys among those keys, by the lengths that a read has found.
+///
+/// Each pop runs on one key. A pop skips a key only on the condition that the earlier pops empty it.
+package struct PopBatch {
+    /// A pop of one client.
+    package struct Pop {
+        let choice: KeyChoice
+        /// False if its client goes on waiting when there is no element, which then needs no confirmation.
+        let isFinal: Bool
+
+        package init(_ choice: KeyChoice, isFinal: Bool) {
+            (self.choice, self.isFinal) = (choice, isFinal)
+        }
+    }
+
+    /// The transaction that runs the pops.
+    package struct Assignment {
+        /// One for each pop; nil if no element is left for it.
+        package fileprivate(set) var commands: [KVCommand?] = []
+        package fileprivate(set) var hints: TransactionPlan.Hints = TransactionPlan.Hints()
+        /// For each key, whether it has more elements than pops.
+        package fileprivate(set) var hasSurplus: [Bool] = []
+    }
+
+    /// Without repetitions.
+    package private(set) var keys: [DatabaseKey] = []
+    private let pops: [Pop]
+    private let isOfLists: Bool
+    /// For each pop, the indexes of its keys.
+    private var indexes: [[Int]] = []
+
+    /// - Parameter pops: All for lists, or all for sorted sets, in database 0.
+    package init(_ pops: [Pop]) {
+        (self.pops, isOfLists) = (pops, pops.first?.choice.isOfLists ?? true)
+        var known: [[UInt8]: Int] = [:]
+        for pop in pops {
+            for name in pop.choice.keys where known[name] == nil {
+                known[name] = keys.count
+                keys.append(DatabaseKey(name, in: 0))
+            }
+            indexes.append(pop.choice.keys.compactMap { known[$0] })
+        }
+    }
+
+    /// A read of the length of each key.
+    package var survey: KVCommand {
+        KVCommand(atomically: keys.map { KVCommand(own: isOfLists ? "llen" : "zcard", $0.name) })
+    }
+
+    /// - Parameter slack: How many further pops each skipped key gets, for the elements that arrive after the survey.
+    package func assign(by survey: [KVReply], slack: Int) -> Assignment {
+        // A key of another type is never skipped, so that its pops get the error.
+        var lengths: [Int] = keys.map { _ in Int(Int32.max) }
+        for case (let index, .integer(let length)) in zip(keys.indices, survey) {
+            lengths[index] = min(lengths[index], Int(length))
+        }
+        var counts: [Int] = keys.map { _ in 0 }
+        var isSkipped: [Bool] = keys.map { _ in false }
+        var assignment: Assignment = Assignment()
+        for (pop, own) in zip(pops, indexes) {
+            guard pop.isFinal || own.contains(where: { counts[$0] < lengths[$0] }) else {
+                assignment.commands.append(nil)
+                continue
+            }
+            let chosen: Int? = own.firstIndex { counts[$0] < lengths[$0] + slack }
+            for index in own.prefix(chosen ?? own.count) { isSkipped[index] = true }
+            if let chosen { counts[own[chosen]] += 1 }
+            assignment.commands.append(chosen.map(pop.choice.command))
+        }
+        assignment.hints.conditions = keys.indices.filter { isSkipped[$0] }.map {
+            KeyCondition(key: keys[$0], test: .hasAtMost(UInt32(counts[$0]), isList: isOfLists))
+        }
+        assignment.hasSurplus = zip(lengths, counts).map { $0 > $1 }
+        return assignment
+    }
+}
