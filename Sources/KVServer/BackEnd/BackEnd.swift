@@ -39,6 +39,7 @@ package final class BackEnd {
     private var heldUsers: HeldUserChanges = HeldUserChanges()
     /// When the status is next refreshed, in milliseconds; never before the member serves.
     private var nextStatusAt = UInt64.max
+    private var statusBackoff: IdleBackoff = IdleBackoff(after: 10, factor: 4)
 
     /// The interval at which changes of other members' health are noticed. Heartbeats wake the loop for it.
     private static var statusMilliseconds: UInt64 { 500 }
@@ -194,6 +195,7 @@ package final class BackEnd {
         // A snapshot may be just one entry ahead, but it carries no record of changes or messages.
         let isNext = index == member.appliedIndex.next && store.news.isWatched
         member.appliedIndex = index
+        statusBackoff.noteActivity()
         let messages = store.news.takeMessages()
         if !isNext { self.service?.stateWasReplaced() }
         let service: GroupService? = store.isSharded ? service : nil
@@ -284,6 +286,7 @@ package final class BackEnd {
 
     func receive(_ batch: RequestBatch) {
         clients.receive(headerOf: batch)
+        statusBackoff.noteActivity()
         member.statistics.add(frontEnd: batch.statistics)
         member.diagnostics.add(batch.commands, at: member.clientTime)
         let frontEnd = batch.frontEnd
@@ -339,7 +342,11 @@ package final class BackEnd {
     func resumeClients() {
         if member.now >= nextStatusAt {
             nextStatusAt = member.now + Self.statusMilliseconds
-            refreshStatus()
+            // A data group's follower watches no other member, and an election refreshes its status at once.
+            let isPassive: Bool =
+                service != nil && agent == nil && !view.isLeader && member.status?.leader != nil
+                && !member.restrictsWrites && !member.isHalted && !member.isStandby
+            if statusBackoff.isDue(isIdle: isPassive) { refreshStatus() }
         }
         pubSub.releaseHeldMessages()
         tracking.resume()

@@ -64,16 +64,16 @@ def growing_list() -> None:
 
 def idle_database() -> None:
     """The unread keys of an idle database go first, although another node has served the reads."""
-    with Sharded(2, 2, max_memory=LIMIT, max_memory_policy="allkeys-lru") as cluster:
-        with cluster.start().proxy(cluster.node(1)) as one, cluster.proxy(cluster.node(2)) as two:
-            one.call("SELECT", 1)
-            read, unread = cache(one, "read", 20), cache(one, "unread", 200)
-            pipeline(one, [["GET", key] for key in read])
-            expect_full(cluster.node(2))
-            new = [key for turn in range(12) for key in cache(two, f"new{turn}:", 10)]
-            expect_reply(two, ["EXISTS", *new], len(new))
-            expect_reply(one, ["EXISTS", *read], len(read))
-            expect(one.call("EXISTS", *unread) < 130, "the unread keys have stayed")
+    cluster = Sharded(2, 2, max_memory=LIMIT, max_memory_policy="allkeys-lru")
+    with cluster, cluster.start().proxy() as one, cluster.proxy(cluster.node(2)) as two:
+        one.call("SELECT", 1)
+        read, unread = cache(one, "read", 20), cache(one, "unread", 200)
+        pipeline(one, [["GET", key] for key in read])
+        expect_full(cluster.node(2))
+        new = [key for turn in range(12) for key in cache(two, f"new{turn}:", 10)]
+        expect_reply(two, ["EXISTS", *new], len(new))
+        expect_reply(one, ["EXISTS", *read], len(read))
+        expect(one.call("EXISTS", *unread) < 130, "the unread keys have stayed")
 
 
 def small_node() -> None:
@@ -111,24 +111,37 @@ def no_victims() -> None:
 
 def moving_database() -> None:
     """A database that nearly fills its nodes moves between their groups without an eviction."""
-    with Sharded(2, 2, max_memory=LIMIT, max_memory_policy="allkeys-lru") as cluster:
-        with cluster.start().proxy() as proxy:
-            proxy.call("SELECT", 1)
-            keys = cache(proxy, "cache", 230)
-            for target in (2, 1, 2):
+    cluster = Sharded(2, 2, max_memory=LIMIT, max_memory_policy="allkeys-lru")
+    with cluster, cluster.start().proxy() as proxy:
+        proxy.call("SELECT", 1)
+        keys = cache(proxy, "cache", 230)
+        for target in (2, 1, 2):
 
-                def has_arrived(target: int = target) -> bool:
-                    proxy.call("INCR", "counter")
-                    return 1 in fields(cluster.admin("LIST")[target - 1])["databases"]
+            def has_arrived(target: int = target) -> bool:
+                proxy.call("INCR", "counter")
+                return 1 in fields(cluster.admin("LIST")[target - 1])["databases"]
 
-                cluster.admin("MOVEDB", 1, target)
-                wait_until("the move", has_arrived, TIMEOUT)
-                cluster.settle()
-            expect_equal(proxy.call("EXISTS", *keys), len(keys), "the number of keys")
+            cluster.admin("MOVEDB", 1, target)
+            wait_until("the move", has_arrived, TIMEOUT)
+            cluster.settle()
+        expect_equal(proxy.call("EXISTS", *keys), len(keys), "the number of keys")
+
+
+def key_limit() -> None:
+    """At the limit on keys, the new keys of one group displace the old keys of another."""
+    cluster = Sharded(
+        1, 2, resident_memory="64mi", evict_at_key_limit="yes", max_memory_policy="allkeys-lru"
+    )
+    with cluster, cluster.start().proxy(timeout=TIMEOUT) as proxy:
+        old, new = (group.key("a") + "k" * 30_000 for group in cluster.groups())
+        for prefix in (old, new):
+            pipeline(proxy, [["SET", f"{prefix}{number}", 1] for number in range(700)])
+        counts = [group.keys or 0 for group in cluster.groups()]
+        expect(330 < counts[0] < 460 and counts[1] == 700, f"the groups have {counts} keys")
 
 
 def body(options: argparse.Namespace) -> None:
-    checks = [growing_list, idle_database, small_node, no_victims, moving_database]
+    checks = [growing_list, idle_database, small_node, no_victims, moving_database, key_limit]
     run_checks(select_checks(checks, options.names))
 
 

@@ -55,6 +55,7 @@ final class Switchboard: Sendable {
     let subscribers: Mutex<SubscriberTable> = Mutex(SubscriberTable())
     private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> =
         Mutex([:])
+    private let usersVersions: Mutex<[GroupNumber: UInt64]> = Mutex([:])
     /// What the replicas that have stopped had counted. It is locked after ``groups``.
     private let stopped: Mutex<ReplicaCounters> = Mutex(ReplicaCounters())
 
@@ -73,13 +74,20 @@ final class Switchboard: Sendable {
 
     /// Nothing is added to the group's inbox after this returns.
     func unregister(_ group: GroupNumber) {
+        usersVersions.withLock { $0[group] = nil }
         groups.withLock { groups in
             guard let report = groups.removeValue(forKey: group)?.report else { return }
             stopped.withLock { $0.add(report) }
         }
     }
 
-    func publish(_ report: GroupReport) { groups.withLock { $0[report.group]?.report = report } }
+    /// The highest version of the users in ``reports``, without the cost of copying them.
+    var newestUsersVersion: UInt64 { usersVersions.withLock { $0.values.max() ?? 0 } }  // unordered: a maximum
+
+    func publish(_ report: GroupReport) {
+        usersVersions.withLock { $0[report.group] = report.users.version }
+        groups.withLock { $0[report.group]?.report = report }
+    }
 
     /// Sorted by group.
     var reports: [GroupReport] {

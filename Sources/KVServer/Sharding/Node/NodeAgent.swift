@@ -39,6 +39,9 @@ final class NodeAgent {
     /// When to look at the other nodes and the plan next, and when a channel is next due, in milliseconds.
     private var nextReview: UInt64
     private var nextTransmission: UInt64 = .max
+    /// Slows the review of replicas and of the plan, but not that of the nodes, while the cluster is settled and healthy.
+    private var planBackoff: IdleBackoff = IdleBackoff(after: 50, factor: 10)
+    private var isSettled: Bool = false
 
     private static var reviewMilliseconds: UInt64 { 100 }
 
@@ -184,6 +187,10 @@ final class NodeAgent {
     }
 
     private func review() {
+        if nextReview == 0 {
+            planBackoff.noteActivity()
+            isSettled = map?.isSettled == true
+        }
         nextReview = backEnd.member.now + Self.reviewMilliseconds
         guard let map else { return createInitialGroups() }
         let found: [MemberPlace] = backEnd.member.locate?() ?? []
@@ -213,9 +220,13 @@ final class NodeAgent {
             }
             return
         }
-        replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp)
         health.update(map, places)
-        userFallback.review(switchboard.reports, map, backEnd.member)
+        let reviewsPlan: Bool = planBackoff.isDue(
+            isIdle: isSettled && !isOutdated && health.absent.isEmpty)
+        if reviewsPlan { replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp) }
+        if userFallback.needsReview(newestVersion: switchboard.newestUsersVersion, backEnd.member) {
+            userFallback.review(switchboard.reports, map, backEnd.member)
+        }
         let isOffline: Bool = presence.review(map, backEnd, switchboard, health)
         admin.startingGroups = presence.startingGroups
         guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }
@@ -226,7 +237,7 @@ final class NodeAgent {
         {
             changes.propose(.nodeOffline(node.id, isOffline))
         }
-        if backEnd.view.isLeader { coordinator.review(map, places) }
+        if reviewsPlan, backEnd.view.isLeader { coordinator.review(map, places) }
     }
 
     private func createInitialGroups() {

@@ -21,8 +21,8 @@ struct NodePresence {
     mutating func review(
         _ map: ClusterMap, _ backEnd: BackEnd, _ switchboard: Switchboard, _ health: NodeHealth
     ) -> Bool {
-        let reports: [GroupReport] = switchboard.reports
         if !hasStarted {
+            let reports: [GroupReport] = switchboard.reports
             let down: Set<MemberID> = Set(health.unreachable())
             let now: UInt64 = backEnd.member.now
             for report in reports {

@@ -19,6 +19,13 @@ final class UserFallback {
     /// A directory with a majority delivers the same users sooner.
     private static var delay: UInt64 { 300 }
 
+    /// False if neither a replica nor the front ends are ahead of the directory, and nothing is left from when they were.
+    func needsReview(newestVersion: UInt64, _ member: MemberState) -> Bool {
+        let stored: UInt64 = member.node.inspect { $0.definitionsVersion }
+        return newestVersion > stored || member.view.usersVersion != stored || nextRead != nil
+            || !discarded.isEmpty || newer?.report.users.version ?? 0 > stored
+    }
+
     func review(_ all: [GroupReport], _ map: ClusterMap, _ member: MemberState) {
         // The replicas of a standby may not have copied the primary yet.
         guard !member.isStandby else { return newer = nil }
