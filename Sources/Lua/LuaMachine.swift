@@ -223,6 +223,11 @@ public struct LuaMachine: ~Copyable {
         }
     }
 
+    /// True if the script's call is a statement, so that only an error in the reply can affect the script.
+    package mutating func ignoresAnswer() -> Bool {
+        request?.then.kind == .values && request?.then.wanted == 0
+    }
+
     /// ``stepsLeft`` for a hot path. A getter that does not mutate makes another module copy the machine.
     package mutating func remainingSteps() -> Int { stepsLeft }
 

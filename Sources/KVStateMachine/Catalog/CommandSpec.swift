@@ -167,7 +167,7 @@ package struct CommandSpec: Sendable {
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
             operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all,
             ScriptSettingCommands.all, ClockLead.all, GrowthBan.all, SearchCommands.all,
-            CrossGroupCommands.all,
+            CrossGroupCommands.all, GuestCommands.all,
         ]).flatMap(\.self)
 }
 

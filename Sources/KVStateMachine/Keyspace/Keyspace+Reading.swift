@@ -39,7 +39,7 @@ extension Keyspace {
     /// The entry of a key that exists, to be read.
     @inline(__always)
     func entry(of key: Key) -> Entry? {
-        let entry: Entry? = peek(key)
+        let entry: Entry? = peek(key) ?? lookups.guests?.entry(of: key)
         lookups.note(isHit: entry != nil)
         if lookups.recordsReads, entry != nil { lookups.noteRead(key.hash) }
         return entry

@@ -16,4 +16,6 @@ final class LogClock {
     @safe @exclusivity(unchecked) var version: MachineVersion = .first
     /// The active machine version according to the member. It is not part of the state, so logged commands must not use it.
     var reportedVersion: MachineVersion = .first
+    /// Set while commands of a ``CallRound`` run.
+    @safe @exclusivity(unchecked) var repeatable: RepeatableRun?
 }

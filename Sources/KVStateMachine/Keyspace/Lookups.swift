@@ -25,6 +25,8 @@ package final class Lookups {
     @safe @exclusivity(unchecked) var recency: ReadRecency?
     /// True if ``recency`` is set. Every read checks this, which costs less.
     @safe @exclusivity(unchecked) var recordsReads = false
+    /// Set while a read that combines keys of several groups runs.
+    @safe @exclusivity(unchecked) var guests: GuestKeys?
     /// How many keys were evicted since this process created the store.
     var evictedCount = 0
 

@@ -197,10 +197,16 @@ package final class News {
     /// Members differ in these records. So they have no number, and take too little space to decide whether a watcher can resume.
     @inline(never)
     func noteUnchanged(_ entry: Entry, in database: UInt8, by cause: Change.Cause) {
+        noteUnchanged(entry.key, entry.hasDeadline ? entry.deadline : .max, in: database, by: cause)
+    }
+
+    private func noteUnchanged(
+        _ key: ByteView, _ deadline: Int64, in database: UInt8, by cause: Change.Cause
+    ) {
         if recordsUnchanged == nil { recordsUnchanged = hasEventListeners() }
         guard recordsUnchanged == true, filled.count < Self.mostParts / 4 else { return }
         append(
-            .unchanged, entry.key, nil, entry.hasDeadline ? entry.deadline : .max, in: database,
+            .unchanged, key, nil, deadline, in: database,
             by: cause)
         unsafe numbers = numbers.lowerBound..<numbers.upperBound - 1
     }
@@ -211,6 +217,9 @@ package final class News {
     /// Notes a change that a transaction has made to the copy of a key.
     func note(_ event: KeyResult.Event, of key: ByteView, in database: UInt8) {
         guard unsafe isWatched else { return }
+        guard event.kind != .unchanged else {
+            return noteUnchanged(key, event.deadline ?? .max, in: database, by: event.cause)
+        }
         (event.value ?? []).withView {
             append(
                 event.kind, key, event.value == nil ? nil : $0, event.deadline ?? .max,

@@ -27,6 +27,8 @@ package final class LongAnswer {
     private let prefix: (() -> Prefix)?
     /// The database that it reads.
     var database: UInt8 = 0
+    /// The keys of other groups that it reads.
+    var guests: GuestKeys?
 
     fileprivate init(_ work: Work, _ prefix: (() -> Prefix)?) {
         (self.work, self.prefix) = (work, prefix)
@@ -54,7 +56,9 @@ package final class LongAnswer {
     /// - Parameter steps: About how much; then how much of that is left over.
     /// - Returns: The answer, when all is done.
     package func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
-        switch work {
+        store.lookups.guests = guests
+        defer { store.lookups.guests = nil }
+        return switch work {
         case .keyspace(let part, _): store.databases.read(database) { part($0, &steps) }
         case .store(let part, _): part(store, &steps)
         }

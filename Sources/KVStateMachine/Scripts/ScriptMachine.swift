@@ -46,9 +46,9 @@ final class ScriptMachine {
     /// - Returns: The steps of starting that count against the transaction too.
     func start(
         _ program: Program, keyCount: Int, argumentCount: Int, from call: inout CommandCall,
-        at index: LogIndex, spent: Int
+        at index: LogIndex, seed fixed: UInt64? = nil, spent: Int
     ) -> Int {
-        let random = seed(at: index)
+        let random = fixed ?? seed(at: index)
         switch program {
         case .script(let script):
             unsafe lua.start(

@@ -299,7 +299,9 @@ struct ScriptRun: StoreWork {
         own.follow(store.version)
         isReading = isRead
         let reply: KVReply
-        if workspace?.admit(&own, isStarting: true, in: &store) == false {
+        if workspace?.admit(
+            &own, isStarting: true, ignoresReply: machine.lua.ignoresAnswer(), in: &store) == false
+        {
             reply = .null
         } else if !store.isReady(for: own) {
             (waiting, reply) = (command ?? KVCommand(copying: call), .null)

@@ -118,7 +118,8 @@ enum ScriptCommands: CommandFamily {
                 store.scripting.settings.limits(at: store.now, within: store.limits))
             let startupSteps = machine.start(
                 script, keyCount: keyCount, argumentCount: wordCount - keyCount, from: &call,
-                at: store.index, spent: store.scripting.transactionSteps ?? 0)
+                at: store.index, seed: store.clock.repeatable?.commandSeed,
+                spent: store.scripting.transactionSteps ?? 0)
             store.lookups.handledBytes += startupSteps / ScriptRun.stepsOfMicrosecond * 1024
             return ScriptRun(
                 on: machine, rights, for: caller, database: call.command.database,

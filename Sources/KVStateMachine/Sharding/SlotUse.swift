@@ -38,6 +38,10 @@ package enum SlotUse: Equatable {
             self = .slot(unsafe ByteView(argument(1)).slot(in: command.database))
         } else if command.database != 0, command.isScript {
             self = .slot(DatabaseSlot.of(command.database))
+        } else if count > 16, command.database == 0, command.spec.keys.areIndependent,
+            unsafe KeySlot.of(argument(1)) != KeySlot.of(argument(1 + command.spec.keys.step))
+        {
+            self = .refused(.crossSlot)
         } else {
             self.init(of: command, (1..<max(1, count)).map { unsafe ByteView(argument($0)) })
         }

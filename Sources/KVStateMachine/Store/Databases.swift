@@ -79,7 +79,10 @@ struct Databases: ~Copyable {
             Keyspace(
                 isStaging ? Self.stagingNumber : position, beside: first,
                 isVisible: position < Self.staging))
-        if position >= Self.workspace { unsafe box.keyspace.news.isWatched = true }
+        if position >= Self.workspace {
+            unsafe box.keyspace.news.isWatched = true
+            box.keyspace.news.hasEventListeners = { true }
+        }
         while others.count <= position { others.append(nil) }
         others[Int(position)] = box
         return box

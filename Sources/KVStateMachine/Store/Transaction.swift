@@ -236,11 +236,13 @@ struct TransactionProgress {
                 else { return .null }
                 left -= 1 + its.arguments.count / Self.argumentBytesPerStep
                 if readBytes > KVStore.maximumReplyBytes, its.command.kind == .read {
+                    _ = workspace?.finish(with: .error(.replyTooLarge))
                     replies.append(store.semantics.worded(.error(.replyTooLarge)))
                 } else {
                     guard let reply = execute(&its, steps, on: &store) else { return nil }
                     left -= store.lookups.takeHandledSteps()
                     left -= reply.valueBytes / CommandCall.bytesPerStep
+                    store.clock.repeatable?.didRun(its, reply: reply)
                     add(workspace?.finish(with: reply) ?? reply, to: its.command, store.semantics)
                 }
                 if savepoint != nil || workspace != nil && store.semantics.has(.scriptRollback),

@@ -114,7 +114,7 @@ struct LoadPlan: Sendable {
         case .metadata: visitUsedKeys(of: call, in: store) { $0.requireAll() }
         case .step:
             guard case .prepare(let step) = TransactionStep(call) else { break }
-            step.visitExports(in: store.databases) { _, entry, _ in entry?.requireAll() }
+            step.visitExports(in: store.databases) { $1?.requireAll() }
             step.part.commands.withCall(at: call.now) { probe($0, in: store) }
         case .sources, .keys, .script:
             store.databases.read(call.command.database) {
@@ -144,7 +144,14 @@ struct LoadPlan: Sendable {
             case .step:
                 let step: TransactionStep? = TransactionStep(call)
                 if case .prepare(let step) = step {
-                    step.visitExports(in: store.databases) { _, entry, _ in entry.map(body) ?? () }
+                    step.visitExports(in: store.databases) { image, entry in
+                        let used: Entry? =
+                            image.outline == nil
+                            ? entry : image.key.read(in: store.databases) { $1.peek($0) }
+                        if let used, image.outline?.kind != .other || step.predecessor != nil {
+                            body(used)
+                        }
+                    }
                 }
                 step?.part?.commands.withCall(at: call.now) {
                     visitUsedKeys(of: $0, in: store, body)

@@ -167,6 +167,16 @@ extension KVCommand {
         return isTransaction ? KVCommand(atomically: [changed]) : changed
     }
 
+    /// True if a `MULTI` block runs a script.
+    var hasScriptItems: Bool {
+        withCall(at: 0) { call in
+            while !call.isEmpty {
+                if case .command(let item) = call.item(), item.command.isScript { return true }
+            }
+            return false
+        }
+    }
+
     /// The command as it stands in the log.
     package var encoded: [UInt8] { .wire(self) }
 

@@ -10,15 +10,18 @@ struct CommitWork: StoreWork {
     private var results: ArraySlice<KeyResult>
     private var progress: TransactionProgress = TransactionProgress(.part)
     private var hasReplayed: Bool = false
+    private let repeatable: RepeatableRun
 
     /// The longest reply that a resolver's `commit` keeps for a coordinator that is only slow.
     private static var recoveredReplyBytes: Int { 2 << 20 }
 
     init(_ step: TransactionStep.Commit, _ lock: TransactionLock, _ table: TransactionTable) {
         (self.step, self.lock, self.table, results) = (step, lock, table, step.results[...])
+        repeatable = RepeatableRun(of: lock.id, at: step.time)
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        if step.hasRounds, !hasReplayed, !repeatCalls(steps, on: &store) { return nil }
         while let result = results.first {
             guard steps > 0 else { return nil }
             results.removeFirst()
@@ -40,6 +43,18 @@ struct CommitWork: StoreWork {
             ? reply.valueBytes <= Self.recoveredReplyBytes : RetryRecords.mayKeep(reply)
         table.ended.add(lock.id, reply: isKept ? .wire(reply) : [], in: step.slot)
         return StepOutcome.committed(reply).reply
+    }
+
+    /// Repeats the home's calls. They have passed the limit on data, and must not fail now.
+    private mutating func repeatCalls(_ steps: Int, on store: inout KVStore) -> Bool {
+        let margin: Int = exchange(&store.limits.margin, with: .max / 2)
+        defer { store.limits.margin = margin }
+        let (repeatable, calls): (RepeatableRun, KVCommand) = (repeatable, step.replays)
+        guard
+            repeatable.slice(on: &store, { run(calls, at: repeatable.time, steps, on: &$0) }) != nil
+        else { return false }
+        (hasReplayed, progress) = (true, TransactionProgress(.part))
+        return true
     }
 
     /// The commands use only keys that were locked, and so nothing else sees the other time.

@@ -68,10 +68,10 @@ package enum CrossGroupCommands: CommandFamily {
 }
 
 extension TransactionStep {
-    /// True if one of the keys that it takes does not exist.
+    /// True if one of the keys that it takes may not exist.
     func mayAddKeys(to store: borrowing KVStore) -> Bool {
         (part?.keys ?? []).contains { key in
-            !key.isWhole && key.read(in: store.databases) { $1.storedEntry($0) == nil }
+            key.isWhole || key.read(in: store.databases) { $1.storedEntry($0) == nil }
         }
     }
 
@@ -80,7 +80,9 @@ extension TransactionStep {
         switch self {
         case .prepare(let step):
             let bytes: Int = step.exports.reduce(0) { sum, key in
-                sum + (key.read(in: store.databases) { $1.peek($0) }?.contentBytes ?? 0)
+                let size: Int = key.read(in: store.databases) { $1.peek($0) }?.contentBytes ?? 0
+                let keepsLarge: Bool = step.round?.number == 0 && step.wholeKeys.isEmpty
+                return sum + (keepsLarge ? min(size, TransactionLimits.standInBytes) : size)
             }
             return step.optionalBytes == 0 && step.wholeKeys.isEmpty
                 ? 0 : min(bytes, TransactionLimits.shippedBytes)
@@ -102,10 +104,20 @@ extension TransactionStep {
                 guard !item.command.isScript,
                     let count = try? item.command.spec.action.check?(&checked).elementCount
                 else { continue }
-                for key in CommandKeys(of: item).names {
-                    sum += key.name.withView {
-                        unsafe store.valueLength(of: $0.buffer, in: key.database, elements: count)
-                    }
+                // Further keys are assumed to be like the first.
+                var end: Int = item.command.spec.keys.areIndependent ? 0 : item.arguments.count
+                let keys: CommandKeys =
+                    end > 0 || item.isEmpty
+                    ? CommandKeys(of: item)
+                    : item.withPart(from: &end, steps: 4096, .current) { CommandKeys(of: $0) }
+                let factor: Int = (item.arguments.count + end - 1) / max(1, end)
+                for key in keys.names {
+                    sum +=
+                        factor
+                        * key.name.withView {
+                            unsafe store.valueLength(
+                                of: $0.buffer, in: key.database, elements: count)
+                        }
                 }
             }
             return min(sum, KVStore.maximumReplyBytes)

@@ -11,6 +11,8 @@ struct DecisionWork: StoreWork {
     /// nil if the commands use only the home's declared keys, and so cannot be refused any more.
     private let workspace: Workspace?
     private let messageCount: Int
+    /// nil without a ``CallRound``.
+    private let repeatable: RepeatableRun?
     private var commits: [TransactionStep.Commit]
     private var imports: ArraySlice<(participant: Int, image: KeyImage)>
     private var progress: TransactionProgress = TransactionProgress(.part)
@@ -23,16 +25,24 @@ struct DecisionWork: StoreWork {
             id: step.id, groups: [state.slots.group] + step.participants.map(\.group),
             starts: [store.logIndex.rawValue] + step.participants.map(\.preparedAt))
         self.marker = marker
+        let time: Int64 =
+            step.round.flatMap { $0.number > 0 ? min($0.time, store.now) : nil } ?? store.now
+        repeatable = step.round == nil ? nil : RepeatableRun(of: step.id, at: time)
         commits = step.participants.map {
-            TransactionStep.Commit(marker: marker, slot: $0.slot, time: store.now)
+            TransactionStep.Commit(
+                marker: marker, slot: $0.slot, time: time, hasRounds: step.round != nil)
         }
         imports =
             step.participants.enumerated().flatMap { index, its in its.images.map { (index, $0) } }[
                 ...]
         messageCount = store.news.messageCount(of: store.logIndex)
-        let keys: CommandKeys = CommandKeys(of: step.part.commands)
-        workspace = keys.hasScripts || !imports.isEmpty ? Workspace(state, in: &store) : nil
-        (state.workspace, state.scriptSlots) = (workspace, keys.hasScripts ? Set(keys.slots) : nil)
+        let hasScripts: Bool = step.part.commands.hasScriptItems
+        workspace =
+            hasScripts || !imports.isEmpty
+            ? Workspace(state, hasRounds: step.round != nil, in: &store) : nil
+        (state.workspace, state.scriptSlots) = (
+            workspace, hasScripts ? Set(CommandKeys(of: step.part.commands).slots) : nil
+        )
         for key in step.part.keys where key.isWhole { workspace?.loadAll(key, from: &store) }
         if workspace == nil { marker.note(.transactionBegan, in: store.news) }
     }
@@ -60,11 +70,14 @@ struct DecisionWork: StoreWork {
     }
 
     private mutating func run(_ steps: Int, on store: inout KVStore) -> KVReply? {
-        reply = step.part.commands.withCall(at: store.now) {
-            progress.executePart(of: $0, steps, on: &store)
+        let commands: KVCommand = step.part.commands
+        func slice(_ store: inout KVStore) -> KVReply? {
+            commands.withCall(at: store.now) { progress.executePart(of: $0, steps, on: &store) }
         }
+        reply = if let repeatable { repeatable.slice(on: &store, slice) } else { slice(&store) }
         guard reply != nil, let workspace else { return reply }
         (state.workspace, state.scriptSlots) = (nil, nil)
+        workspace.endRound(step.round?.number ?? 0, at: repeatable?.time ?? store.now)
         workspace.export(to: &commits, from: store)
         if workspace.failure == nil { marker.note(.transactionBegan, in: store.news) }
         return reply

@@ -9,8 +9,15 @@ struct KeyImage {
     var bytes: [UInt8] = []
     var standIn: StandIn?
     var isWatched: Bool = false
+    var outline: KeyOutline?
 
-    var byteCount: Int { key.name.count + bytes.count }
+    var byteCount: Int { key.name.count + bytes.count + (outline?.byteCount ?? 0) }
+
+    /// The command that creates the stand-in, if the key has one.
+    var standInCreation: KVCommand? {
+        outline.flatMap { $0.kind.creation(as: key.name, sample: $0.sample) }
+            ?? standIn?.creation(as: key.name)
+    }
 
     static func bytes(of entry: Entry?) -> [UInt8] {
         var writer: ByteWriter = ByteWriter()
@@ -78,14 +85,18 @@ struct KeyResult {
 extension KeyImage: WireCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         try self.init(
-            key: reader.key(), bytes: reader.readCounted(), standIn: reader.field(),
-            isWatched: reader.field())
+            key: reader.key(), bytes: reader.readCounted(), standIn: reader.field())
+        let flags: (first: Bool, second: Bool) = try reader.flags()
+        isWatched = flags.first
+        if flags.second { outline = try KeyOutline(from: &reader) }
     }
 
     func write(to writer: inout ByteWriter) {
         key.write(to: &writer)
         writer.write(counted: bytes)
-        writer.write(fields: standIn, isWatched)
+        writer.write(fields: standIn)
+        writer.write(flags: isWatched, outline != nil)
+        outline?.write(to: &writer)
     }
 }
 
@@ -103,7 +114,8 @@ extension KeyResult: WireCodable {
 
 extension KeyResult.Event: WireCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        guard let kind = Change.Kind(rawValue: try reader.read()), kind.isOfKey,
+        guard let kind = Change.Kind(rawValue: try reader.read()),
+            kind.isOfKey || kind == .unchanged,
             let cause = Change.Cause(logged: try reader.read())
         else { throw DecodingFailure("a change of a key", at: reader.position) }
         try self.init(kind: kind, cause: cause, value: reader.field(), deadline: reader.field())

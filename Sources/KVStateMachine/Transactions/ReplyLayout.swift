@@ -15,13 +15,17 @@ package struct ReplyLayout {
     /// True for `MULTI`, whose reply is an array.
     package let isBlock: Bool
     var items: [Item] = []
+    /// The replies of ``CombinedReads``, by item. They are not encoded, and only looked up.
+    package var combined: [Int: KVReply] = [:]
 
     /// - Parameter replies: The reply to the commands of each part, that of the home first.
     package func merge(_ replies: [KVReply]) -> KVReply {
         if let error = replies.first(where: \.isError) { return error }
         var parts: [ArraySlice<KVReply>] = replies.map { $0.elements[...] }
-        let merged: [KVReply] = items.map { item in
-            Self.merge(item.pieces.map { Self.next(from: $0, of: &parts) }, order: item.order)
+        let merged: [KVReply] = items.enumerated().map { index, item in
+            combined[index]
+                ?? Self.merge(
+                    item.pieces.map { Self.next(from: $0, of: &parts) }, order: item.order)
         }
         return isBlock ? .array(merged) : merged.first ?? .null
     }

@@ -2,7 +2,7 @@
 
 import Raft
 
-/// Represents a large value in the home, so that appending to it or replacing it does not ship it.
+/// Before machine version 16, represents a large value in the home, so that appending to it or replacing it does not ship it.
 ///
 /// The home runs commands on a value with one element, and the key's own group replays them.
 struct StandIn {

@@ -13,7 +13,15 @@ struct StepApplier {
     func apply(_ step: TransactionStep, to store: inout KVStore) -> any StoreWork {
         table.record(store.index.rawValue)
         switch step {
-        case .prepare(let step): return start(step, in: store)
+        case .prepare(let step):
+            if let earlier = step.predecessor {
+                guard !table.isDecided(earlier), table.unlock(earlier, in: &store.databases) != nil
+                else {
+                    return FinishedWork(reply: StepOutcome.outdated(floor: table.ended.floor).reply)
+                }
+                table.ended.add(earlier)
+            }
+            return start(step, in: store)
         case .decide(let step):
             if let reply = refusal(of: step, in: &store) { return FinishedWork(reply: reply) }
             return start(step, in: &store)
@@ -39,7 +47,8 @@ struct StepApplier {
         -> any StoreWork
     {
         let wasLocked: Bool = table.locks[step.id] != nil
-        let prepared: any StoreWork = FinishedWork(reply: prepare(step, in: store))
+        let reply: KVReply = prepare(step, in: store)
+        let prepared: any StoreWork = CallTrial(step, reply: reply) ?? FinishedWork(reply: reply)
         guard !wasLocked, table.locks[step.id] != nil else { return prepared }
         let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
             guard let limit else { return prepared }
@@ -56,7 +65,7 @@ struct StepApplier {
         }
         // Scripts and shipped values run in a workspace, which can be discarded.
         if let trial, step.participants.allSatisfy(\.images.isEmpty),
-            !CommandKeys(of: step.part.commands).hasScripts
+            !step.part.commands.hasScriptItems
         {
             return trial
         }
@@ -112,11 +121,12 @@ struct StepApplier {
         if let failure = failure(of: step.part.conditions, in: store) { return failure.reply }
         let watched: Set<DatabaseKey> = Set(step.part.conditions.map(\.key))
         var images: [KeyImage] = []
-        let shipped: Int = step.visitExports(in: store.databases) { key, entry, standIn in
-            images.append(
-                KeyImage(
-                    key: key, bytes: KeyImage.bytes(of: entry), standIn: standIn,
-                    isWatched: watched.contains(key)))
+        let shipped: Int = step.visitExports(in: store.databases) { image, entry in
+            var image: KeyImage = image
+            (image.bytes, image.isWatched) = (
+                KeyImage.bytes(of: entry), watched.contains(image.key)
+            )
+            images.append(image)
         }
         guard shipped <= TransactionLimits.shippedBytes else {
             return StepOutcome.ended(.error(.shipsTooMuch)).reply
@@ -159,6 +169,15 @@ struct StepApplier {
         -> KVReply
     {
         if case .ended(.unmet) = failure { keep(.unmet, of: step, in: store) }
+        if case .needsRound = failure {
+            if let reply = obstacle(to: step.id.next, step.part) { return reply }
+            table.locks.add(
+                TransactionLock(
+                    id: step.id.next, homeSlot: step.part.keys[0].slot, time: store.now,
+                    part: TransactionStep.Part(keys: step.part.keys),
+                    byteCount: UInt32(clamping: step.part.commands.byteCount)))
+            table.startCount &+= 1
+        }
         return failure.reply
     }
 
@@ -220,19 +239,20 @@ struct StepApplier {
 }
 
 extension TransactionStep.Prepare {
-    /// Calls `body` for each exported key, with either its entry or its stand-in if it exists. It stops at the limit.
+    /// Calls `body` for each exported key, with an image that lacks the bytes, and with its entry if that is shipped. It stops at the limit.
     /// - Returns: The bytes to ship.
     @discardableResult
     func visitExports(
-        in databases: borrowing Databases, _ body: (DatabaseKey, Entry?, StandIn?) -> Void
+        in databases: borrowing Databases, _ body: (KeyImage, Entry?) -> Void
     )
         -> Int
     {
         let whole: Set<DatabaseKey> = Set(wholeKeys)
+        let asked: Set<DatabaseKey> = Set(round?.questions.map(\.key) ?? [])
         var byteCount: Int = 0
         for key in exports {
             guard !key.isWhole else {
-                body(key, nil, nil)
+                body(KeyImage(key: key), nil)
                 databases.read(key.database) { keyspace in
                     let now: Int64 = keyspace.now
                     keyspace.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
@@ -240,7 +260,9 @@ extension TransactionStep.Prepare {
                         byteCount += 64 + entry.key.count + entry.contentBytes
                         guard byteCount <= TransactionLimits.shippedBytes else { return false }
                         if !entry.isDue(at: now) {
-                            body(DatabaseKey(entry.key.bytes, in: key.database), entry, nil)
+                            body(
+                                KeyImage(key: DatabaseKey(entry.key.bytes, in: key.database)), entry
+                            )
                         }
                         return true
                     }
@@ -248,18 +270,25 @@ extension TransactionStep.Prepare {
                 continue
             }
             let entry: Entry? = key.read(in: databases) { $1.peek($0) }
-            var standIn: StandIn?
-            if let entry, !whole.contains(key) {
+            var image: KeyImage = KeyImage(key: key)
+            if let entry, let round, !whole.contains(key) {
+                if round.keeps(entry) || byteCount + entry.contentBytes > optionalBytes {
+                    image.outline = KeyOutline(
+                        entry, sampleCount: asked.contains(key) ? round.sampleCount : 0,
+                        sampleBytes: Int(optionalBytes) / max(1, asked.count))
+                }
+            } else if let entry, !whole.contains(key) {
                 let isLarge: Bool =
                     entry.contentBytes > TransactionLimits.standInBytes
                     && (optionalBytes < .max || entry.hasType(.list) || entry.hasType(.stream))
                 if isLarge || byteCount + entry.contentBytes > optionalBytes {
-                    standIn = StandIn(entry)
+                    image.standIn = StandIn(entry)
                 }
             }
-            byteCount += key.name.count + (standIn == nil ? entry?.contentBytes ?? 0 : 0)
+            let shipped: Entry? = image.standIn == nil && image.outline == nil ? entry : nil
+            byteCount += image.byteCount + (shipped?.contentBytes ?? 0)
             guard byteCount <= TransactionLimits.shippedBytes else { break }
-            body(key, standIn == nil ? entry : nil, standIn)
+            body(image, shipped)
         }
         return byteCount
     }

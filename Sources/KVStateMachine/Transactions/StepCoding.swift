@@ -14,19 +14,23 @@ extension TransactionID: WireCodable {
 
 extension TransactionStep: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        switch try reader.read(UInt8.self) {
+        // In a `prepare` or `decide`, the top bit of the case says that a round precedes the other properties.
+        let tag: UInt8 = try reader.read()
+        let round: CallRound? = tag == 0x81 || tag == 0x82 ? try CallRound(from: &reader) : nil
+        switch round == nil ? tag : tag & 0x7F {
         case 1:
             self = try .prepare(
                 Prepare(
                     id: reader.field(), waits: reader.field(), part: reader.field(),
                     homeSlot: reader.read(), exports: reader.keys(), wholeKeys: reader.keys(),
-                    optionalBytes: reader.read()))
+                    optionalBytes: reader.read(), round: round))
         case 2:
             self = try .decide(
                 Decide(
                     id: reader.field(), waits: reader.field(), part: reader.field(),
                     participants: reader.field(), layout: reader.field(),
-                    identity: reader.field(), digest: reader.read(), refusal: reader.field()))
+                    identity: reader.field(), digest: reader.read(), refusal: reader.field(),
+                    round: round))
         case 3: self = .commit(try reader.field())
         case 4: self = try .abort(reader.field(), slot: reader.read())
         case 5: self = try .finish(reader.field(), replies: reader.field())
@@ -37,12 +41,16 @@ extension TransactionStep: WireCodable {
     package func write(to writer: inout ByteWriter) {
         switch self {
         case .prepare(let step):
+            writer.write(UInt8(step.round == nil ? 1 : 0x81))
+            step.round?.write(to: &writer)
             writer.write(
-                fields: UInt8(1), step.id, step.waits, step.part, step.homeSlot, step.exports,
+                fields: step.id, step.waits, step.part, step.homeSlot, step.exports,
                 step.wholeKeys, step.optionalBytes)
         case .decide(let step):
+            writer.write(UInt8(step.round == nil ? 2 : 0x82))
+            step.round?.write(to: &writer)
             writer.write(
-                fields: UInt8(2), step.id, step.waits, step.part, step.participants, step.layout,
+                fields: step.id, step.waits, step.part, step.participants, step.layout,
                 step.identity, step.digest, step.refusal)
         case .commit(let step): writer.write(fields: UInt8(3), step)
         case .abort(let id, let slot): writer.write(fields: UInt8(4), id, slot)
@@ -81,13 +89,14 @@ extension TransactionStep.Commit: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try self.init(
             marker: reader.field(), slot: reader.read(), time: reader.time(),
-            results: reader.field(), replays: reader.transaction(), isRecovery: reader.field())
+            results: reader.field(), replays: reader.transaction())
+        (isRecovery, hasRounds) = try reader.flags()
     }
 
     package func write(to writer: inout ByteWriter) {
         writer.write(fields: marker, slot, time, results)
         writer.write(command: replays)
-        writer.write(fields: isRecovery)
+        writer.write(flags: isRecovery, hasRounds)
     }
 }
 
@@ -140,6 +149,7 @@ extension StepOutcome {
             case 8: self = .conditionFailed
             case 9: self = .needsKey(try reader.key())
             case 10: self = .needsValue(try reader.key())
+            case 20: self = .needsRound(try reader.field())
             case _: return nil
             }
         } catch {
@@ -166,6 +176,7 @@ extension StepOutcome {
         case .conditionFailed: return encode(8)
         case .needsKey(let key): return encode(9, key)
         case .needsValue(let key): return encode(10, key)
+        case .needsRound(let round): return encode(20, round)
         }
     }
 }

@@ -5,14 +5,18 @@ package enum TransactionLimits {
     /// The bytes of stored values that go to the home, and those that come back.
     static var shippedBytes: Int { 4 << 20 }
     static var commandBytes: Int { 16 << 20 }
+    /// The bytes of the calls that participants repeat, and those of a ``BulkCommand``.
+    static var replayedBytes: Int { 48 << 20 }
     static var keyCount: Int { 1 << 16 }
     static var keyBytes: Int { 4 << 20 }
     /// The bytes of the home's own strings and small collections that a ``Workspace`` copies.
     static var copiedBytes: Int { 64 << 20 }
     /// The bytes of all open transactions of a group.
     static var openBytes: Int { 64 << 20 }
-    /// A larger value is first sent as a ``StandIn``.
+    /// A larger value is shipped only if the home asks for it.
     static var standInBytes: Int { 32 << 10 }
+    /// The same for a collection in the first rounds.
+    static var smallCollectionBytes: Int { 512 }
     /// The undeclared keys of other groups that scripts may use. Each costs another attempt.
     package static var undeclaredKeys: Int { 8 }
 }
@@ -20,6 +24,8 @@ package enum TransactionLimits {
 extension KVError {
     package static let shipsTooMuch: KVError = .acrossGroups(
         "copy at most \(TransactionLimits.shippedBytes) bytes of values between them")
+    static let replaysTooMuch: KVError = .acrossGroups(
+        "send at most \(TransactionLimits.replayedBytes) bytes of commands to them")
     static let copiesTooMuch: KVError = .acrossGroups(
         "use at most \(TransactionLimits.copiedBytes) bytes of strings in the group of its first key"
     )

@@ -18,6 +18,10 @@ package struct TransactionPlan {
         var conditions: [KeyCondition] = []
 
         package var hasConditions: Bool { !conditions.isEmpty }
+        /// True if all nodes have ``StoreFeature/remoteCalls``.
+        package var hasRemoteCalls: Bool = false
+        /// True if a retry record has to keep the reply, which must then come from the log.
+        package var isRecorded: Bool = false
 
         package init() {}
     }
@@ -43,10 +47,13 @@ package struct TransactionPlan {
 
     /// The home comes first.
     package private(set) var parts: [Part] = []
-    package private(set) var layout: ReplyLayout
+    package var layout: ReplyLayout
+    package private(set) var combinedReads: CombinedReads = CombinedReads()
     package let hasScripts: Bool
     private let command: KVCommand
-    private let hints: Hints
+    private var hints: Hints
+    /// nil if no value is shipped, or before ``StoreFeature/remoteCalls``.
+    private var round: CallRound?
     /// The index of each key's part. Only looked up, like `shipped`.
     private var owners: [DatabaseKey: Int] = [:]
     private var shipped: Set<DatabaseKey> = []
@@ -54,6 +61,12 @@ package struct TransactionPlan {
 
     package init(_ command: KVCommand, _ map: SlotOwners, _ hints: Hints = Hints()) throws(KVError)
     {
+        if hints.hasRemoteCalls, let bulk = BulkCommand(command, map) {
+            (self.command, self.hints, hasScripts) = (command, hints, false)
+            layout = ReplyLayout(isBlock: command.isTransaction, items: bulk.items)
+            try add(bulk, by: map)
+            return
+        }
         guard command.byteCount <= TransactionLimits.commandBytes else {
             throw .transactionTooLarge
         }
@@ -81,8 +94,22 @@ package struct TransactionPlan {
             guard sharedCount <= TransactionLimits.keyCount else { throw .tooManyTransactionKeys }
             return own.names + database0
         }
-        findShippedKeys(items, names)
-        for (item, names) in zip(items, names) { try add(item, names) }
+        let combines: Bool = hints.hasRemoteCalls && !hints.isRecorded && items.allSatisfy(\.isRead)
+        let isCombined: [Bool] = zip(items, names).map { item, names in
+            combines && names.contains { owners[$0] != owners[names[0]] }
+                && CombinedReads.accepts(item)
+        }
+        findShippedKeys(items, zip(names, isCombined).map { $1 ? [] : $0 })
+        for (index, item) in items.enumerated() {
+            guard isCombined[index] else {
+                try add(item, names[index])
+                continue
+            }
+            combinedReads.add(
+                item, as: index, keys: names[index].map { ($0.name, owners[$0] ?? 0) })
+            layout.items.append(ReplyLayout.Item(pieces: []))
+        }
+        if hints.hasRemoteCalls, !shipped.isEmpty { round = CallRound() }
         for index in parts.indices.dropFirst() {
             let whole: [UInt8] = parts[index].keys.filter(\.isWhole).map(\.database)
             parts[index].exports = parts[index].keys.filter {
@@ -104,15 +131,24 @@ package struct TransactionPlan {
 
     // MARK: Steps
 
+    /// Makes the further steps those of the round that the home has asked for.
+    package mutating func begin(_ next: CallRound) {
+        round = next
+        hints.wholeKeys += next.questions.filter { $0.needsValue || next.number >= CallRound.limit }
+            .map(\.key)
+    }
+
     package func prepare(_ index: Int, _ id: TransactionID, waits: Bool) -> TransactionStep {
         let part: Part = parts[index]
+        var round: CallRound? = round
+        round?.questions.removeAll { owners[$0.key] != index }
         return .prepare(
             TransactionStep.Prepare(
                 id: id, waits: waits,
                 part: index == 0 ? TransactionStep.Part(keys: part.keys) : part.logged,
                 homeSlot: parts[0].slot, exports: part.exports,
                 wholeKeys: needsAllValues ? part.exports : hints.wholeKeys,
-                optionalBytes: optionalBytes))
+                optionalBytes: optionalBytes, round: round))
     }
 
     /// - Parameter participants: In the order of the parts.
@@ -127,7 +163,8 @@ package struct TransactionPlan {
             TransactionStep.Decide(
                 id: id, waits: waits, part: parts[0].logged, participants: participants,
                 layout: needsLayout ? layout : ReplyLayout(isBlock: false), identity: identity,
-                digest: digest(for: identity), refusal: nil))
+                digest: digest(for: identity), refusal: nil,
+                round: round.map { CallRound(number: $0.number, time: $0.time) }))
     }
 
     /// Asks the home whether an earlier attempt has succeeded, and so caused a participant's refusal.
@@ -149,12 +186,15 @@ package struct TransactionPlan {
 
     private var isSingleCommand: Bool { !hasScripts && !command.isTransaction }
 
-    private var needsAllValues: Bool { isSingleCommand && !StandIn.suffices(for: command) }
+    private var needsAllValues: Bool {
+        isSingleCommand && !StandIn.suffices(for: command)
+            || round?.number ?? 0 >= 2 * CallRound.limit
+    }
 
     /// Attempts find out which values are needed. After a few, it is cheaper to send all.
     private var optionalBytes: UInt32 {
         guard !isSingleCommand else { return 0 }
-        return hints.wholeKeys.count < 8
+        return hints.wholeKeys.count < 8 || round != nil
             ? UInt32(TransactionLimits.shippedBytes / 4 / parts.count) : .max
     }
 
@@ -312,6 +352,22 @@ package struct TransactionPlan {
                 to: location(of: DatabaseKey(choice.keys[index], in: choice.database)))
         }
         layout.items.append(ReplyLayout.Item(pieces: added))
+    }
+
+    private mutating func add(_ bulk: BulkCommand, by map: SlotOwners) throws(KVError) {
+        // The overheads cover the layout, the conditions and the heads of the pieces.
+        let byteCount: Int = bulk.items.reduce(command.byteCount + 16 * bulk.watches.count) {
+            $0 + 16 * $1.pieces.count + 2 * $1.order.count
+        }
+        guard byteCount <= TransactionLimits.replayedBytes else { throw .replaysTooMuch }
+        parts = bulk.parts.map { part in
+            Part(
+                group: part.group,
+                keys: [part.firstKey, DatabaseKey(allOf: 0, slots: map.slots(of: part.group))],
+                makesDataGrow: part.pieces.contains(where: \.id.makesDataGrow),
+                expands: part.pieces.contains(where: \.id.expands), pieces: part.pieces)
+        }
+        for (part, condition) in bulk.watches { parts[part].conditions.append(condition) }
     }
 
     private mutating func add(_ piece: KVCommand, to index: Int) throws(KVError) -> UInt16 {

@@ -49,6 +49,8 @@ package enum TransactionStep: Sendable {
         /// How many bytes of the other values are sent, if they are small. The rest get a ``StandIn``. With the maximum, only
         /// large lists and streams do.
         let optionalBytes: UInt32
+        /// Set from machine version 16 on. A ``KeyOutline`` then takes the place of each ``StandIn``.
+        var round: CallRound?
     }
 
     package struct Decide: Sendable {
@@ -62,6 +64,8 @@ package enum TransactionStep: Sendable {
         let digest: UInt64
         /// Set if a participant has refused. It is the reply, unless there is a retry record.
         let refusal: KVReply?
+        /// As in the `prepare` steps, without the questions.
+        var round: CallRound?
     }
 
     /// A group that has prepared.
@@ -70,7 +74,7 @@ package enum TransactionStep: Sendable {
         let slot: UInt16
         /// The log index of its `prepare`.
         let preparedAt: UInt64
-        let images: [KeyImage]
+        var images: [KeyImage]
     }
 
     package struct Commit: Sendable {
@@ -83,6 +87,8 @@ package enum TransactionStep: Sendable {
         var replays: KVCommand = KVCommand(atomically: [])
         /// True if the coordinator may ask for the reply later.
         package var isRecovery: Bool = false
+        /// True if the replays come from a ``CallRound``. They then run before the results are installed.
+        var hasRounds: Bool = false
     }
 
     package static var number: UInt16 { 650 }
@@ -142,6 +148,8 @@ package enum StepOutcome {
     case needsKey(DatabaseKey)
     /// The next attempt has to send a value in place of its stand-in.
     case needsValue(DatabaseKey)
+    /// The id has ended, and ``TransactionID/next`` has locked the keys of the home.
+    case needsRound(CallRound)
 }
 
 /// Encloses a transaction's changes in each of its groups, so that a watcher can get all of them together.

@@ -13,6 +13,11 @@ extension ByteWriter {
         for key in keys { key.write(to: &self) }
     }
 
+    /// Writes one byte, which is that of a `Bool` if the second flag is false.
+    mutating func write(flags first: Bool, _ second: Bool) {
+        write(UInt8((first ? 1 : 0) | (second ? 2 : 0)))
+    }
+
     mutating func write(command: KVCommand) { write(counted: command.encoded) }
 }
 
@@ -34,6 +39,12 @@ extension ByteReader {
         }
         guard isValid else { throw DecodingFailure("the commands of a client", at: position) }
         return command
+    }
+
+    mutating func flags() throws(DecodingFailure) -> (first: Bool, second: Bool) {
+        let byte: UInt8 = try read()
+        guard byte < 4 else { throw DecodingFailure("two flags", at: position) }
+        return (byte & 1 != 0, byte & 2 != 0)
     }
 
     mutating func key() throws(DecodingFailure) -> DatabaseKey { try DatabaseKey(from: &self) }

@@ -8,39 +8,27 @@ import SwiftRaftSlots
 /// No key changes until the commands have ended, so the transaction can still be refused. A copy of a large collection shares
 /// its nodes. The workspace exists during one log command, and is not part of the state.
 final class Workspace {
-    private final class Copy {
-        let key: DatabaseKey
-        /// The index of its participant; nil for a key of the home.
-        let participant: Int?
-        /// Its state digest before the commands; nil if it did not exist.
-        var digest: UInt64?
-        var standIn: StandIn?
-        var isTrimmed: Bool = false
-        var replays: [KVCommand] = []
-        var events: [KeyResult.Event] = []
-
-        init(_ key: DatabaseKey, of participant: Int?) {
-            (self.key, self.participant) = (key, participant)
-        }
-    }
-
     /// Why the commands have to stop, and their results be discarded.
     private(set) var failure: StepOutcome?
     private let state: ShardState
     /// The records of changes of the keyspaces in use.
     private var news: [(database: UInt8, record: News)] = []
     /// The databases of which all keys are here, with the slots that each group has of them.
-    private var wholes: [(copy: Copy, slots: [SlotRange])] = []
+    private var wholes: [(copy: WorkspaceKey, slots: [SlotRange])] = []
     /// Those that have been flushed or swapped. Only looked up.
     private var replaced: Set<UInt8> = []
     private let semantics: Semantics
+    /// The time of the log entry. The commands may run at an earlier one.
+    private let time: ClusterTime
+    /// nil for a transaction without a ``CallRound``.
+    private let recorder: CallRecorder?
     /// Only looked up.
-    private var copies: [DatabaseKey: Copy] = [:]
-    private var order: [Copy] = []
+    private var copies: [DatabaseKey: WorkspaceKey] = [:]
+    private var order: [WorkspaceKey] = []
     /// The `SPUBLISH` commands that participants run when they commit.
     private var messages: [(participant: Int, command: KVCommand)] = []
     /// The running command, if it uses stand-ins.
-    private var running: (command: KVCommand, uses: [(copy: Copy, use: StandIn.Use)])?
+    private var running: (command: KVCommand, uses: [(copy: WorkspaceKey, use: StandIn.Use)])?
     private var copiedBytes: Int = 0
     private var resultBytes: Int = 0
     private var swappedCount: Int = 0
@@ -49,23 +37,34 @@ final class Workspace {
     /// Once the changes that later ones have overwritten take so many bytes, watchers get only a key's last change.
     private static var maximumOverwrittenBytes: Int { 1 << 20 }
 
-    init(_ state: ShardState, in store: inout KVStore) {
-        self.state = state
+    init(_ state: ShardState, hasRounds: Bool, in store: inout KVStore) {
+        (self.state, time, recorder) = (state, store.clock.time, hasRounds ? CallRecorder() : nil)
         semantics = store.semantics
 
     }
 
     var keyCount: Int { order.count }
 
+    /// Asks for another round if a reply was guessed. Any other failure may then come from a wrong guess.
+    func endRound(_ number: UInt8, at time: Int64) {
+        guard recorder?.remote.hasGuessed == true else { return }
+        failure = .needsRound(
+            CallRound(
+                number: number &+ 1, time: time, questions: order.compactMap { $0.remote?.question }
+            ))
+    }
+
     // MARK: Loading
 
     func load(_ image: KeyImage, of participant: Int, into store: inout KVStore) {
-        let copy: Copy = add(image.key, of: participant, in: &store)
+        let copy: WorkspaceKey = add(image.key, of: participant, in: &store)
         guard !image.key.isWhole else { return }
         guard KeyImage.restore(image.bytes, as: image.key, in: &store) else {
             return failure = .ended(.error(.syntax))
         }
-        image.standIn?.creation(as: image.key.name)?.withCall(at: store.now) { call in
+        copy.remote = image.outline.map { RemoteKey(image.key, $0) }
+        if recorder != nil, copy.remote == nil { copy.journal = [] }
+        image.standInCreation?.withCall(at: store.now) { call in
             var call: CommandCall = call.moved(to: Databases.workspace + image.key.database)
             _ = store.execute(&call)
             collectEvents()
@@ -74,13 +73,14 @@ final class Workspace {
         Self.change(image.key, in: &store) { key, keyspace in
             guard let position = keyspace.withStorage({ $0[key.hash].find(key) }) else { return }
             let old: Entry = position.entry
-            let deadline: Int64? = old.hasDeadline ? old.deadline : image.standIn?.deadline
+            let deadline: Int64? =
+                old.hasDeadline ? old.deadline : image.standIn?.deadline ?? image.outline?.deadline
             // With an earlier revision, every write changes the digest.
             keyspace.restoreDeadline(of: key, to: deadline, revision: keyspace.revision &- 1)
             copy.digest = keyspace.storedEntry(key)?.stateDigest(key.hash)
             // A key that has expired since its `prepare` is deleted, whatever the clock of its group says.
             guard keyspace.find(key) == nil else { return }
-            copy.standIn = nil
+            (copy.standIn, copy.remote, copy.journal) = (nil, nil, nil)
             if image.isWatched { failure = .ended(.unmet) }
         }
     }
@@ -103,7 +103,9 @@ final class Workspace {
     }
 
     @discardableResult
-    private func add(_ key: DatabaseKey, of participant: Int?, in store: inout KVStore) -> Copy {
+    private func add(_ key: DatabaseKey, of participant: Int?, in store: inout KVStore)
+        -> WorkspaceKey
+    {
         if !news.contains(where: { $0.database == key.database }) {
             news.append(
                 (
@@ -111,7 +113,7 @@ final class Workspace {
                     store.databases.change(Databases.workspace + key.database) { $0.news }
                 ))
         }
-        let copy: Copy = Copy(key, of: participant)
+        let copy: WorkspaceKey = WorkspaceKey(key, of: participant)
         copies[key] = copy
         order.append(copy)
         if key.isWhole { wholes.append((copy, key.ranges)) }
@@ -131,7 +133,9 @@ final class Workspace {
         guard state.slots.serves(slot), !state.transactions.locks.contains(name) else {
             return failure = .needsKey(name)
         }
-        let copy: Copy = add(name, of: nil, in: &store)
+        let copy: WorkspaceKey = add(name, of: nil, in: &store)
+        let earlier: ClusterTime = exchange(&store.clock.time, with: time)
+        defer { store.clock.time = earlier }
         guard
             let original = name.name.withView({ key in
                 store.databases.change(name.database) { $0.find(Key(key))?.entry }
@@ -166,21 +170,27 @@ final class Workspace {
 
     /// Makes a command run on the copies. Call it before each of its slices.
     /// - Returns: False if there is a ``failure``.
-    func admit(_ call: inout CommandCall, isStarting: Bool, in store: inout KVStore) -> Bool {
+    func admit(
+        _ call: inout CommandCall, isStarting: Bool, ignoresReply: Bool = false,
+        in store: inout KVStore
+    ) -> Bool {
         guard !call.command.isScript else { return failure == nil }
-        if isStarting { prepare(call, in: &store) }
+        if isStarting, recorder?.isRunning != true {
+            prepare(call, ignoresReply: ignoresReply, in: &store)
+        }
         call = call.moved(to: Databases.workspace + call.command.database)
         return failure == nil
     }
 
-    private func prepare(_ call: CommandCall, in store: inout KVStore) {
+    private func prepare(_ call: CommandCall, ignoresReply: Bool, in store: inout KVStore) {
         collectEvents()
         let arguments: [ByteView] = call.allArguments
-        var uses: [(copy: Copy, use: StandIn.Use)] = []
+        var uses: [(copy: WorkspaceKey, use: StandIn.Use)] = []
         if case .swap = call.command.spec.routing {
             prepareSwap(of: call.command.namedDatabases(in: arguments), in: &store)
         }
-        for (index, name) in call.command.keys(in: arguments) where failure == nil {
+        let keys: [(index: Int, key: DatabaseKey)] = call.command.keys(in: arguments)
+        for (index, name) in keys where failure == nil {
             guard let copy = copies[name] else {
                 loadOwn(name, from: &store)
                 continue
@@ -192,6 +202,15 @@ final class Workspace {
             uses.append((copy, use))
         }
         running = uses.isEmpty ? nil : (KVCommand(call), uses)
+        guard let recorder, failure == nil else { return }
+        let used: [(index: Int, copy: WorkspaceKey)] = keys.map {
+            ($0.index, copies[$0.key] ?? WorkspaceKey($0.key, of: nil))
+        }
+        recorder.begin(call, used, ignoresReply: ignoresReply, in: &store)
+        // The group of a remote key reports the changes up to its replacement.
+        collectEvents()
+        for (_, copy) in used where !copy.hasValue { copy.events = [] }
+        if recorder.remote.isFull { fail(with: .replaysTooMuch) }
     }
 
     /// Gives each key a copy in the other database, which decides its group after the swap.
@@ -211,6 +230,7 @@ final class Workspace {
     /// Records what the admitted command has done to stand-ins.
     /// - Returns: The reply that it would have had with the real values.
     func finish(with reply: KVReply) -> KVReply {
+        if let recorder { return recorder.finish(with: reply) }
         guard let (command, uses) = running.take() else { return reply }
         if case .error = reply { return reply }
         for (copy, use) in uses {
@@ -257,7 +277,7 @@ final class Workspace {
     /// Discards the results of the commands, and ends the transaction with an error.
     func fail(with error: KVError) { failure = failure ?? .ended(.error(error)) }
 
-    private func replay(_ command: KVCommand, on copy: Copy) {
+    private func replay(_ command: KVCommand, on copy: WorkspaceKey) {
         copy.replays.append(command.withCall(at: 0) { KVCommand($0.moved(to: copy.key.database)) })
         ship(command.byteCount)
     }
@@ -275,7 +295,10 @@ final class Workspace {
         while let changes = news.takeChanges() {
             Change.visit(changes.bytes) { change in
                 if change.kind == .replaced { replaced.insert(database) }
-                guard change.kind.isOfKey, let copy = copies[DatabaseKey(change.key, in: database)]
+                let keepsUnchanged: Bool =
+                    recorder != nil && overwrittenBytes < Self.maximumOverwrittenBytes / 2
+                guard change.kind.isOfKey || change.kind == .unchanged && keepsUnchanged,
+                    let copy = copies[DatabaseKey(change.key, in: database)]
                 else { return }
                 overwrittenBytes += copy.events.last?.byteCount ?? 0
                 if overwrittenBytes > Self.maximumOverwrittenBytes { _ = copy.events.popLast() }
@@ -297,9 +320,17 @@ final class Workspace {
         for (participant, command) in messages { replays[participant].append(command) }
         for copy in order where failure == nil {
             guard let participant = copy.participant else { continue }
-            replays[participant] += copy.replays
-            guard copy.standIn == nil, hasChanged(copy, in: store) else { continue }
+            replays[participant] += copy.remote?.writes ?? copy.replays
+            guard copy.hasValue, hasChanged(copy, in: store) else { continue }
             let entry: Entry? = entry(of: copy, in: store)
+            if wholes.isEmpty,
+                let journal = copy.journal(
+                    inPlaceOf: entry?.contentBytes ?? 0,
+                    freeBytes: TransactionLimits.shippedBytes / 2 - resultBytes)
+            {
+                replays[participant] += journal
+                continue
+            }
             ship(copy.key.name.count + (entry?.contentBytes ?? 0))
             guard failure == nil else { return }
             commits[participant].results.append(
@@ -308,11 +339,14 @@ final class Workspace {
         for index in commits.indices {
             commits[index].replays = KVCommand(atomically: replays[index])
         }
+        if commits.reduce(0, { $0 + $1.replays.byteCount }) > TransactionLimits.replayedBytes {
+            fail(with: .replaysTooMuch)
+        }
     }
 
     /// Removes one copy. If it is a changed key of the home and there is no failure, it replaces the original.
     func release(_ index: Int, in store: inout KVStore) {
-        let copy: Copy = order[index]
+        let copy: WorkspaceKey = order[index]
         if failure == nil, copy.participant == nil, hasChanged(copy, in: store) {
             return KeyResult(key: copy.key, events: copy.events).install(in: &store)
         }
@@ -323,13 +357,13 @@ final class Workspace {
         }
     }
 
-    private func hasChanged(_ copy: Copy, in store: borrowing KVStore) -> Bool {
+    private func hasChanged(_ copy: WorkspaceKey, in store: borrowing KVStore) -> Bool {
         guard !copy.key.isWhole else { return replaced.contains(copy.key.database) }
         return !copy.events.isEmpty
             || entry(of: copy, in: store).map { $0.stateDigest(KeyHash($0.key)) } != copy.digest
     }
 
-    private func entry(of copy: Copy, in store: borrowing KVStore) -> Entry? {
+    private func entry(of copy: WorkspaceKey, in store: borrowing KVStore) -> Entry? {
         guard !copy.key.isWhole else { return nil }
         return copy.key.name.withView { name in
             store.databases.read(Databases.workspace + copy.key.database) {

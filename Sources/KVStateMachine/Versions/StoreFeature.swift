@@ -69,6 +69,8 @@ package enum StoreFeature: Sendable {
     case scriptRollback
     /// The limits of scripts are settings, and commands are charged by their measured cost.
     case scriptSettings
+    /// Large values stay in their groups during reads and transactions across groups.
+    case remoteCalls
     /// Scan cursors stay below 2^53.
     case shortCursors
     /// Nodes report their memory to each other. An entry can have its own limit on data, and staged keys count against none.
@@ -113,7 +115,9 @@ package enum StoreFeature: Sendable {
             15
         case .forwardedShardMessages,
             .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
-            .release4Commands, .release4Replies, .nodeMemory, .transactionBatches, .shardedDatabases:
+            .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
+            .shardedDatabases,
+            .remoteCalls:
             16
         }
     }

@@ -10,6 +10,10 @@ import Testing
 final class TransactionBench {
     var now: Int64 = 2_000_000
     var owners = SlotOwners(1)
+    /// False to coordinate as before machine version 16.
+    var hasRemoteCalls = true
+    /// The number of `decide` steps so far.
+    var decisionCount = 0
     private var groups: [GroupBench] = []
     private var lastID: UInt64 = 0
 
@@ -58,10 +62,12 @@ final class TransactionBench {
         _ command: KVCommand, as identity: RetryIdentity = .none,
         _ hints: TransactionPlan.Hints = .init()
     ) throws -> Attempt {
-        lastID += 1
+        lastID += 100
+        var hints = hints
+        (hints.hasRemoteCalls, hints.isRecorded) = (hasRemoteCalls, identity.isSome)
         return Attempt(
             bench: self, plan: try TransactionPlan(command, owners, hints), owners: owners,
-            id: TransactionID(time: lastID, nonce: 0), identity: identity)
+            id: TransactionID(time: lastID, nonce: hasRemoteCalls ? lastID : 0), identity: identity)
     }
 
     /// Takes all steps of a command, and repeats attempts that need more.
@@ -71,7 +77,10 @@ final class TransactionBench {
         if let choice = KeyChoice(command), !choice.isRead { hints.survey = try survey(choice) }
         for _ in 0..<20 {
             var attempt = try attempt(command, as: identity, hints)
-            let reply = try attempt.prepare() ?? attempt.decide()
+            var reply = try attempt.prepare() ?? attempt.combineReads() ?? attempt.decide()
+            while attempt.beginRound(after: reply) {
+                reply = try attempt.prepare() ?? attempt.decide()
+            }
             if case .decided = StepOutcome(reply) { return try attempt.complete() }
             for index in attempt.plan.parts.indices { try attempt.abort(index) }
             switch StepOutcome(reply) {
@@ -93,9 +102,9 @@ final class TransactionBench {
 
     struct Attempt {
         let bench: TransactionBench
-        let plan: TransactionPlan
+        var plan: TransactionPlan
         let owners: SlotOwners
-        let id: TransactionID
+        var id: TransactionID
         let identity: RetryIdentity
         var participants: [TransactionStep.Participant] = []
         var commits: [TransactionStep.Commit] = []
@@ -121,6 +130,7 @@ final class TransactionBench {
 
         @discardableResult
         mutating func decide() throws -> KVReply {
+            bench.decisionCount += 1
             let reply = try send(plan.decide(id, waits: false, participants, as: identity), to: 0)
             if case .decided(let found, let own) = StepOutcome(reply) {
                 (commits, ownReply) = (found, own)
@@ -138,6 +148,35 @@ final class TransactionBench {
                 }
                 return reply
             }
+        }
+
+        /// - Returns: False unless the home has asked for another round.
+        mutating func beginRound(after reply: KVReply) -> Bool {
+            guard case .needsRound(let round) = StepOutcome(reply) else { return false }
+            plan.begin(round)
+            (id, participants) = (id.next, [])
+            return true
+        }
+
+        /// - Returns: The refusal, if there is one.
+        mutating func combineReads() throws -> KVReply? {
+            var reads = plan.combinedReads
+            if !reads.isEmpty { try send(plan.prepare(0, id, waits: false), to: 0) }
+            while !reads.isEmpty {
+                switch reads.take(
+                    reads.requests.map {
+                        bench[plan.parts[$0.part].group].leader.store.answer($0.command)
+                    })
+                {
+                case .needsRequests: continue
+                case .outdated: return .redirect
+                case .refused(let error): return .error(error)
+                case .done(let replies):
+                    plan.layout.combined = replies
+                    return nil
+                }
+            }
+            return nil
         }
 
         /// Commits and finishes.

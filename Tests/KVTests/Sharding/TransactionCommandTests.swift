@@ -44,6 +44,7 @@ import Testing
             StoreBench(), ["string", "list", "set", "hash", "sorted-set", "stream", "json"]
         )
         var fuzzer = CommandFuzzer(seed: seed)
+        bench.hasRemoteCalls = seed % 4 != 0
         let large = [UInt8](repeating: 120, count: 40_000)
         let furnishing =
             CommandFuzzer.furnishing.dropLast()
@@ -161,6 +162,16 @@ import Testing
         #expect(
             changes.map(\.kind) == [.transactionBegan, .set, .set, .deleted, .transactionEnded])
         #expect(changes.compactMap(\.value) == ["1".bytes, "2".bytes])
+    }
+
+    @Test func `a write that leaves the same value has its notification`() throws {
+        let bench = try TransactionBench(.none)
+        let news = bench["b"].leader.store.news
+        (news.isWatched, news.hasEventListeners) = (true, { true })
+        try bench.run(.script("redis.call('SET', 'b', 1) redis.call('SET', 'b', 1)", keys: "a b"))
+        var kinds: [Change.Kind] = []
+        Change.visit(news.takeChanges()?.bytes ?? []) { kinds.append($0.kind) }
+        #expect(kinds == [.transactionBegan, .set, .unchanged, .transactionEnded])
     }
 
     @Test func `a prepare needs the values that its commit will use`() throws {

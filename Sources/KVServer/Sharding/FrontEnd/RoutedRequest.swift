@@ -79,6 +79,9 @@ final class RoutedRequest {
 
     /// Without slots, a request becomes an operation, which locks all groups or reports why it is refused.
     func findSlots() {
+        if bytes.count > BulkCommand.minimumBytes, let all = command.flatMap(BulkCommand.slots) {
+            return slots = all
+        }
         let keys: CommandKeys = keys
         // A transaction has no keys left if all of its commands were invalid. Any group can answer it.
         if keys.refusal == nil, !keys.usesAllKeys { slots = keys.names.isEmpty ? [0] : keys.slots }

@@ -200,6 +200,7 @@ final class LockQueue {
 
     private func classify(_ step: TransactionStep) -> (Kind, CommandKeys)? {
         switch step {
+        case .prepare(let step) where step.predecessor != nil: nil
         case .prepare(let step):
             (.step(takesLocks: true, waits: step.waits), CommandKeys(names: step.part.keys))
         case .decide(let step) where table?.locks[step.id] == nil:

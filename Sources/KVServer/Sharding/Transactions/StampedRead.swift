@@ -28,18 +28,29 @@ struct StampedRead {
             + parts.map { ($0, $0.commands) }
         operation.gather(reads, send) { answers in
             if let failure = failure(among: answers) { return completion(failure) }
-            let reply: KVReply = plan.layout.merge(answers[parts.count...].compactMap(\.value))
-            guard consistency == .linearizable, needsValidation(reply) else {
-                return completion(.value(reply))
-            }
-            let isTracked: Bool = track()
-            operation.gather(reads[..<parts.count], send) { stamps in
-                if let failure = failure(among: stamps) { return completion(failure) }
-                guard zip(stamps, answers).allSatisfy({ $0.value == $1.value }) else {
-                    return completion(.conflict)
+            let combiner: ReadCombiner = ReadCombiner(
+                plan: plan, owners: owners, operation: operation, consistency: consistency
+            ) { index, answer in
+                if case .locked = answer {
+                    completion(.conflict)
+                } else {
+                    completion(.failed(parts[index].group, answer))
                 }
-                if isTracked { operation.requests.first?.tracked = nil }
-                completion(.value(reply))
+            }
+            combiner.start { layout in
+                let reply: KVReply = layout.merge(answers[parts.count...].compactMap(\.value))
+                guard consistency == .linearizable, needsValidation(reply) else {
+                    return completion(.value(reply))
+                }
+                let isTracked: Bool = track()
+                operation.gather(reads[..<parts.count], send) { stamps in
+                    if let failure = failure(among: stamps) { return completion(failure) }
+                    guard zip(stamps, answers).allSatisfy({ $0.value == $1.value }) else {
+                        return completion(.conflict)
+                    }
+                    if isTracked { operation.requests.first?.tracked = nil }
+                    completion(.value(reply))
+                }
             }
         }
     }

@@ -14,9 +14,11 @@ final class TransactionAttempt {
     }
 
     private let operation: GroupOperation
-    private let plan: TransactionPlan
+    private var plan: TransactionPlan
     private let owners: SlotOwners
-    private let id: TransactionID
+    private var id: TransactionID
+    /// The id of the previous round, until the participants have replaced its locks.
+    private var previousID: TransactionID?
     private let identity: RetryIdentity
     private let completion: (Result) -> Void
     /// By the index of their parts.
@@ -38,6 +40,9 @@ final class TransactionAttempt {
     func start(inOrder: Bool) {
         operation.onDisconnect = { [self] in abort() }
         var order: [Int] = plan.parts.indices.sorted { plan.parts[$0].group < plan.parts[$1].group }
+        guard plan.combinedReads.isEmpty else {
+            return prepare(order.map { [$0] }[...], waits: true)
+        }
         let isHomeLast: Bool = order.last == 0
         if isHomeLast { order.removeLast() }
         if inOrder || isHomeLast && order.count <= 1 {
@@ -56,6 +61,10 @@ final class TransactionAttempt {
 
     private func prepare(_ rounds: ArraySlice<[Int]>, waits: Bool) {
         guard let round = rounds.first else {
+            previousID = nil
+            guard plan.combinedReads.isEmpty || !plan.layout.combined.isEmpty else {
+                return combineReads()
+            }
             do throws(KVError) {
                 return decide(
                     try plan.decide(
@@ -83,6 +92,23 @@ final class TransactionAttempt {
         }
     }
 
+    /// Reads while all keys are locked. The decision then shows that no lock was released meanwhile.
+    private func combineReads() {
+        ReadCombiner(plan: plan, owners: owners, operation: operation, onFailure: fail).start {
+            [self] layout in
+            plan.layout = layout
+            prepare([], waits: true)
+        }
+    }
+
+    /// The home has locked its keys for the next round.
+    private func begin(_ round: CallRound) {
+        plan.begin(round)
+        (previousID, id, prepared) = (id, id.next, [0])
+        operation.onDisconnect = { [self] in abort() }
+        prepare([Array(plan.parts.indices.dropFirst())], waits: false)
+    }
+
     /// The step is sent once. A link and a member each deliver it at most once, so a refusal is final.
     private func decide(_ step: TransactionStep, isEmpty: Bool = false) {
         operation.onDisconnect = { [self] in abandon() }
@@ -106,6 +132,7 @@ final class TransactionAttempt {
             case .ended(.error) where !identity.isSome && plan.layout.isBlock:
                 // A `MULTI` block that ends with an error has changed nothing.
                 fail(0, answer)
+            case .needsRound(let round): begin(round)
             case .ended(let reply):
                 abort()
                 completion(.done(.output(reply)))
@@ -123,6 +150,11 @@ final class TransactionAttempt {
 
     private func abort() {
         operation.onDisconnect = nil
+        if let previous = previousID.take() {
+            for part in plan.parts.dropFirst() {
+                post(.abort(previous, slot: part.slot), to: part.group)
+            }
+        }
         for index in exchange(&prepared, with: []) {
             post(.abort(id, slot: plan.parts[index].slot), to: plan.parts[index].group)
         }

@@ -59,6 +59,7 @@ final class TransactionCoordinator {
             if hints.survey == nil, let choice = KeyChoice(command), !choice.isRead {
                 return survey(choice, try TransactionPlan(try choice.survey(), owners), by: owners)
             }
+            (hints.hasRemoteCalls, hints.isRecorded) = (table.supportsDatabases, identity.isSome)
             let plan: TransactionPlan = try TransactionPlan(command, owners, hints)
             if plan.isPlainRead, !identity.isSome, readConflicts < Self.optimisticReads {
                 return read(
@@ -179,7 +180,8 @@ final class TransactionCoordinator {
         case .conditionFailed: hints.survey = nil
         case .needsKey(let key): hints.undeclaredKeys.append(key)
         case .needsValue(let key): hints.wholeKeys.append(key)
-        case nil, .prepared, .decided, .committed, .ended, .aborted, .alreadyDecided: break
+        case nil, .prepared, .decided, .committed, .ended, .aborted, .alreadyDecided, .needsRound:
+            break
         }
     }
 

@@ -101,6 +101,7 @@ extension Keyspace {
             call.isLogged
             ? clock.index.rawValue ^ shards[key.hash].digest ^ UInt64(call.turn) << 32
             : lookups.hits &+ lookups.misses &<< 32
+        if let run = clock.repeatable { seed = run.seed(for: call, key) }
         if !call.isLogged, let fixed = allocator.cache?.probe.seed { seed = fixed }
         return SplitMix64(
             seed: ValueDigest.folded(

@@ -185,7 +185,8 @@ extension SortedSetOperationCommands {
     ) throws(KVError) -> Combination {
         var inputs: [Combination.Input] = []
         for (key, weight) in zip(keys, weights) {
-            let isSet = keyspace.peek(key)?.type == .set
+            let isSet =
+                (keyspace.peek(key) ?? keyspace.lookups.guests?.entry(of: key))?.type == .set
             let elements = try keyspace.elements(of: key, isSet ? .set : .sortedSet)
             inputs.append(
                 Combination.Input(

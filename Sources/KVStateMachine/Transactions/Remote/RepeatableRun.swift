@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+
+/// Gives a block of commands the same time and the same random numbers, in whichever log entry it runs.
+final class RepeatableRun {
+    let time: Int64
+    private let seed: UInt64
+    private var commandCount: UInt64 = 0
+    /// The number of `SPOP` commands so far for each key. Only looked up.
+    private var popCounts: [DatabaseKey: UInt64] = [:]
+
+    init(of id: TransactionID, at time: Int64) { (seed, self.time) = (id.nonce, time) }
+
+    /// Calls `body`, which runs a slice of the commands.
+    func slice<Result>(on store: inout KVStore, _ body: (inout KVStore) -> Result) -> Result {
+        let now: ClusterTime = exchange(&store.clock.time, with: ClusterTime(milliseconds: time))
+        store.clock.repeatable = self
+        defer { (store.clock.time, store.clock.repeatable) = (now, nil) }
+        return body(&store)
+    }
+
+    func didRun(_ call: CommandCall, reply: KVReply) {
+        commandCount += 1
+        guard call.command.name == "spop", !reply.isError, let key = call.allArguments.first else {
+            return
+        }
+        popCounts[DatabaseKey(key.bytes, in: call.command.database), default: 0] += 1
+    }
+
+    /// The seed of the running command.
+    var commandSeed: UInt64 { mixed(commandCount) }
+
+    /// A `commit` repeats only the writes of a trial, so their seeds do not depend on other commands.
+    func seed(for call: CommandCall, _ key: Key) -> UInt64 {
+        guard call.turn == 0, call.command.kind == .write else {
+            return commandSeed ^ UInt64(call.turn) << 32
+        }
+        return mixed(
+            ~popCounts[DatabaseKey(key.bytes.bytes, in: call.command.database), default: 0])
+    }
+
+    private func mixed(_ count: UInt64) -> UInt64 {
+        ValueDigest.folded(seed ^ 0x9E37_79B9_7F4A_7C15, count ^ 0xC2B2_AE3D_27D4_EB4F)
+    }
+}
