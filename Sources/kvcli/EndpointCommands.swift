@@ -19,9 +19,21 @@ enum EndpointCommand: String, CaseIterable {
     func render(_ reports: [EndpointReport], _ format: Arguments.Format) -> String {
         switch format {
         case .json: JSON.array(reports.map(json)).outputLine
-        case .simple: Table(header: header, rows: reports.map(row)).text(isBoxed: false)
-        case .table: Table(header: header, rows: reports.map(row)).text(isBoxed: true)
+        case .simple, .table: table(reports).text(isBoxed: format == .table)
         }
+    }
+
+    private func table(_ reports: [EndpointReport]) -> Table {
+        guard reports.contains(where: { !$0.groupHashes.isEmpty }) else {
+            return Table(header: header, rows: reports.map(row))
+        }
+        let rows: [[String]] = reports.flatMap { report -> [[String]] in
+            [row(report) + ["0"]]
+                + report.groupHashes.map {
+                    [report.endpoint, "\($0.appliedIndex)", $0.text, "\($0.group)"]
+                }
+        }
+        return Table(header: header + ["GROUP"], rows: rows)
     }
 
     /// What is wrong and not in the output yet, one line each.
@@ -72,18 +84,20 @@ enum EndpointCommand: String, CaseIterable {
 
     /// Members that have another state at the same index: the worst that can be said of a cluster.
     private func disagreements(in reports: [EndpointReport]) -> [String] {
-        var first: [Int64: (endpoint: String, text: String)] = [:]
+        var first: [String: (endpoint: String, text: String)] = [:]
         var complaints: [String] = []
         for report in reports {
             guard let hash = report.hash else { continue }
-            guard let other = first[hash.appliedIndex] else {
-                first[hash.appliedIndex] = (report.endpoint, hash.text)
-                continue
+            for (group, index, text) in [(0, hash.appliedIndex, hash.text)] + report.groupHashes {
+                let position: String = "index \(index)" + (group == 0 ? "" : " of group \(group)")
+                let other: (endpoint: String, text: String) =
+                    first[position] ?? (report.endpoint, text)
+                first[position] = other
+                guard other.text != text else { continue }
+                complaints.append(
+                    "\(report.endpoint) and \(other.endpoint) have different states at \(position): one of them is corrupt"
+                )
             }
-            guard other.text != hash.text else { continue }
-            complaints.append(
-                "\(report.endpoint) and \(other.endpoint) have different states at index"
-                    + " \(hash.appliedIndex): one of them is corrupt")
         }
         return complaints
     }
@@ -117,7 +131,7 @@ enum EndpointCommand: String, CaseIterable {
 
     private func json(_ report: EndpointReport) -> JSON {
         func number(_ field: String) -> JSON { .integer(report.number(field)) }
-        let members: [(String, JSON)] =
+        var members: [(String, JSON)] =
             switch self {
             case .status:
                 [
@@ -144,6 +158,13 @@ enum EndpointCommand: String, CaseIterable {
                     ("hash", .string(report.hash?.text)),
                 ]
             }
+        let groups: [JSON] = report.groupHashes.map {
+            [
+                "group": .integer($0.group), "appliedIndex": .integer($0.appliedIndex),
+                "hash": .string($0.text),
+            ]
+        }
+        if !groups.isEmpty { members.append(("groups", .array(groups))) }
         return .object([("endpoint", .string(report.endpoint))] + members)
     }
 }

@@ -18,6 +18,8 @@ struct EndpointReport {
     /// The fields of `INFO raft`.
     var raft: [String: String] = [:]
     var hash: (appliedIndex: Int64, text: String)?
+    /// In a sharded cluster, the hashes of the node's replicas of data groups. `hash` is then the directory's.
+    var groupHashes: [(group: Int, appliedIndex: Int64, text: String)] = []
     var hashError: String?
 
     /// Whether it answers, knows a leader, and is not halted.
@@ -119,6 +121,7 @@ struct EndpointReport {
             if case .error(let message) = answers[1] { throw ClientError.server(message: message) }
             raft = answers[1].infoFields
             read(Array(answers.dropFirst(2)), to: command)
+            if command == .hash, hash != nil { try await askGroups(client) }
         } catch {
             failure = error
         }
@@ -140,6 +143,28 @@ struct EndpointReport {
             for await (index, report) in group { reports[index] = report }
             return reports
         }
+    }
+
+    private mutating func askGroups(_ client: KVClient) async throws(ClientError) {
+        guard raft["raft_sharded"] == "1" else { return }
+        for group in try await DiskCheck.dataGroups(of: client) {
+            let answers: [Value] = try await ask(
+                client, [["KV.GROUP", "SELECT", "\(group)"], ["KV.HASH"]])
+            if answers[0].errorText == nil, let (index, text) = Self.hash(in: answers[1]) {
+                groupHashes.append((group, index, text))
+            } else {
+                hashError =
+                    "group \(group): \(answers.compactMap(\.errorText).first ?? "unexpected reply")"
+            }
+        }
+    }
+
+    private static func hash(in reply: Value) -> (appliedIndex: Int64, text: String)? {
+        guard let pair = reply.elements, pair.count == 2,
+            let index = pair[0].integer ?? pair[0].text.flatMap({ Int64($0) }),
+            let text = pair[1].text
+        else { return nil }
+        return (index, text)
     }
 
     /// The answers to questions, error replies among them.
@@ -171,12 +196,8 @@ struct EndpointReport {
             let server = answers[1].infoFields
             version = server["kvd_version"] ?? server["redis_version"]
         case .hash:
-            if let pair = answers[0].elements, pair.count == 2,
-                let index = pair[0].integer ?? pair[0].text.flatMap({ Int64($0) }),
-                let text = pair[1].text
-            {
-                hash = (index, text)
-            } else {
+            hash = Self.hash(in: answers[0])
+            if hash == nil {
                 hashError = answers[0].text ?? "KV.HASH gave an unexpected reply"
             }
         }

@@ -103,6 +103,14 @@ import Testing
         return report
     }
 
+    @Test func `hashes are compared within each group`() {
+        var (first, second) = (report("a", hash: "x"), report("b", hash: "x"))
+        (first.groupHashes, second.groupHashes) = ([(1, 7, "y")], [(1, 7, "y"), (2, 7, "z")])
+        #expect(EndpointCommand.hash.exitCode(for: [first, second]) == .success)
+        first.groupHashes.append((2, 7, "other"))
+        #expect(EndpointCommand.hash.exitCode(for: [first, second]) == .failure)
+    }
+
     @Test func `the exit status tells health, no leader and nobody there apart`() {
         for command in [EndpointCommand.status, .health] {
             #expect(command.exitCode(for: [report("a"), report("b")]) == .success)

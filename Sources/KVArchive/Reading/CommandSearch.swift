@@ -56,8 +56,11 @@ struct LoggedCommand {
     private static func unwrap(_ command: KVCommand, depth: Int) -> [KVCommand] {
         let name: String = command.id.name
         guard depth > 0,
-            !["kv.order", "kv.directory", "kv.move", "kv.define", "kv.subscribers", "kv.clocklead"]
-                .contains(name)
+            ![
+                "kv.order", "kv.directory", "kv.move", "kv.define", "kv.endsession",
+                "kv.subscribers", "kv.clocklead",
+            ]
+            .contains(name)
         else {
             return []
         }

@@ -163,8 +163,10 @@ final class MemberState {
     /// The members with their addresses and health.
     /// - Parameter leader: The member to name as master; nil if there is no leader.
     func topology(ledBy leader: MemberID?) -> Topology {
-        Topology(
-            known: locate?() ?? [], leader: leader, status: status,
+        let places: [MemberPlace] = locate?() ?? []
+        return Topology(
+            known: view.routing == nil ? places : places.compactMap(\.atSentinelPort),
+            leader: leader, status: status,
             downAfter: options.process.downAfter)
     }
 
@@ -173,7 +175,7 @@ final class MemberState {
         let offset = appliedIndex.rawValue
         // A health check for the master must fail in this region.
         if isStandby { return .replica(offset: offset, master: nil, isConnected: false) }
-        if let table = view.routing {
+        if let table = view.routing, !client.isOnSentinelPort {
             return client.isClusterClient
                 ? ClusterTopology(table).role(offset: offset)
                 : .master(offset: offset, replicas: [])

@@ -124,6 +124,11 @@ final class RequestRunner {
             ticket.redirect()
             return .done
         }
+        if request.route.isRouted, details != nil || request.isTransactionStep,
+            let step = unsafe admission.sessions?.admit(request, details, bytes, ticket)
+        {
+            return step
+        }
         if request.route.isRouted, let step = unsafe locks.admit(request, details, bytes, ticket) {
             return step
         }

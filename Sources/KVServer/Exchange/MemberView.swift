@@ -22,6 +22,8 @@ struct MemberView {
     var clockLead: Int64 = 0
     /// True once the member is shutting down.
     var isRetiring = false
+    /// True while another region has taken over from this one.
+    var isSuperseded: Bool = false
     var machineVersion: MachineVersion
     var isLeader = false
     var observation = ObservationSettings()

@@ -170,6 +170,8 @@ struct AwaitedReply {
         case changeLoad
         /// A change of users, functions or scripts in a sharded cluster, which has to spread before the client is told.
         case publish(DefinitionScope)
+        /// The groups' part of a command. If it succeeds, the directory's part follows.
+        case define(DefinitionChange)
         /// A blocking command, with the approximate size of its keys in the back end.
         case blocking(byteCount: Int)
 
@@ -182,6 +184,7 @@ struct AwaitedReply {
             case .blocking(let byteCount): byteCount
             case .track(let settings): settings.byteCount
             case .watchKeys(let keys, _): keys.reduce(0) { $0 + $1.count }
+            case .define(let change): change.byteCount
             case .export, .publish: 0
             case .insertIntoTransaction, .select, .confirmSubscriptions, .watchChanges, .changeLoad:
                 0

@@ -24,6 +24,8 @@ struct ConnectionTransaction {
     var slot: UInt16?
     /// True if there are keys in other slots too.
     var spansSlots: Bool = false
+    /// In a sharded cluster, true if it changes functions, scripts or indexes, and so runs in the directory.
+    var changesDefinitions: Bool = false
     /// True while a command runs whose reply belongs into the reply to `EXEC`.
     var isCapturingReply = false
 

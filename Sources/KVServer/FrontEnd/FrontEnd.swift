@@ -70,10 +70,10 @@ package final class FrontEnd {
         connection.info.view.isOnSentinelPort = kind == .sentinel
         connection.login.endsWithPassword = kind == .http
         if let links {
-            connection.info.view.isClusterClient = kind == .client || kind == .sentinel
+            connection.info.view.isClusterClient = kind == .client
             connection.router = ConnectionRouter(
                 connection, links, forwards: !connection.info.view.isClusterClient,
-                keepsOrder: kind == .proxy)
+                keepsOrder: kind == .proxy || kind == .sentinel)
         }
         return connection.id
     }

@@ -48,6 +48,12 @@ struct ReplyRouter {
                 _ = connection.takeAwaited()
                 return connection.publish(output, to: scope, as: number)
             }
+            if connection.awaited?.number == number,
+                case .define(let change) = connection.awaited?.effect, reply.success != nil
+            {
+                _ = connection.takeAwaited()
+                return change.send(as: number, on: connection)
+            }
             meter.finish(number, on: connection)
             connection.scheduleFlush()
             if connection.awaited?.number == number, let awaited = connection.takeAwaited() {
@@ -174,7 +180,7 @@ struct ReplyRouter {
             let isRefused = if case .short = reply { false } else { true }
             connection.subscriptions.watchConfirmed(!isRefused)
         case .track(let settings): if case .short = reply { connection.startTracking(settings) }
-        case .blocking, .changeLoad, .export, .publish: break
+        case .blocking, .changeLoad, .export, .publish, .define: break
         }
         unsafe complete(number, with: reply, payload, on: connection)
     }

@@ -60,6 +60,7 @@ final class RegionService {
 
     /// Call it with every status of the member.
     func observe() {
+        notePhase()
         guard backEnd.hasCaughtUp else { return }
         if record != nil || awaitsRole { return schedule(in: 0) }
         guard !member.options.region.primaryAddresses.isEmpty,
@@ -264,7 +265,15 @@ final class RegionService {
         known = status
     }
 
+    private func notePhase() {
+        let isSuperseded: Bool = record?.phase == .superseded
+        if isSuperseded != member.view.isSuperseded {
+            member.changeView { $0.isSuperseded = isSuperseded }
+        }
+    }
+
     private func update(_ status: RegionStatus) {
+        notePhase()
         if status.record.phase != known?.record.phase {
             services.log(
                 "region role", isWarning: status.record.phase == .superseded,

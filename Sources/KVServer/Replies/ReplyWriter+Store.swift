@@ -181,7 +181,7 @@ extension ProposalError {
             // The gateway has validated the command and its version, so it is a copy of a skipped one.
             KVError.skipped.message
         case .rejected(.sessionEnded):
-            "NOSESSION the session is unknown, expired or closed: open a new one with KV.SESSION NEW; not executed"
+            KVError.noSession.message
         case .rejected(.outOfWindow):
             "OUTOFWINDOW the sequence number is more than 1024 past the last acknowledged one: acknowledge earlier replies with ACK; not executed"
         case .rejected(.tokenMismatch):

@@ -10,8 +10,13 @@ struct ClientView {
     var isOnSentinelPort = false
     /// True if the cluster is sharded and the client has to route by itself.
     var isClusterClient = false
+    /// True after `KV.FORWARD`.
+    var isForwarded: Bool = false
     private var hasSentSentinel = false
     private var isDataClient = false
+
+    /// False if the client asks every master for its own keys.
+    var seesAllKeys: Bool { isForwarded || !isClusterClient }
 
     /// True if the client treats this member as nothing but a Sentinel.
     var expectsSentinel: Bool { hasSentSentinel && !isDataClient }

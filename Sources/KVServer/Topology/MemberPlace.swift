@@ -24,6 +24,15 @@ public struct MemberPlace: Sendable, Equatable {
 
     var clientAddress: HostAndPort { HostAndPort(host: host, port: port) }
 
+    /// The place for Sentinel clients in a sharded cluster, where the client port would redirect them.
+    var atSentinelPort: MemberPlace? {
+        guard let sentinelAddress else { return nil }
+        var place: MemberPlace = MemberPlace(
+            id: id, host: sentinelAddress.host, port: sentinelAddress.port)
+        place.isDown = isDown
+        return place
+    }
+
     /// The address for clients that expect a replica. Some of them check the role after they connect.
     var replicaAddress: HostAndPort { sentinelAddress ?? clientAddress }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Why somebody may not have a command carried out.
-package enum Refusal: Equatable, Sendable {
+package enum Refusal: Codable, Equatable, Sendable {
     /// Not at all: its name, such as `get` or `client|list`.
     case command(String)
     case key([UInt8])

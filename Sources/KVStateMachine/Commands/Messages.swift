@@ -39,7 +39,7 @@ enum MessageCommands: CommandFamily {
             }
             // The gateway counts the receivers, unless the reply goes to a script or to another group.
             guard store.semantics.has(.clusterWideClients),
-                call.turn > 0 || store.sharding?.workspace != nil
+                call.turn > 0 || store.sharding?.isRunningPart == true
             else { return .published(place) }
             return receivers(of: channel, isSharded: isSharded, in: store)
         }

@@ -109,7 +109,7 @@ final class StandbyDirectory: Codable {
         switch change {
         case .restore, .node, .nodeRemoved, .plan, .replicaAdded, .replicaState, .replicaRemoved,
             .leader, .replicaVotes,
-            .nodeOffline, .prepareCopy:
+            .nodeOwedVote, .nodeOffline, .prepareCopy:
             true
         case .enable, .groupRemoved, .startMove, .finishMove, .pause, .pauseFor, .repair: false
         }

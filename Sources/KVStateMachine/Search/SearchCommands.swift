@@ -198,7 +198,14 @@ enum SearchCommands: CommandFamily {
         let deletes: Bool = try deletesKeys(call)
         let definition: IndexDefinition = try call.definition(
             named: call.words[0], in: store, for: deletes ? .all : .read)
+        if deletes, store.sharding?.isRunningPart == true, store.sharding?.workspace == nil {
+            // The directory drops the definition once all groups have deleted their keys.
+            return KeyDeletion(definition: definition, command: command)
+        }
         guard !deletes || !store.isSharded else {
+            if store.semantics.has(.shardedGuarantees) {
+                throw KVError("ERR DD is not allowed inside a transaction in a sharded cluster")
+            }
             throw KVError(
                 "ERR DD is not available in a sharded cluster: delete the keys, then drop the index"
             )
@@ -209,6 +216,11 @@ enum SearchCommands: CommandFamily {
         return deletes
             ? KeyDeletion(definition: definition, command: command) : FinishedWork(reply: .ok)
     }
+}
+
+extension CommandID {
+    /// True for `FT.DROPINDEX`, which reaches the data groups of a sharded cluster only with `DD`.
+    package var dropsIndex: Bool { spec.number == 642 }
 }
 
 /// Deletes the keys that an index has covered.

@@ -15,6 +15,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var isDraining: Bool = false
         /// True while the node is stopping, down or starting, so that clients are not sent to it. Otherwise nil.
         package var isOffline: Bool?
+        /// True if healing takes or has taken its vote in the directory, which it gets back when it returns. Otherwise nil.
+        package var isOwedVote: Bool?
     }
 
     /// A group's member on one node.

@@ -34,6 +34,7 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
     /// A pause that counts from its entry. A node's estimate of cluster time can be far ahead, after it has followed a
     /// leader with a wrong clock whose entries were never committed.
     case pauseFor(milliseconds: UInt32)
+    case nodeOwedVote(MemberID, Bool)
 
     /// The first machine version that has the change.
     var version: MachineVersion {
@@ -43,6 +44,7 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
             StoreFeature.sharding.version
         case .replicaVotes, .nodeOffline, .repair: StoreFeature.selfHealing.version
         case .prepareCopy: StoreFeature.regions.version
+        case .nodeOwedVote: StoreFeature.shardedGuarantees.version
         case .pauseFor: StoreFeature.release4Commands.version
         }
     }
@@ -127,6 +129,9 @@ extension ClusterMap {
         case .nodeOffline(let id, let isOffline):
             guard let index = nodes.firstIndex(where: { $0.id == id }) else { return false }
             nodes[index].isOffline = isOffline ? true : nil
+        case .nodeOwedVote(let id, let isOwed):
+            guard let index = nodes.firstIndex(where: { $0.id == id }) else { return false }
+            nodes[index].isOwedVote = isOwed ? true : nil
         case .repair(let plan): return plan.apply(to: &self)
         }
         return true

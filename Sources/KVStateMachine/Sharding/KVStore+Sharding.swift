@@ -41,6 +41,9 @@ extension KVStore {
         return sharding?.serves(route) ?? false
     }
 
+    /// True if the group has executed or refused a command of the session, and still remembers that.
+    package func knows(_ session: SessionID) -> Bool { sharding?.retries.knows(session) == true }
+
     /// The locks and decisions; nil unless the store is sharded.
     package var transactions: TransactionTable? { sharding?.transactions }
 

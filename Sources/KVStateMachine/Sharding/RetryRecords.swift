@@ -38,11 +38,16 @@ struct RetryRecords {
         var acknowledged: UInt64 = 0
         /// The highest sequence number whose record has been dropped without being acknowledged.
         var expired: UInt64 = 0
+        /// True once the group has logged that the directory has ended the session.
+        var hasEnded: Bool = false
         var lastUse: Int64 = 0
         /// A bit for each 256 slots, set if the session has had a record there. Only those sessions move with slots.
         var regions: UInt64 = 0
         /// Sorted by sequence number, all above `acknowledged`.
         var records: [(sequence: UInt64, record: Record)] = []
+
+        /// `expired`, with `hasEnded` in the top bit, which no sequence number has.
+        var encodedEnd: UInt64 { expired | (hasEnded ? RetryRecords.endedBit : 0) }
     }
 
     private var tokens: [[UInt8]: Token] = [:]
@@ -53,6 +58,7 @@ struct RetryRecords {
     /// The sum over all records and sessions.
     private var sum: UInt64 = 0
 
+    private static var endedBit: UInt64 { 1 << 63 }
     private static var anySlot: UInt16 { .max }
     private static var longestReply: Int { 4096 }
     private static var window: UInt64 { 1024 }
@@ -89,11 +95,16 @@ struct RetryRecords {
             guard sessions[id] != nil || sessions.count < Self.maximumSessions else {
                 return .error(.retryRecordsFull)
             }
-            let (acknowledged, expired, record) = use(
+            let (acknowledged, end, record) = use(
                 id, acknowledging: stamp.acknowledgedThrough, at: now, finding: stamp.sequence)
             if let record { return Self.reply(of: record) }
             if stamp.sequence <= acknowledged { return .error(.acknowledged) }
-            if stamp.sequence <= expired { return .error(.recordExpired) }
+            if stamp.sequence <= end & ~Self.endedBit { return .error(.recordExpired) }
+            if end >= Self.endedBit {
+                // The refusal must hold wherever the slot moves.
+                raise(id, end: 0, regions: .max)
+                return .error(.noSession)
+            }
             if stamp.sequence - acknowledged > Self.window { return .error(.outOfWindow) }
             return byteCount > Self.maximumBytes ? .error(.retryRecordsFull) : nil
         }
@@ -119,6 +130,18 @@ struct RetryRecords {
         }
     }
 
+    func knows(_ session: SessionID) -> Bool { sessions[session.rawValue] != nil }
+
+    /// Refuses the session's new commands from now on. Its records still answer retries.
+    mutating func end(_ session: SessionID, at now: Int64) throws(KVError) {
+        sweep(at: now)
+        guard knows(session) || sessions.count < Self.maximumSessions else {
+            throw .retryRecordsFull
+        }
+        use(session.rawValue, acknowledging: 0, at: now)
+        raise(session.rawValue, end: Self.endedBit, regions: 0)
+    }
+
     /// False if a reply is certainly too long for a record.
     static func mayKeep(_ reply: KVReply) -> Bool { reply.valueBytes <= 8 * longestReply }
 
@@ -140,7 +163,7 @@ struct RetryRecords {
     private mutating func use(
         _ id: UInt64, acknowledging acknowledged: UInt64, at time: Int64,
         finding sequence: UInt64 = 0
-    ) -> (acknowledged: UInt64, expired: UInt64, record: Record?) {
+    ) -> (acknowledged: UInt64, end: UInt64, record: Record?) {
         let known: Session? = sessions.removeValue(forKey: id)
         if let known { sum &-= Self.digest(of: known, id) }
         var session: Session = (consume known) ?? Session()
@@ -158,7 +181,8 @@ struct RetryRecords {
         // A new command has the highest number, so the search ends at once.
         let found = session.records.last { $0.sequence <= sequence }
         return (
-            session.acknowledged, session.expired, found?.sequence == sequence ? found?.record : nil
+            session.acknowledged, session.encodedEnd,
+            found?.sequence == sequence ? found?.record : nil
         )
     }
 
@@ -178,10 +202,11 @@ struct RetryRecords {
     }
 
     /// Raises the parts of a session that only grow.
-    private mutating func raise(_ id: UInt64, expired: UInt64, regions: UInt64) {
+    private mutating func raise(_ id: UInt64, end: UInt64, regions: UInt64) {
         guard var session = sessions.removeValue(forKey: id) else { return }
         sum &-= Self.digest(of: session, id)
-        session.expired = max(session.expired, expired)
+        session.expired = max(session.expired, end & ~Self.endedBit)
+        if end >= Self.endedBit { session.hasEnded = true }
         session.regions |= regions
         sum &+= Self.digest(of: session, id)
         sessions[id] = session
@@ -215,7 +240,7 @@ struct RetryRecords {
 
     private static func digest(of session: Session, _ id: UInt64) -> UInt64 {
         ValueDigest.folded(
-            id &* 0x9FB2_1C65_1E98_DF25 &+ session.acknowledged &+ session.expired &* 65_537
+            id &* 0x9FB2_1C65_1E98_DF25 &+ session.acknowledged &+ session.encodedEnd &* 65_537
                 &+ session.regions &* 31,
             UInt64(bitPattern: session.lastUse) ^ 0xC2B2_AE3D_27D4_EB4F)
     }
@@ -241,7 +266,7 @@ struct RetryRecords {
         for (id, session) in idle {  // unordered: each is changed by itself
             if let last = session.records.last {
                 removeRecords(of: id) { _ in true }
-                raise(id, expired: last.sequence, regions: 0)
+                raise(id, end: last.sequence, regions: 0)
             } else {
                 sessions[id] = nil
                 sum &-= Self.digest(of: session, id)
@@ -273,7 +298,7 @@ struct RetryRecords {
         }
         for session in cached.sessions {
             use(session.id.rawValue, acknowledging: session.acknowledgedThrough, at: now)
-            raise(session.id.rawValue, expired: 0, regions: .max)
+            raise(session.id.rawValue, end: 0, regions: .max)
             for (sequence, output) in session.outputs {
                 if let record = record(output) { add(record, sequence, to: session.id.rawValue) }
             }
@@ -319,7 +344,7 @@ struct RetryRecords {
             writer.write(id)
             writer.write(session.acknowledged)
             writer.write(session.lastUse)
-            writer.write(session.expired)
+            writer.write(session.encodedEnd)
             writer.write(session.regions)
             writer.write(UInt32(records.count))
             for (sequence, record) in records {
@@ -345,7 +370,7 @@ struct RetryRecords {
         for _ in 0..<(try reader.read(UInt32.self)) {
             let id: UInt64 = try reader.read()
             use(id, acknowledging: try reader.read(), at: try reader.read())
-            raise(id, expired: try reader.read(), regions: try reader.read())
+            raise(id, end: try reader.read(), regions: try reader.read())
             for _ in 0..<(try reader.read(UInt32.self)) {
                 let sequence: UInt64 = try reader.read()
                 add(try record(&reader), sequence, to: id)

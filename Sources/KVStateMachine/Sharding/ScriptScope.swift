@@ -22,6 +22,12 @@ struct ScriptScope {
         guard hasDatabases || command.id.database == 0 && use != .severalDatabases else {
             throw .onlyDatabase0
         }
+        // The group's leader passes the message of `SPUBLISH` on to the channel's group.
+        if case .firstArgument = command.id.spec.routing, command.id.database != 0,
+            state.workspace == nil
+        {
+            return
+        }
         if let declared = state.scriptSlots, use != .severalDatabases {
             return try check(command, within: declared, semantics)
         }

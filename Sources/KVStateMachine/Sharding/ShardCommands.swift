@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
+package import Raft
 
 /// The log commands of a sharded cluster. Their first argument is a value in CBOR.
 enum ShardCommands: CommandFamily {
@@ -45,6 +45,15 @@ enum ShardCommands: CommandFamily {
             try Definitions.apply(call.next().bytes, to: &store)
             return .ok
         }.ofMembers,
+        .storeWrite(
+            565, "kv.endsession", 2, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Refuse the new writes of a session that the directory has ended", syntax: "",
+            keys: .none, from: .shardedGuarantees
+        ) { store, call throws(KVError) in
+            let session: SessionID = SessionID(try call.next().decoded() as UInt64)
+            try store.sharding?.retries.end(session, at: call.now)
+            return .ok
+        }.ofMembers,
         .read(
             564, "kv.slotkeys", 3, [.admin, .noscript], .cluster, since: "1.0.0",
             "Count the keys of a slot, or list some of them: slot COUNT|number", syntax: "",
@@ -62,6 +71,10 @@ enum ShardCommands: CommandFamily {
 
 extension KVCommand {
     package init(_ change: DirectoryChange) { self.init(own: "kv.directory", .encoding(change)) }
+
+    package init(ending session: SessionID) {
+        self.init(own: "kv.endsession", .encoding(session.rawValue))
+    }
 
     /// - Parameter chunk: The keys for ``MoveStep/copy(id:chunk:)``.
     package init(_ step: MoveStep, _ chunk: [UInt8] = []) {

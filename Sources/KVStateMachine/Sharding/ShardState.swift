@@ -119,6 +119,8 @@ final class ShardState {
     var scriptSlots: Set<UInt16>?
     /// Set while the commands of a transaction across groups run on copies.
     var workspace: Workspace?
+    /// True while the group runs its part of a transaction across groups.
+    var isRunningPart: Bool = false
     /// The term of the newest entry with a command.
     var term: Term = .zero
     var slotChanges: Int = 0

@@ -137,6 +137,9 @@ extension KVError {
     )
     static let flushInScript: KVError = KVError(
         "ERR scripts cannot flush a sharded cluster")
+    package static let noSession: KVError = KVError(
+        "NOSESSION the session is unknown, expired or closed: open a new one with KV.SESSION NEW; not executed"
+    )
     static let tokenMismatch: KVError = KVError(
         "IDEMMISMATCH the idempotency token was already used for a different command: use a new token for each command; not executed"
     )

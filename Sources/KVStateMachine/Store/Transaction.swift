@@ -182,6 +182,8 @@ struct TransactionProgress {
         } else if position == 0, store.semantics.lacks(.scriptRollback) {
             store.scripting.transactionSteps = 0
         }
+        if scope != .whole { store.sharding?.isRunningPart = true }
+        defer { if scope != .whole { store.sharding?.isRunningPart = false } }
         guard let reply = outcome ?? executeItems(of: call, steps, on: &store) else { return nil }
         store.scripting.transactionSteps = nil
         let isUndone: Bool = if case .error = reply { true } else { scope == .trial }

@@ -107,7 +107,8 @@ extension CommandID {
     /// The databases of which a command uses all keys.
     func wholeDatabases(in arguments: [ByteView]) -> [UInt8] {
         switch spec.routing {
-        case .keys, .firstArgument, .move, .copy, .checked: []
+        case .keys: dropsIndex ? [0] : []
+        case .firstArgument, .move, .copy, .checked: []
         case .readsAll: [spec.usesIndexes ? 0 : database]
         case .flushes: flushesAllDatabases ? Array(0..<UInt8(KVStore.databaseCount)) : [database]
         case .swap: namedDatabases(in: arguments)

@@ -296,7 +296,8 @@ package struct TransactionPlan {
     private static func runsInEachGroup(_ item: KVCommand) -> Bool {
         switch item.id.spec.routing {
         case .readsAll, .flushes: true
-        case .keys, .firstArgument, .move, .swap, .copy, .checked: false
+        case .keys: item.id.dropsIndex
+        case .firstArgument, .move, .swap, .copy, .checked: false
         }
     }
 

@@ -65,6 +65,8 @@ package enum StoreFeature: Sendable {
     case crossGroupTransactions
     /// Log shipping, standbys, and the order stamps of a sharded cluster.
     case regions
+    /// Groups end sessions, count receivers and delete an index's keys, and the directory heals its voters.
+    case shardedGuarantees
     /// A script that reaches a limit of kvd is undone, together with its transaction.
     case scriptRollback
     /// The limits of scripts are settings, and commands are charged by their measured cost.
@@ -113,7 +115,7 @@ package enum StoreFeature: Sendable {
         case .selfHealing, .valueRepair, .release3Commands, .json, .search, .crossGroupTransactions,
             .regions:
             15
-        case .forwardedShardMessages,
+        case .forwardedShardMessages, .shardedGuarantees,
             .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
             .shardedDatabases,

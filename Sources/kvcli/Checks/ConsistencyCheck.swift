@@ -44,17 +44,17 @@ struct ConsistencyCheck: Equatable {
         }
         let record = Locked(Record())
         let prefix = "kvcli:check:\(SystemRandom.hexadecimal(byteCount: 4)):"
-        // The hash tag keeps the transactions in one slot. The single keys spread over the groups.
+        let names: CheckKeys = await CheckKeys(prefix: prefix, asking: members, arguments)
+        let keys: [String] = (0..<max(Self.keyCount, names.groupCount)).map { names["\($0)"] }
         let workload: TransactionWorkload = TransactionWorkload(
-            prefix: "\(prefix){\(SystemRandom.hexadecimal(byteCount: 2))}",
-            options: arguments.clientOptions(.none))
+            names, options: arguments.clientOptions(.none))
         let clientCount: Int = members.count * clients
         Console.note("Running reads, writes and transactions for \(seconds) s...")
         let start = SystemClock.monotonicNanoseconds()
         await withTaskGroup(of: Void.self) { group in
             for number in 0..<clientCount {
                 let member: String = members[number % members.count]
-                group.addTask { await load(member, number, prefix, record, start, arguments) }
+                group.addTask { await load(member, number, keys, record, start, arguments) }
                 group.addTask { await workload.run(client: number, at: member, seconds: seconds) }
             }
         }
@@ -66,7 +66,7 @@ struct ConsistencyCheck: Equatable {
             try? await Task.sleep(for: .seconds(3))
         }
         let hasFinalReads: Bool = await workload.readLists(client: clientCount, at: members)
-        await arguments.remove((0..<Self.keyCount).map { "\(prefix)\($0)" } + workload.keys)
+        await arguments.remove(keys + workload.keys)
         if Task.isCancelled || result.count == 0 {
             file?.remove()
             if Task.isCancelled { return .interrupted }
@@ -112,7 +112,7 @@ struct ConsistencyCheck: Equatable {
 
     /// One client that does one thing after the other at a member.
     private func load(
-        _ member: String, _ number: Int, _ prefix: String, _ record: Locked<Record>,
+        _ member: String, _ number: Int, _ keys: [String], _ record: Locked<Record>,
         _ start: UInt64, _ arguments: Arguments
     ) async {
         let options = arguments.clientOptions(.none)
@@ -124,7 +124,7 @@ struct ConsistencyCheck: Equatable {
         // A handful of answers would be consistent, whoever gave them.
         let hasTooFew = { record.withLock { $0.count < 200 && $0.lastError == nil } }
         while !Task.isCancelled, Double(now()) / 1e6 < seconds || hasTooFew() {
-            let key = Array("\(prefix)\(random.next() % UInt64(Self.keyCount))".utf8)
+            let key = keys[Int(random.next() % UInt64(keys.count))].word
             let command: KeyValueCommand
             let words: [[UInt8]]
             switch random.next() % 10 {

@@ -36,8 +36,8 @@ struct TransactionSender {
         """
 
     let client: KVClient
-    /// What the store's keys have before the names in the history.
-    let prefix: String
+    /// The store's keys for the names in the history.
+    let names: CheckKeys
 
     /// - Parameter style: Nil sends a single step as a plain command.
     func run(_ planned: [Step], as style: Style?) async -> Attempt {
@@ -46,7 +46,7 @@ struct TransactionSender {
         var attempt: Attempt = Attempt(outcome: .aborted, steps: watched + queued)
         do throws(ClientError) {
             var replies: [Value] = []
-            if !watched.isEmpty { _ = try await call(["WATCH"] + watched.map { prefix + $0.key }) }
+            if !watched.isEmpty { _ = try await call(["WATCH"] + watched.map { names[$0.key] }) }
             for step in watched { replies.append(try await call(command(step))) }
             if style == .multi || style == .watch {
                 _ = try await call(["MULTI"])
@@ -76,10 +76,10 @@ struct TransactionSender {
 
     private func command(_ step: Step) -> [String] {
         switch step {
-        case .append(let key, let value): ["RPUSH", prefix + key, "\(value)"]
-        case .readList(let key, _): ["LRANGE", prefix + key, "0", "-1"]
-        case .write(let key, let value): ["SET", prefix + key, "\(value)"]
-        case .read(let key, _): ["GET", prefix + key]
+        case .append(let key, let value): ["RPUSH", names[key], "\(value)"]
+        case .readList(let key, _): ["LRANGE", names[key], "0", "-1"]
+        case .write(let key, let value): ["SET", names[key], "\(value)"]
+        case .read(let key, _): ["GET", names[key]]
         }
     }
 

@@ -25,12 +25,12 @@ final class TransactionWorkload: Sendable {
     ]
 
     private let state: Locked<State> = Locked(State())
-    private let prefix: String
+    private let names: CheckKeys
     private let options: KVClient.Options
     private let start: UInt64 = SystemClock.monotonicNanoseconds()
 
-    init(prefix: String, options: KVClient.Options) {
-        self.prefix = prefix
+    init(_ names: CheckKeys, options: KVClient.Options) {
+        self.names = names
         self.options = options
     }
 
@@ -41,7 +41,7 @@ final class TransactionWorkload: Sendable {
     /// The keys that the workload may have written.
     var keys: [String] {
         (state.withLock { $0.generator.keys } + ["probe:list", "probe:register"]).map {
-            prefix + $0
+            names[$0]
         }
     }
 
@@ -67,7 +67,7 @@ final class TransactionWorkload: Sendable {
             connection = client
             let invoked: Int = now
             let attempt: TransactionSender.Attempt =
-                await TransactionSender(client: client, prefix: prefix).run(steps, as: style)
+                await TransactionSender(client: client, names: names).run(steps, as: style)
             if steps == Self.probe {
                 recordProbe(attempt, style)
             } else {
@@ -91,7 +91,7 @@ final class TransactionWorkload: Sendable {
         for list in lists where isComplete {
             let invoked: Int = now
             let attempt: TransactionSender.Attempt = await TransactionSender(
-                client: client, prefix: prefix
+                client: client, names: names
             )
             .run([.readList(key: list, values: [])], as: nil)
             record(attempt, client: number, invoked: invoked)

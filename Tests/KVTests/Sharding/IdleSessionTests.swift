@@ -40,4 +40,19 @@ struct IdleSessionTests {
         records(usedAt: [300, 0, 512, 16_383]).write(256...511, to: &many)
         #expect(few.bytes == many.bytes)
     }
+
+    @Test func `answers retries after its end, and refuses new writes wherever their slot moves`()
+        throws
+    {
+        var (source, target) = (records(usedAt: [300]), records(usedAt: [5000]))
+        try source.end(SessionID(1), at: 2000)
+        #expect(source.check(stamp(1, 1), at: 2000, command: 0) == .integer(7))
+        #expect(source.check(stamp(1, 2), at: 2000, command: 0) == .error(.noSession))
+        var writer = ByteWriter()
+        source.write(9000...9000, to: &writer)
+        var reader = ByteReader(writer.bytes)
+        try target.merge(from: &reader)
+        #expect(target.check(stamp(1, 2), at: 2000, command: 0) == .error(.noSession))
+        #expect(source.check(stamp(1, 1), at: 1_200_000, command: 0) == .error(.recordExpired))
+    }
 }

@@ -112,6 +112,23 @@ import Testing
         #expect(settle(dead: [nodeID(8)]) == [3, 2, 2] && !voters.contains(nodeID(8)))
     }
 
+    @Test func `a dead voter without a successor loses its vote until it returns`() throws {
+        var map = try ClusterMap(runningOn: 4)
+        let last = nodeID(4)
+        func step(voters: Int, dead: [MemberID], mayShrink: Bool = true) -> DirectoryVoters.Step? {
+            DirectoryVoters((1...voters).map(nodeID), in: map, absent: Set(dead)).nextStep(
+                dead: dead, mayShrink: mayShrink)
+        }
+        #expect(step(voters: 3, dead: []) == nil)
+        #expect(step(voters: 4, dead: [last], mayShrink: false) == nil)
+        #expect(step(voters: 4, dead: [last]) == .record(.nodeOwedVote(last, true)))
+        try map.require(.nodeOwedVote(last, true))
+        #expect(step(voters: 4, dead: [last]) == .change([.demote(last)]))
+        #expect(step(voters: 3, dead: [nodeID(3), last]) == nil)
+        #expect(step(voters: 3, dead: []) == .change([.promote(last)]))
+        #expect(step(voters: 4, dead: []) == .record(.nodeOwedVote(last, false)))
+    }
+
     @Test func `the status names the machine version that a dead node blocks`() throws {
         let warnings = ClusterWarnings(
             map: try ClusterMap(runningOn: 4), downNodes: [nodeID(4)], awaitedVersion: 16)

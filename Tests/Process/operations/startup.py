@@ -11,9 +11,6 @@ loads. Without a majority it logs whom it waits for, answers INFO and gives a st
 # needs = ["binaries"]
 # seconds = 10
 # settings = ["io-threads", "sharded"]
-# expected_failure.reason = "A sharded node that restarts without a majority refuses a stale backup"
-# expected_failure.output = "cannot use the directory at .*: LOADING"
-# expected_failure.setting = "sharded"
 
 import json
 import subprocess
@@ -129,7 +126,9 @@ def check_without_majority():
             connection.call("MSET", *(word for n in range(100) for word in (f"k{n}", n)))
             connection.call("ACL", "SETUSER", "backup", "on", ">pw", "+@all", "~*")
             # A member stores that an entry is committed together with a later entry.
-            connection.call("SET", "k0", "again")
+            connection.call("PUBLISH", "channel", "later")
+            for number in range(100):
+                connection.call("SET", f"k{number}", "again")
         cluster.wait_caught_up()
         cluster.end()
         check_progress(first)

@@ -8,9 +8,6 @@
 # seconds = 30
 # cores = 0.5
 # settings = ["io-threads", "sharded"]
-# expected_failure.reason = "A superseded sharded primary accepts KV.WATCH"
-# expected_failure.output = "KV.WATCH.*expected an error with 'READONLY', found 'OK'"
-# expected_failure.setting = "sharded"
 
 import argparse
 import shutil

@@ -112,12 +112,11 @@ def imports(cluster, redis):
 
 
 def refusals(node):
-    for command in (["SAVE"], ["BGSAVE"], ["KV.SNAPSHOT", "READ", 1, 0, 100]):
-        try:
-            reply = node.call(*command)
-        except wire.ReplyError as error:
-            reply = str(error)
-        expect("kvcli snapshot save" in str(reply), f"{command} answered {reply}")
+    try:
+        reply = node.call("KV.SNAPSHOT", "READ", 1, 0, 100)
+    except wire.ReplyError as error:
+        reply = str(error)
+    expect("kvcli snapshot save" in str(reply), f"KV.SNAPSHOT READ answered {reply}")
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
         body = opener.open(f"http://127.0.0.1:{node.http_port}/v1/snapshot", timeout=30).read()

@@ -77,7 +77,6 @@ def body(_):
             say(f"{rounds} rounds of queries agree with one member while slots move")
             info = proxy.call("FT.INFO", "i")
             expect_equal(info[info.index(b"num_docs") + 1], COUNT, "num_docs")
-            expect_error(proxy, "FT.DROPINDEX i DD", "ERR DD is not available")
             expect_error(proxy, ["EVAL", "return redis.call('FT.SEARCH','i','*')", 1, "k"], "ERR")
         check_users(cluster)
 

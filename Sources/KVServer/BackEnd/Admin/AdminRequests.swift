@@ -127,7 +127,23 @@ final class AdminRequests {
     }
 
     private func describe(_ sections: InfoSections, for view: ClientView, _ ticket: Ticket) {
-        let answer: (borrowing KVStore) -> Void = { [info] store in
+        guard let calls = member.groups?.calls, calls.table?.supportsDatabases == true,
+            sections.all.contains(.keyspace)
+        else {
+            return describe(sections, with: info, for: view, ticket)
+        }
+        KeyspaceSurvey(calls: calls, coversAllGroups: view.seesAllKeys).run { [weak self] lines in
+            guard let self, ticket.client.isOpen else { return }
+            var info: InfoReport = info
+            info.surveyedKeyspace = lines
+            describe(sections, with: info, for: view, ticket)
+        }
+    }
+
+    private func describe(
+        _ sections: InfoSections, with info: InfoReport, for view: ClientView, _ ticket: Ticket
+    ) {
+        let answer: (borrowing KVStore) -> Void = { store in
             let text = info.text(sections, of: store, for: view)
             ticket.answer { $0.verbatim(text, to: &$1) }
         }
@@ -197,7 +213,8 @@ final class AdminRequests {
     private func value(of parameter: ConfigParameter) -> String {
         switch parameter {
         case .aclLogLength: String(refusals.limit)
-        case .databases: String(member.view.routing == nil ? KVStore.databaseCount : 1)
+        case .databases:
+            String(member.view.routing?.supportsDatabases == false ? 1 : KVStore.databaseCount)
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.configured ?? 0)
         case .scriptSteps: String(scriptLimits.current.steps)

@@ -6,6 +6,8 @@ internal import Raft
 
 /// Writes the text of `INFO` from the state of the back end's parts. It owns nothing.
 struct InfoReport {
+    /// The result of a ``KeyspaceSurvey`` for this request.
+    var surveyedKeyspace: KeyspaceSurvey.Lines?
     private let member: MemberState
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
@@ -64,7 +66,7 @@ struct InfoReport {
         case .errorstats: member.diagnostics.statistics.errorLines
         case .latencystats: member.diagnostics.statistics.latencyLines
         case .cluster: [("cluster_enabled", view.isClusterClient ? "1" : "0")]
-        case .keyspace: keyspaceLines(store)
+        case .keyspace: surveyedKeyspace ?? keyspaceLines(store, view)
         case .raft:
             raftLines(clusterTime: store.clusterTime)
                 + (store.isSharded
@@ -192,23 +194,17 @@ struct InfoReport {
         ]
     }
 
-    private func keyspaceLines(
-        _ store: borrowing KVStore
-    ) -> [(name: String, value: String)] {
-        if let led = member.groups?.statistics(ofLeadersOnly: true) {
-            return led.keys == 0
-                ? [] : [("db0", "keys=\(led.keys),expires=\(led.keysWithDeadline),avg_ttl=0")]
+    /// The figures without a ``KeyspaceSurvey``.
+    private func keyspaceLines(_ store: borrowing KVStore, _ view: ClientView)
+        -> KeyspaceSurvey.Lines
+    {
+        guard let led = member.groups?.statistics(ofLeadersOnly: true) else {
+            return GroupKeyspace(of: store).infoLines
         }
-        var lines: [(name: String, value: String)] = []
-        for space in store.keyspace {
-            let hashes: Int = store.fieldExpiryStatistics(in: UInt8(space.database)).hashes
-            // Older exporters skip a line that has `subexpiry`.
-            let value: String =
-                "keys=\(space.keys),expires=\(space.keysWithDeadline),avg_ttl=0"
-                + (hashes == 0 ? "" : ",subexpiry=\(hashes)")
-            lines.append(("db\(space.database)", value))
-        }
-        return lines
+        let own: KeyspaceSurvey.Lines =
+            led.keys == 0
+            ? [] : [("db0", "keys=\(led.keys),expires=\(led.keysWithDeadline),avg_ttl=0")]
+        return view.seesAllKeys ? own + KeyspaceSurvey.incomplete : own
     }
 
     private func raftLines(clusterTime: ClusterTime) -> [(name: String, value: String)] {
@@ -282,7 +278,7 @@ struct InfoSections {
     }
 
     /// The sections, in their order.
-    fileprivate var all: [InfoSection] {
+    var all: [InfoSection] {
         InfoSection.allCases.enumerated().filter { bits >> $0.offset & 1 == 1 }.map(\.element)
     }
 }

@@ -15,6 +15,8 @@ final class Client {
     var writes = ClientWrites()
     var reserved = ReservedMemory()
     var chain: RequestChain = RequestChain()
+    /// The latest request that the ``SessionGate`` has held.
+    var sessionCheck: (reply: UInt32, state: SessionCheck)?
     /// The bytes of lent values that the front end has not returned.
     var lentBytes = 0
     private(set) var deferred = DeferredRequests()

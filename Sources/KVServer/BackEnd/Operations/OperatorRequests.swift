@@ -55,7 +55,7 @@ final class OperatorRequests {
         case .monitor: monitors.add(ticket)
         case .save:
             // After the read, this member has every write that any member has acknowledged.
-            reads.add(for: ticket, .linearizable) { [saves] _ in saves.begin(ticket) }
+            reads.add(for: ticket, .linearizable) { [saves] _ in saves.saveNode(ticket) }
         case .saveForDownload(isStale: true): saves.begin(ticket, repliesWithIndex: true)
         case .saveForDownload(isStale: false):
             reads.add(for: ticket, .linearizable) { [saves] _ in
@@ -63,7 +63,7 @@ final class OperatorRequests {
             }
         case .awaitSnapshot(let index): saves.begin(ticket, through: LogIndex(index))
         case .saveInBackground(let reply):
-            saves.begin(nil)
+            saves.saveNode(nil)
             ticket.answer { $0.simpleString(reply, to: &$1) }
         case .lastSave: ticket.send(.output(.integer(saves.lastSave)))
         case .wait(let request): waits.begin(request, ticket)

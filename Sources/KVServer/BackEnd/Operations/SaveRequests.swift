@@ -8,9 +8,8 @@ final class SaveRequests {
     /// A command that waits for a snapshot that covers an entry.
     private struct Request {
         let index: LogIndex
-        /// nil if the client has had its reply.
-        let ticket: Ticket?
-        let repliesWithIndex: Bool
+        /// Gets the snapshot's index, or nil after a failure. It is nil if the client has had its reply.
+        let completion: ((LogIndex?) -> Void)?
         /// The number of snapshots that have been started for the request.
         var attempts = 0
         /// The earliest time for the next attempt, in milliseconds on the monotonic clock.
@@ -24,6 +23,9 @@ final class SaveRequests {
     private var requests: [Request] = []
     private var snapshotIndex: LogIndex?
     private var hasFailed = false
+    /// The number of commands that wait for the replicas of data groups, and whether a `BGSAVE` waits for those commands.
+    private var nodeSaveCount: Int = 0
+    private var isNodeSaveQueued: Bool = false
     /// The snapshots that a backup has yet to download, each with the cluster time until which it may still do so.
     private var kept: [(index: LogIndex, until: () -> Int64)] = []
 
@@ -34,9 +36,12 @@ final class SaveRequests {
 
     init(_ member: MemberState) { self.member = member }
 
+    var isWaiting: Bool { !requests.isEmpty }
+
     /// The fields of `INFO persistence`.
     var infoLines: [(name: String, value: String)] {
-        let isSaving: Bool = !requests.isEmpty || member.status?.isTakingSnapshot == true
+        let isSaving: Bool =
+            isWaiting || nodeSaveCount > 0 || member.status?.isTakingSnapshot == true
         let (progress, outcome) = (isSaving ? "1" : "0", hasFailed ? "err" : "ok")
         return [
             ("rdb_bgsave_in_progress", progress), ("rdb_last_save_time", String(lastSave)),
@@ -50,11 +55,74 @@ final class SaveRequests {
     /// Has a snapshot taken of everything that the member has applied, or waits for one that covers an earlier index.
     /// - Parameter ticket: Gets its reply when the snapshot is durable.
     func begin(_ ticket: Ticket?, repliesWithIndex: Bool = false, through index: LogIndex? = nil) {
-        if ticket == nil { requests.removeAll { $0.ticket == nil } }
+        guard let ticket else {
+            requests.removeAll { $0.completion == nil }
+            return add(through: index, nil)
+        }
+        add(through: index) { saved in
+            guard let saved else {
+                return ticket.refuse(
+                    "ERR the snapshot failed \(Self.maximumAttempts) times: check this member's log and free disk space"
+                )
+            }
+            ticket.send(.output(repliesWithIndex ? .number(saved.rawValue) : .ok))
+        }
+    }
+
+    /// `SAVE`, or without a ticket `BGSAVE`. The node's replicas of data groups come first, so that ``lastSave`` covers them.
+    func saveNode(_ ticket: Ticket?) {
+        guard let groups = member.groups, let table = groups.calls.table else {
+            return begin(ticket)
+        }
+        guard ticket != nil || nodeSaveCount == 0 else { return isNodeSaveQueued = true }
+        nodeSaveCount += 1
+        var failed: GroupNumber?
+        let all: Countdown = Countdown { [weak self] in self?.finishNodeSave(ticket, failed: failed)
+        }
+        for group in table.map.groups where group.leader != nil {
+            guard let replica = group.replica(on: table.node), replica.state == .created,
+                !replica.isLearner
+            else { continue }
+            all.enter()
+            groups.calls.ask(.saveCurrent, of: group.id, on: table.node, timeout: 86_400_000) {
+                if $0 == nil { failed = group.id }
+                all.leave()
+            }
+        }
+        all.leave()
+    }
+
+    /// Saves a snapshot that has every acknowledged write, and says whether that has succeeded.
+    func saveCurrent(_ completion: @escaping (Bool) -> Void) {
+        member.node.read(NodeRead(consistency: .linearizable)) { [weak self] _, _ in
+            self?.add(through: nil) { completion($0 != nil) }
+            return true
+        } failure: { _ in
+            completion(false)
+        }
+    }
+
+    /// Fails the waiting requests, because the replica has stopped.
+    func cancel() { for request in exchange(&requests, with: []) { request.completion?(nil) } }
+
+    private func finishNodeSave(_ ticket: Ticket?, failed: GroupNumber?) {
+        nodeSaveCount -= 1
+        if let failed {
+            hasFailed = true
+            ticket?.refuse(
+                "ERR the snapshot of group \(failed) failed: check kvcli group list, this node's log and its free disk space"
+            )
+        } else {
+            begin(ticket)
+        }
+        if exchange(&isNodeSaveQueued, with: false) { saveNode(nil) }
+    }
+
+    private func add(through index: LogIndex?, _ completion: ((LogIndex?) -> Void)?) {
         requests.append(
             Request(
-                index: min(index ?? member.appliedIndex, member.appliedIndex), ticket: ticket,
-                repliesWithIndex: repliesWithIndex))
+                index: min(index ?? member.appliedIndex, member.appliedIndex),
+                completion: completion))
         member.node.status { [self] in observe($0) }
     }
 
@@ -88,13 +156,10 @@ final class SaveRequests {
             }
             if request.index <= status.snapshotIndex {
                 noteSave()
-                let index: KVReply = .number(status.snapshotIndex.rawValue)
-                request.ticket?.send(.output(request.repliesWithIndex ? index : .ok))
+                request.completion?(status.snapshotIndex)
             } else if request.attempts > Self.maximumAttempts {
                 hasFailed = true
-                request.ticket?.refuse(
-                    "ERR the snapshot failed \(Self.maximumAttempts) times: check this member's log and free disk space"
-                )
+                request.completion?(nil)
             } else {
                 requests.append(request)
                 if isDue { needsSnapshot = true }

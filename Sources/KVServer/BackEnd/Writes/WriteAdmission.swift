@@ -10,6 +10,8 @@ internal import Raft
 final class WriteAdmission {
     /// nil unless the back end belongs to a data group.
     var definitions: DefinitionSync?
+    /// nil unless the back end can serve slots.
+    var sessions: SessionGate?
     private let member: MemberState
     private let memory: ClientMemory
     private let inFlight: InFlightLimit

@@ -221,6 +221,11 @@ final class WriteBatcher {
             ticket.client.scheduleIfWaiting()
             switch result {
             case .success(let session):
+                if case .close = operation, let calls = member.groups?.calls {
+                    return SessionDirectory.announceClose(of: session, calls) {
+                        ticket.send(.output(.ok))
+                    }
+                }
                 let opens = if case .open = operation { true } else { false }
                 ticket.send(.output(opens ? .integer(Int64(bitPattern: session.rawValue)) : .ok))
             case .failure(let error): ticket.fail(error, on: member)

@@ -56,7 +56,10 @@ enum DiscoveryCommands {
     ) -> Step? {
         guard let table = connection.context.view.routing else { return nil }
         // A client that can talk to a Redis Cluster would otherwise leave the proxy port.
-        if !connection.info.view.isClusterClient, !arguments.matches(1, "KEYSLOT") {
+        if !connection.info.view.isClusterClient,
+            !connection.info.view.isOnSentinelPort || isStackExchange(connection.info),
+            !arguments.matches(1, "KEYSLOT")
+        {
             return connection.refuse("ERR This instance has cluster support disabled")
         }
         func answer(_ reply: (ClusterTopology) -> KVReply) -> Step {

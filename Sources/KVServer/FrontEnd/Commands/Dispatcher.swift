@@ -61,7 +61,9 @@ enum Dispatcher {
         if connection.subscriptions.isActive, connection.version == .resp2, !isForSubscribers(id) {
             return TransactionCommands.reject(id, ErrorText.notWhileSubscribed(id), on: connection)
         }
-        if !connection.context.view.isServing, !id.spec.flags.contains(.loading) {
+        if !connection.context.view.isServing, !id.spec.flags.contains(.loading),
+            !MemberCommands.preparesBackup(arguments, on: connection)
+        {
             let text = connection.context.view.unavailableError
             return TransactionCommands.reject(id, Array(text.utf8), on: connection)
         }
@@ -99,7 +101,7 @@ enum Dispatcher {
             }
         }
         if let router = connection.router,
-            let step = SlotDispatcher.prepare(id, arguments, on: connection, router)
+            let step = SlotDispatcher.prepare(id, arguments, on: connection, router, as: identity)
         {
             return step
         }

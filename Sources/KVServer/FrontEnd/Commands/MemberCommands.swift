@@ -52,14 +52,27 @@ enum MemberCommands {
         return connection.ask(.transferLeadership(to: successor))
     }
 
+    /// A member serves backups even without a majority. The client may have logged in before the member had read its users.
+    private static func mayBackUp(_ connection: Connection) -> Bool {
+        let view: MemberView = connection.context.view
+        return view.diversion == nil && view.hasReplayedLog
+            && connection.login.isStillValid(in: view)
+    }
+
+    /// True for the commands by which a stale backup finds the groups of a node that does not serve yet.
+    @inline(never)
+    static func preparesBackup(_ arguments: RequestArguments, on connection: Connection) -> Bool {
+        connection.router != nil && mayBackUp(connection)
+            && (arguments.matches(0, "KV.GROUP") && arguments.matches(1, "SELECT")
+                || arguments.matches(0, "KV.MEMBER") && arguments.matches(1, "LIST"))
+    }
+
     /// `KV.SNAPSHOT [SAVE | WAIT index | READ index offset count]`
     static func snapshot(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let view = connection.context.view
-        // A member serves backups even without a majority. The client may have logged in before the member had read its
-        // users.
-        let mayBackUp =
-            view.diversion == nil && view.hasReplayedLog && connection.login.isStillValid(in: view)
-        guard view.isServing || mayBackUp else { return connection.refuse(view.unavailableError) }
+        guard view.isServing || mayBackUp(connection) else {
+            return connection.refuse(view.unavailableError)
+        }
         guard arguments.count > 1 else { return connection.ask(.takeSnapshot) }
         if arguments.matches(1, "SAVE") {
             guard arguments.count == 2 else {

@@ -68,6 +68,9 @@ enum PubSubCommands {
             }
         }
         if let router = connection.router {
+            if connection.context.view.isSuperseded {
+                return connection.refuse(ErrorText.standbyRead)
+            }
             return MergedWatch.start(prefix: request.prefix, since: revision, router)
         }
         connection.subscriptions.beginWatching(request.prefix)

@@ -70,6 +70,9 @@ enum SessionCommands {
         guard let number = arguments.unsigned(at: 2), number > 0 else {
             return connection.refuse(.notAnInteger)
         }
+        // The session's writes are on their way to other groups.
+        guard isKeptAlive || connection.router?.isIdle != false else { return .wait }
+        if !isKeptAlive { connection.router?.hasDirectoryCommand = true }
         let session = SessionID(number)
         return connection.send(
             .session(isKeptAlive ? .keepAlive(session) : .close(session)), .write)
@@ -89,6 +92,10 @@ enum SessionCommands {
             }
             guard 1...86_400 ~= seconds else { return connection.refuse(.invalidExpire(id)) }
             lifetime = .seconds(UInt64(seconds))
+        }
+        if connection.router != nil {
+            lifetime = Interval(
+                nanoseconds: lifetime.nanoseconds + RenewedSessions.allowance.nanoseconds)
         }
         return connection.send(.session(.open(lifetime: lifetime)), .write)
     }

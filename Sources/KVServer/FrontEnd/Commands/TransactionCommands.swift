@@ -185,6 +185,13 @@ enum TransactionCommands {
                 .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)
             }
+        } else if connection.router != nil, DefinitionCommands.handles(id),
+            !connection.transaction.changesDefinitions
+        {
+            let step: Step = capture(on: connection) {
+                DefinitionCommands.runAhead(id, arguments, on: connection)
+            }
+            guard case .done = step else { return .wait }
         } else if let limit = queueForStore(id, arguments, on: connection) {
             return reject(id, limit.text, on: connection)
         }

@@ -113,6 +113,7 @@ struct ClusterReport {
         return ClusterWarnings(
             map: map, downNodes: down, deadNodes: replaceAfter.map(health.unreachable) ?? [],
             replaceAfter: replaceAfter, voters: status.voters,
+            knowsDirectoryLeader: status.leader != nil,
             awaitedVersion: isActive ? nil : newest
         ).all + offline.map { "node \($0.id) is starting, stopping or not responding" }
     }

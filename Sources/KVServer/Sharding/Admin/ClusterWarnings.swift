@@ -11,12 +11,26 @@ struct ClusterWarnings {
     var deadNodes: [MemberID] = []
     var replaceAfter: Interval?
     var voters: [MemberID] = []
+    var knowsDirectoryLeader: Bool = true
     /// The machine version that this node supports, if the cluster has not switched to it yet.
     var awaitedVersion: MachineVersion?
 
     var all: [String] {
-        downNodes.flatMap(warnings(aboutNode:)) + map.groups.flatMap(warnings(about:))
+        directoryWarnings + downNodes.flatMap(warnings(aboutNode:))
+            + map.groups.flatMap(warnings(about:))
             + zoneWarnings
+    }
+
+    private var directoryWarnings: [String] {
+        let running: Int = voters.count { !downNodes.contains($0) }
+        let effect: String =
+            "healing, moves, new sessions, PUBLISH and changes of users have stopped"
+        if !voters.isEmpty, 2 * running <= voters.count {
+            return [
+                "the directory has no majority: \(running) of \(voters.count) voters are reachable, so \(effect)"
+            ]
+        }
+        return knowsDirectoryLeader ? [] : ["the directory has no leader, so \(effect)"]
     }
 
     private func warnings(aboutNode node: MemberID) -> [String] {

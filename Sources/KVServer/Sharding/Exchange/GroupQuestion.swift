@@ -22,6 +22,16 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case abandon(time: UInt64, nonce: UInt64)
     /// Has the replica send its keyspace events to the asking node for a few seconds.
     case keyEvents
+    /// For the local directory: renews a session. The answer is a ``SessionState``.
+    case session(UInt64, isFirstUse: Bool)
+    /// For a leader: answers when the group refuses the new writes of a session that has been closed.
+    case sessionClosed(UInt64)
+    /// The answer is a ``GroupKeyspace``.
+    case keyspace
+    /// For a local replica: answers when a snapshot has every acknowledged write.
+    case saveCurrent
+    /// For the directory: adds a script's denial to the `ACL LOG`. There is no answer.
+    indirect case denied(user: [UInt8], Refusal)
     /// Saves a snapshot, also without a majority.
     case save
     /// For the directory: the answer is a ``NodeCapacity``.

@@ -23,7 +23,7 @@ final class FanOut {
     }
 
     func makePart() -> RoutedRequest {
-        // A flush has no slot whose retry records could move with it, so it has no identity.
+        // A flush with an identity gets here only before machine version 16, and has no slot for its retry record.
         let part: RoutedRequest = RoutedRequest(
             reply: request.reply, version: request.version, body: request.body,
             details: request.target == .writtenGroups ? request.details : nil,

@@ -52,6 +52,7 @@ enum GroupCommands {
     /// The reply stays true for the connection, because enabling sharding closes all connections.
     static func forward(on connection: Connection) -> Step {
         connection.router?.forwards = true
+        connection.info.view.isForwarded = true
         let isSharded: Bool = connection.router != nil
         return connection.answer { $0.integer(isSharded ? 1 : 0, to: &$1) }
     }

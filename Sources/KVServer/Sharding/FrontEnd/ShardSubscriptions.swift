@@ -6,6 +6,8 @@ internal import SwiftRaftSlots
 
 /// Owns the group and the link of each slot in which one connection has subscribed to a shard channel.
 struct ShardSubscriptions {
+    /// The argument at which a waiting `SSUBSCRIBE` continues, unless the connection's count of refusals shows that it has ended.
+    var nextChannel: (index: Int, refusals: Int)?
     private var slots: [UInt16: (group: GroupNumber, link: GroupLink?)] = [:]
 
     mutating func add(_ slot: UInt16, _ group: GroupNumber, _ link: GroupLink?) {

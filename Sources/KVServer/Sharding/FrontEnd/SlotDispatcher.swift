@@ -11,7 +11,7 @@ enum SlotDispatcher {
     @inline(never)
     static func prepare(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
-        _ router: ConnectionRouter
+        _ router: ConnectionRouter, as identity: CommandIdentity
     ) -> Step? {
         var id: CommandID = id
         id.database = connection.transaction.database ?? connection.database
@@ -25,13 +25,14 @@ enum SlotDispatcher {
             let use: SlotUse = unsafe SlotUse(of: id, count: arguments.count) {
                 unsafe arguments[$0]
             }
-            let step: Step? = command.route(use, arguments)
+            let step: Step? = command.route(use, arguments, as: identity)
             if step != .wait { router.hasRegisteredScript = false }
             return step
         case .transaction:
             guard connection.transaction.isQueuing, !connection.transaction.isAborted else {
                 return nil
             }
+            if connection.transaction.changesDefinitions { return command.routeDefinitions() }
             guard !connection.transaction.spansSlots else { return command.routeByKeys() }
             return connection.transaction.slot.map { command.route(to: $0) }
                 ?? command.routeToDirectory()
@@ -65,13 +66,22 @@ private struct Command {
     let table: RoutingTable
 
     @inline(__always)
-    func route(_ use: SlotUse, _ arguments: RequestArguments) -> Step? {
+    func route(_ use: SlotUse, _ arguments: RequestArguments, as identity: CommandIdentity) -> Step?
+    {
         switch use {
         case .slot(let slot): return connection.transaction.isQueuing ? join(slot) : route(to: slot)
         case .none where connection.transaction.isQueuing:
-            // It would change the definitions of one group only.
-            return id.isScripting && !id.isScript || id.spec.usesIndexes
-                ? reject(ErrorText.notInShardedTransaction(id)) : nil
+            guard DefinitionCommands.handles(id) else { return nil }
+            if definitionScope(arguments) == .groups {
+                connection.transaction.changesDefinitions = true
+            }
+            return nil
+        case .none
+        where id.dropsIndex && arguments.count == 3 && arguments.matches(2, "DD")
+            && table.supportsDatabases:
+            guard connection.replies.isSettled else { return .wait }
+            return routeByKeys()
+                ?? DefinitionCommands.dropIndexWithKeys(id, arguments, on: connection, as: identity)
         case .none:
             if let scope = definitionScope(arguments) { router.next.target = .definitions(scope) }
             return routeToDirectory()
@@ -82,6 +92,8 @@ private struct Command {
             return connection.transaction.isQueuing ? joinSeveralSlots() : routeByKeys()
         case .refused(let error): return TransactionCommands.reject(id, error.text, on: connection)
         case .readsAll, .flushes:
+            // Only a transaction over all groups has a retry record.
+            if identity.retryIdentity.isSome, table.supportsDatabases { return routeByKeys() }
             let mayLock: Bool =
                 router.next.isForwarded && table.supportsDatabases && id.name != "scan"
                 && !id.spec.usesIndexes
@@ -107,12 +119,11 @@ private struct Command {
             let slot: UInt16 = unsafe databaseSlot ?? KeySlot.of(arguments[1])
             return isQueuing ? join(slot) : route(to: slot)
         case .ssubscribe where !isQueuing:
-            guard case .slot(let slot) = slots(of: arguments) else {
+            if case .slot(let slot) = slots(of: arguments) { return subscribe(in: slot) }
+            guard router.forwards, arguments.count <= 1025, arguments.extent <= 256 << 10 else {
                 return reject(KVError.crossSlot.message)
             }
-            guard table.map.owners[slot].group == .directory else { return route(to: slot) }
-            router.subscriptions.add(slot, .directory, nil)
-            return nil
+            return subscribeToNext(of: arguments)
         case .select where arguments.integer(at: 1) != 0 && !table.supportsDatabases:
             return rejectDatabases()
         case .client
@@ -131,15 +142,17 @@ private struct Command {
             router.next.target = .writtenGroups
             return nil
         case .sentinel:
-            return reject(ErrorText.notWhenSharded(id.name.uppercased()))
+            // The Sentinel ports of older nodes do not forward.
+            guard table.supportsDatabases else {
+                return reject(ErrorText.notInForce(id.name, StoreFeature.shardedGuarantees.version))
+            }
+            return table.places.contains { $0.sentinelAddress != nil }
+                ? nil : reject(ErrorText.noSentinelPort)
         case .sync where router.selectedGroup == nil:
             return reject(ErrorText.notWhenSharded("SYNC") + "; use kvcli export")
         // The directory's snapshot alone must not pass for a backup.
         case .snapshot where router.selectedGroup == nil && arguments.count > 1:
             return reject(ErrorText.snapshotOfOneGroup)
-        case .operations(.save), .operations(.backgroundSave), .operations(.rewriteLog):
-            return reject(
-                ErrorText.notWhenSharded(id.name.uppercased()) + "; use kvcli snapshot save")
         case .sync, .snapshot, .scrub, .clock, .hash, .age, .moveLeader:
             guard let group = router.selectedGroup, group != .directory, !isQueuing else {
                 return nil
@@ -202,6 +215,42 @@ private struct Command {
         guard router.isIdle else { return .wait }
         router.hasDirectoryCommand = true
         return nil
+    }
+
+    /// Routes a transaction that changes functions, scripts or indexes.
+    func routeDefinitions() -> Step? {
+        let transaction: ConnectionTransaction = connection.transaction
+        guard transaction.slot == nil, !transaction.spansSlots, transaction.database == nil else {
+            return reject(ErrorText.definitionsWithKeys)
+        }
+        router.next.target = .definitions(.groups)
+        return routeToDirectory()
+    }
+
+    private func subscribe(in slot: UInt16) -> Step? {
+        guard table.map.owners[slot].group == .directory else { return route(to: slot) }
+        router.subscriptions.add(slot, .directory, nil)
+        return nil
+    }
+
+    /// Subscribes to shard channels of several slots one by one. The command waits and is started again for each.
+    private func subscribeToNext(of arguments: RequestArguments) -> Step {
+        guard connection.replies.isSettled else { return .wait }
+        let refusals: Int = connection.info.refusalCount
+        let index: Int =
+            router.subscriptions.nextChannel.flatMap {
+                $0.refusals == refusals && $0.index < arguments.count ? $0.index : nil
+            } ?? 1
+        let channel: [UInt8] = arguments.bytes(at: index)
+        let step: Step =
+            subscribe(in: KeySlot.of(channel))
+            ?? RequestArguments.with([arguments.bytes(at: 0), channel]) {
+                PubSubCommands.subscribe(to: .shardChannel, $0, on: connection)
+            }
+        guard step == .done, connection.info.refusalCount == refusals else { return step }
+        let isLast: Bool = index + 1 == arguments.count
+        router.subscriptions.nextChannel = isLast ? nil : (index + 1, refusals)
+        return isLast ? .done : .wait
     }
 
     /// nil unless the command changes functions, scripts or indexes.
@@ -341,66 +390,5 @@ private struct Command {
 
     private func reject(_ text: String) -> Step {
         TransactionCommands.reject(id, text, on: connection)
-    }
-}
-
-extension RoutingTable {
-    /// The error for a request that this node does not serve; nil if it does.
-    @inline(__always)
-    func refusal(of slot: UInt16, isForwarded: Bool) -> String? {
-        let owner: GroupNumber = map.owners[slot].group
-        guard let group = self[owner] else { return ErrorText.unreachable(owner) }
-        if !isForwarded, let place = redirection(for: group) {
-            return "MOVED \(slot) \(place.clientAddress.name)"
-        }
-        return group.replicas.isEmpty ? ErrorText.unreachable(owner) : nil
-    }
-
-    /// The groups that a command for all keys covers.
-    func groupsWithKeys(isForwarded: Bool) -> [Group] {
-        groups.filter {
-            $0.digest != nil
-                && (isForwarded || map.groups.count == 1 || master(of: $0.id)?.id == node)
-        }
-    }
-}
-
-extension ErrorText {
-    static func unreachable(_ group: GroupNumber) -> String {
-        "CLUSTERDOWN no replica of group \(group) is reachable: retry, and check its nodes with kvcli group list; not executed"
-    }
-
-    static func noMajority(_ group: GroupNumber) -> String {
-        "CLUSTERDOWN group \(group) has no majority: retry, and check its nodes with kvcli group list; not executed"
-    }
-
-    static func notServed(_ target: ConnectionRouter.Target) -> String {
-        switch target {
-        case .slot(let slot) where slot >= KeySlot.count:
-            "TRYAGAIN \((slot...slot).name) is moving, or its group is starting: retry; not executed"
-        case .slot(let slot):
-            "TRYAGAIN slot \(slot) is moving, or its group is starting: retry; not executed"
-        case .keys:
-            "TRYAGAIN a slot of these keys is moving, or its group is starting: retry; not executed"
-        case .replica(let group):
-            "ERR this node has no running replica of group \(group): choose a node from KV.GROUP LIST"
-        case .allGroups, .writtenGroups, .directory, .definitions:
-            "TRYAGAIN slots are moving, or a group is starting: retry"
-        }
-    }
-
-    /// Cluster clients read the topology again after `CLUSTERDOWN`, and repeat the command on all masters.
-    static let layoutChanged: String =
-        "CLUSTERDOWN this node's slots have changed: read CLUSTER SLOTS again, and repeat the command on every master; not executed"
-
-    fileprivate static let snapshotOfOneGroup: String =
-        "ERR a snapshot holds only one group of a sharded cluster: back up all groups with kvcli snapshot save"
-
-    static func notWhenSharded(_ name: String) -> String {
-        "ERR \(name) is not available in a sharded cluster"
-    }
-
-    fileprivate static func notInShardedTransaction(_ command: CommandID) -> String {
-        "ERR \(command.name.uppercased()) is not allowed inside a transaction in a sharded cluster"
     }
 }

@@ -16,6 +16,7 @@ final class GroupResponder {
     private unowned let calls: GroupCalls
     private let switchboard: Switchboard
     private let shipments: ShipmentSource
+    private let sessions: SessionDirectory
     /// The nodes that want the keyspace events, and until when in milliseconds.
     private var listeners: [(node: MemberID, until: UInt64)] = []
 
@@ -27,6 +28,7 @@ final class GroupResponder {
         (self.group, self.backEnd, member) = (group, backEnd, backEnd.member)
         self.calls = calls
         self.switchboard = switchboard
+        sessions = SessionDirectory(backEnd.member)
         shipments = ShipmentSource(backEnd, calls, switchboard)
     }
 
@@ -47,6 +49,12 @@ final class GroupResponder {
             member.node.takeSnapshot()
             awaitSave(of: member.appliedIndex, until: deadline, answer)
         case .eviction(let question): backEnd.service?.victims.answer(question, id)
+        case .session(let id, let isFirstUse):
+            sessions.renew(SessionID(id), isFirstUse: isFirstUse, answer)
+        case .sessionClosed(let id): backEnd.admission.sessions?.close(SessionID(id), answer)
+        case .keyspace: GroupKeyspace.measure(backEnd, answer)
+        case .saveCurrent: backEnd.saves.saveCurrent { answer($0 ? .ok : nil) }
+        case .denied(let user, let refusal): backEnd.logScriptRefusal(refusal, of: user)
         case .capacity:
             answer(.bytes(.encoding(NodeCapacity(backEnd.dataLimit, switchboard.reports))))
         case .transactions:

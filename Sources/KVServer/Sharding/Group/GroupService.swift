@@ -36,6 +36,8 @@ final class GroupService {
         let id: LinkID
         /// Its front end's index in the ``ClientTable``.
         let index: Int
+        /// True if it was opened for a backup before the replica served.
+        let isForBackup: Bool
         var receivedBatches: UInt64 = 0
     }
 
@@ -60,6 +62,7 @@ final class GroupService {
         victims = VictimChooser(group, backEnd, switchboard, seed: seed)
         if group != .directory { shareMemory() }
         backEnd.service = self
+        backEnd.admission.sessions = SessionGate(backEnd.member, backEnd.writes, calls)
         switchboard.register(inbox, for: group)
     }
 
@@ -127,6 +130,7 @@ final class GroupService {
     func close() {
         switchboard.unregister(group)
         memory.close()
+        backEnd.saves.cancel()
         sendReplies()
         for link in links {
             switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node)
@@ -192,11 +196,18 @@ final class GroupService {
     }
 
     private func receive(_ batch: RequestBatch, on id: LinkID) {
-        if batch.header.number == 1, acceptsLinks, !links.contains(where: { $0.id == id }) {
-            links.append(Link(id: id, index: backEnd.clients.openLink()))
+        let isBackup: Bool = !backEnd.hasCaughtUp && batch.onlyBacksUp
+        // Until the replica has caught up, nothing else refreshes its status.
+        if isBackup { nextCheck = 0 }
+        if batch.header.number == 1, acceptsLinks || isBackup && backEnd.view.hasReplayedLog,
+            !links.contains(where: { $0.id == id })
+        {
+            links.append(
+                Link(id: id, index: backEnd.clients.openLink(), isForBackup: !acceptsLinks))
         }
         guard let index = links.firstIndex(where: { $0.id == id }),
-            batch.header.number == links[index].receivedBatches + 1
+            batch.header.number == links[index].receivedBatches + 1,
+            !links[index].isForBackup || acceptsLinks || batch.onlyBacksUp
         else {
             let wasRefused: Bool = batch.header.number == 1 && !links.contains { $0.id == id }
             closeLinks { $0 == id }
@@ -265,17 +276,11 @@ final class GroupService {
         resolver.applied()
         memory.measure(store)
         victims.times.record(store, isNext: isNext)
-        // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
+        // Only one member ever passes an entry's messages on: its term's leader.
         guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
-        for message in messages where !message.isSharded {
-            if let command = try? KVCommand([Array("publish".utf8), message.channel, message.text])
-            {
-                if gate.isClosed {
-                    gate.postpone { [calls] in calls.call(.directory, command) { _ in } }
-                } else {
-                    calls.call(.directory, command) { _ in }
-                }
-            }
+        let relay: MessageRelay = MessageRelay(calls: calls)
+        for message in messages where MessageRelay.isForOtherGroup(message, than: store.slots) {
+            if gate.isClosed { gate.postpone { relay.send(message) } } else { relay.send(message) }
         }
     }
 
@@ -303,6 +308,9 @@ final class GroupService {
     /// The directory's back end keeps the node's `ACL LOG`.
     func relay(_ refusal: Refusal, of user: [UInt8]) {
         switchboard.agent.add(.denied(user: user, refusal))
+        if backEnd.view.isLeader {
+            MessageRelay(calls: calls).send(refusal, of: user, in: group, switchboard)
+        }
     }
 
     func observe(_ status: NodeStatus) {
@@ -324,6 +332,7 @@ final class GroupService {
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
         backEnd.member.regions?.observe()
+        defer { if backEnd.saves.isWaiting { nextCheck = min(nextCheck, backEnd.member.now + 50) } }
         guard let table = calls.table else { return }
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }

@@ -5,6 +5,14 @@ internal import Raft
 
 /// Chooses which nodes vote in the directory. It owns nothing.
 struct DirectoryVoters {
+    /// One step of healing.
+    enum Step: Equatable {
+        case record(DirectoryChange)
+        case change([MembershipChange])
+    }
+
+    /// Two voters survive no more failures than three of which one is dead.
+    private static var minimumCount: Int { 3 }
     /// Further nodes join as learners. More voters would only slow the directory down.
     static var maximumCount: Int { 7 }
 
@@ -21,6 +29,23 @@ struct DirectoryVoters {
         map.nodes.filter { !voters.contains($0.id) && !absent.contains($0.id) && !$0.isDraining }
             .map(\.id)
             .min { neighbors(of: $0, except: voter) < neighbors(of: $1, except: voter) }
+    }
+
+    /// A dead voter that no learner can replace loses its vote until it returns, so that the others can survive another failure.
+    /// - Parameter mayShrink: False until the map can record who is owed a vote.
+    func nextStep(dead: [MemberID], mayShrink: Bool) -> Step? {
+        if let node = map.nodes.first(where: { $0.isOwedVote == true && !absent.contains($0.id) }) {
+            return voters.contains(node.id) || voters.count >= Self.maximumCount
+                ? .record(.nodeOwedVote(node.id, false)) : .change([.promote(node.id)])
+        }
+        if let (voter, learner) = exchange(dead: dead) {
+            return .change([.demote(voter), .promote(learner)])
+        }
+        guard mayShrink, voters.count > Self.minimumCount,
+            let node = map.nodes.first(where: { dead.contains($0.id) && voters.contains($0.id) })
+        else { return nil }
+        return node.isOwedVote == true
+            ? .change([.demote(node.id)]) : .record(.nodeOwedVote(node.id, true))
     }
 
     /// One exchange that replaces a dead voter, or spreads the voters better over the zones.

@@ -98,15 +98,24 @@ struct MapCoordinator {
                     ])
             }
         }
+        healVoters(map, status)
+    }
+
+    private mutating func healVoters(_ map: ClusterMap, _ status: NodeStatus) {
         guard member.now >= nextVoterCheck, let configuration = status.configuration else { return }
-        nextVoterCheck = member.now + 1000
         let voters: DirectoryVoters = DirectoryVoters(
             configuration.futureVoters, in: map, absent: health.absent)
-        guard
-            let (voter, learner) = voters.exchange(dead: replaceAfter.map(health.unreachable) ?? [])
-        else { return }
-        member.node.changeMembers([.demote(voter), .promote(learner)], after: status.configuredAt) {
-            _ in
+        switch voters.nextStep(
+            dead: replaceAfter.map(health.unreachable) ?? [],
+            mayShrink: member.view.supports(StoreFeature.shardedGuarantees.version))
+        {
+        case nil: break
+        case .record(let change):
+            // The configuration that it follows from must not be undone.
+            if status.configuredAt <= status.commitIndex { changes.propose(change) }
+        case .change(let steps):
+            nextVoterCheck = member.now + 1000
+            member.node.changeMembers(steps, after: status.configuredAt) { _ in }
         }
     }
 
