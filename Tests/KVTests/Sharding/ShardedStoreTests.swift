@@ -20,8 +20,11 @@ import Testing
         #expect(try directory.apply(enable) == .outdated)
     }
 
-    @Test func `is refused while another database holds keys`() throws {
+    @Test func `before version 16 it is refused while another database holds keys`() throws {
         let directory: GroupBench = GroupBench()
+        (directory.leader.version, directory.follower.version) = (
+            MachineVersion(15), MachineVersion(15)
+        )
         try directory.apply(KVCommand("SET k v PX 100".words, database: 3))
         #expect(try directory.apply(enable) == .error(.otherDatabasesInUse))
         #expect(directory.slots == nil)
@@ -128,7 +131,7 @@ import Testing
         #expect(try call("INCR {a}2") == .integer(1))
         #expect(try call("INCR b") == .error(.foreignKeyInScript.afterRollback))
         #expect(try call("GET {a}2", keys: "0") == .error(.foreignKeyInScript.afterRollback))
-        #expect(try call("DBSIZE", keys: "0") == .error(.foreignKeyInScript.afterRollback))
+        #expect(try call("DBSIZE") == .error(.database0InScript.afterRollback))
         #expect(try call("MGET {a}2 b") == .error(.crossSlot.afterRollback))
         #expect(try call("MOVE {a}2 1") == .error(.otherDatabaseInScript.afterRollback))
         #expect(try call("FLUSHALL") == .error(.flushInScript.afterRollback))

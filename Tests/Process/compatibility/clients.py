@@ -122,9 +122,8 @@ def check_kvcli(member, folder):
     # Completes to SET, and goes back to mend the key.
     first.type("sETN\tkvcli:k \"wörld\"\x1b[H\x1b[1;5C\x1b[1;5C\x1b[C\x7f:", r"\(integer\) 1\r\n")
     first.type("get kvcli:k", r'"w\\xc3\\xb6rld"\r\n')
-    # A sharded cluster has only database 0.
-    database, selected = (0, prompt) if IS_SHARDED else (3, rf"{prompt}\[3\]")
-    first.type(f"select {database}", rf"OK(?s:.*){selected}> " if IS_SHARDED else f"{selected}> ")
+    selected = rf"{prompt}\[3\]"
+    first.type("select 3", f"{selected}> ")
     first.type("auth secret", rf"auth \*\*\*\*\*\*(?s:.*)ERR AUTH(?s:.*){selected}> ")
     start = len(first.text)
     first.press("blpop kvcli:nothing 0\r")

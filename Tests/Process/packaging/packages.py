@@ -37,7 +37,11 @@ HOSTS = [f"kvd-{number}.example" for number in (1, 2, 3)]
 
 def lint():
     call(tool("actionlint"), f"-shellcheck={tool('shellcheck')}", cwd=REPOSITORY)
-    scripts = [*REPOSITORY.glob("packaging/debian/p*"), "packaging/build-binaries", "packaging/train"]
+    scripts = [
+        *REPOSITORY.glob("packaging/debian/p*"),
+        "packaging/build-binaries",
+        "packaging/train",
+    ]
     call(tool("shellcheck"), *scripts, "deploy/start-member", cwd=REPOSITORY)
     say("actionlint and shellcheck found nothing")
 

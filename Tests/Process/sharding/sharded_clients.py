@@ -94,14 +94,12 @@ def redirections(cluster: Sharded) -> None:
 
 
 def cross_slot(cluster: Sharded) -> None:
-    """Only the client port refuses keys in different slots. Both refuse other databases."""
+    """Only the client port refuses keys in different slots."""
     leader = cluster.node(cluster.owner("{tag}").leader)
     for connection in (cluster.proxy(), leader.connect()):
         with connection:
             undeclared = ["EVAL", "return redis.call('SET', 'a', 1)", 1, "{tag}"]
             expect_error(connection, undeclared, "outside the slot")
-            for command in ("SELECT 1", "MOVE {tag} 1", "SWAPDB 0 1", "COPY {tag}a {tag}b DB 1"):
-                expect_error(connection, command, "only database 0")
             expect_reply(connection, "MSET {tag}a 1 {tag}b 2", "OK")
             commands = [["MULTI"], ["INCR", "{tag}a"], ["INCR", "{tag}b"], ["EXEC"]]
             expect_equal(pipeline(connection, commands)[-1], [2, 3], "EXEC")

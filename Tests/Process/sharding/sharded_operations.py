@@ -200,14 +200,12 @@ def encryption() -> None:
 
 
 def refusals() -> None:
-    """Growth needs a confirmation, and is refused while databases 1 to 15 hold keys."""
+    """Growth needs a confirmation, and keeps all databases and sessions."""
     with Sharded(groups=1) as cluster:
         fill(cluster.start())
         with cluster.proxy() as proxy:
             for database in (1, 15):
                 pipeline(proxy, [["SELECT", database], ["SET", "key", 1]])
-                expect_error(proxy, "KV.GROUP ADD 1 CONFIRM", "databases 1 to 15")
-                expect_reply(proxy, "DEL key", 1)
             expect_error(proxy, "KV.GROUP ADD 1", "CONFIRM sharding cannot be undone")
             expect_error(proxy, "KV.GROUP ADD 1 REPLICAS 5 CONFIRM", "need 5 nodes")
             expect_equal(cluster.progress()["sharded"], 0, "sharded")
@@ -218,6 +216,9 @@ def refusals() -> None:
         expect_filled(cluster)
         with cluster.proxy() as proxy:
             expect_reply(proxy, f"KV.ONCE {session} 1 INCR a", 2)
+            for database in (1, 15):
+                found = pipeline(proxy, [["SELECT", database], ["KEYS", "*"]])[1]
+                expect_equal(found, [b"key"], f"the keys of database {database}")
 
 
 def earlier_release() -> None:
@@ -227,19 +228,15 @@ def earlier_release() -> None:
         fixture = stored_clusters.FIXTURES / "ff76d86.tar.xz"
         subprocess.run(["tar", "-xJf", fixture, "-C", folder], check=True)
         expected = json.loads((folder / "expected.json").read_text())
-        expected["keys"] = {k: v for k, v in expected["keys"].items() if k.startswith("0 ")}
         with Sharded(groups=1, folder=folder) as cluster:
             stored_clusters.use_stored_addresses(cluster)
             stored_clusters.start_upgraded(cluster, expected)
-            with cluster.proxy() as proxy:
-                expect_error(proxy, "KV.GROUP ADD 3 CONFIRM", "databases 1 to 15")
-                pipeline(proxy, sets.words("SELECT 3\nFLUSHDB\nSELECT 15\nFLUSHDB"))
             cluster.admin("ADD", 3, "CONFIRM")
             for _ in ("after the growth", "after a restart"):
                 cluster.start().settle()
                 expect(all(group.keys for group in cluster.groups()), "a group has no keys")
                 with cluster.proxy() as proxy:
-                    stored_clusters.compare_through(proxy, expected, databases=1)
+                    stored_clusters.compare_through(proxy, expected)
                 cluster.wait_replicas_equal()
                 cluster.end()
 

@@ -64,6 +64,10 @@ def upgrade(commit: str, **settings: object) -> None:
             Transfers.expect_whole(cluster)
             values = cluster.call("MGET", *(f"long:{key}" for key in KEYS))
             expect_equal(values, [key.encode() * 100 for key in KEYS], "the old values")
+            with cluster.proxy() as proxy:
+                pipeline(proxy, [["SELECT", 1], ["SET", "new", 1]])
+                cluster.move_database(1)
+                expect_equal(proxy.call("KEYS", "*"), [b"new"], "the keys of database 1")
             standby.expect_copy_of(cluster)
         cluster.wait_replicas_equal()
 

@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Databases 1 to 15 of a sharded cluster behave as in an unsharded one, also while they move."""
+
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+
+import argparse
+import random
+import subprocess
+
+import _harness  # noqa: F401
+import environment
+import wire
+from across_groups import Repeater
+from cluster import Cluster, expect, wait_until
+from script import run
+from sharded import (
+    TIMEOUT,
+    Sharded,
+    add_check_names,
+    expect_equal,
+    expect_error,
+    expect_reply,
+    pipeline,
+    run_checks,
+    select_checks,
+)
+
+environment.require_tools("redis-cli")
+DATABASES = (0, 1, 2, 5)
+
+
+def connect(cluster, database, node=1):
+    connection = cluster.proxy(cluster.node(node), TIMEOUT)
+    connection.call("SELECT", database)
+    return connection
+
+
+def url(cluster):
+    """The database in a URL is the one that is flushed, on both ports."""
+    node = cluster.node(1)
+    with connect(cluster, 0) as zero, connect(cluster, 1) as one:
+        for port in (cluster.proxy_port(node), node.client_port):
+            for connection in (zero, one):
+                connection.call("MSET", "a", 1, "b", 2)
+            command = ["redis-cli", "-u", f"redis://127.0.0.1:{port}/1", "flushdb"]
+            subprocess.run(command, check=True, capture_output=True, timeout=TIMEOUT)
+            expect_reply(zero, "EXISTS a b", 2)
+            expect_reply(one, "DBSIZE", 0)
+
+
+def scripts(cluster):
+    """A script sees all keys of its database. In database 0 it gets an error and is undone."""
+    script = (
+        "for i = 1, 100 do redis.call('SET', ARGV[1] .. i, i) end return #redis.call('KEYS', '*')"
+    )
+    with connect(cluster, 0) as zero, connect(cluster, 1) as one:
+        zero.call("FLUSHALL")
+        expect_reply(one, ["EVAL", script, 0, "key"], 100)
+        expect_error(zero, ["EVAL", script, 1, "{a}", "{a}"], "use one of the databases 1 to 15")
+        expect_reply(zero, "DBSIZE", 0)
+        expect_error(
+            one, ["EVAL", f"redis.call('SELECT', 5) {script}", 0, "a"], "only the database"
+        )
+
+
+def large_values(cluster):
+    """The size of a value matters only to a command across groups."""
+    with connect(cluster, 1) as one:
+        pipeline(one, [["FLUSHALL"], ["SETRANGE", "a", 4_500_000, "x"], ["RENAME", "a", "b"]])
+        for command in ("MOVE b 2", "SWAPDB 1 2"):
+            expect_error(one, command, "TOOLARGE")
+        expect_reply(one, "STRLEN b", 4_500_001)
+
+
+def flush_once(cluster):
+    """A repeated flush with the same token keeps the writes in between."""
+    for database in (0, 1):
+        with connect(cluster, database) as connection:
+            for name in ("FLUSHALL", "FLUSHDB"):
+                flush = ["KV.IDEM", f"{name}{database}", name]
+                commands = [["SET", "b", 1], flush, ["SET", "a", 1], flush, ["KEYS", "*"]]
+                expect_equal(pipeline(connection, commands)[-1], [b"a"], f"the keys after {name}")
+
+
+def moving(cluster):
+    """Writers, blocked clients, tokens, watchers and notifications follow a database."""
+    with (
+        connect(cluster, 3) as one,
+        connect(cluster, 3, 2) as writer,
+        connect(cluster, 3, 3) as worker,
+        connect(cluster, 3, 4) as watcher,
+        connect(cluster, 0, 4) as listener,
+    ):
+        listener.call("CONFIG", "SET", "notify-keyspace-events", "KA")
+        listener.call("SUBSCRIBE", "__keyspace@3__:last")
+        pipeline(one, [["SET", f"key:{number}", "x" * 200] for number in range(3000)])
+        expect_reply(one, "KV.IDEM token INCR once", 1)
+        watcher.call("KV.WATCH", "PREFIX", "last")
+        worker.send("BLPOP", "high", "low", 0)
+        one.call("WATCH", "once")
+        with Repeater(lambda: writer.call("INCR", "count")) as writes:
+            for _ in range(3):
+                cluster.move_database(3)
+                writes.wait_steps(2)
+        replies = pipeline(one, [["MULTI"], ["RPUSH", "low", "job"], ["GET", "count"], ["EXEC"]])
+        expect_equal(replies[-1], [1, str(writes.count).encode()], "the transaction")
+        expect_equal(worker.receive(), [b"low", b"job"], "the job")
+        expect_reply(one, "KV.IDEM token INCR once", 1)
+        expect_reply(one, "DBSIZE", 3002)
+        one.call("SET", "last", "value")
+        wait_until("the change", lambda: b"value" in watcher.receive(), TIMEOUT)
+        expect_equal(listener.receive()[2], b"set", "the notification")
+
+
+def random_command():
+    key, other = random.choices("abcdef", k=2)
+    one, two = random.choices(DATABASES, k=2)
+    usual = f"""INCR {key}, RPUSH {key} {other}, GET {key}, SELECT {one}, SELECT {two}, DBSIZE,
+        MOVE {key} {one}, COPY {key} {other} DB {one} REPLACE, RENAME {key} {other},
+        LLEN {key}, MSET {key} 1 {other} 5, SWAPDB {one} {two}, EXISTS a b c d"""
+    return random.choice([*usual.split(",") * 4, "FLUSHDB", "FLUSHALL"]).split()
+
+
+def like_unsharded(cluster):
+    """Random commands and transactions across databases get the replies of an unsharded cluster."""
+
+    def exchange(connection, commands):
+        connection.send_bytes(b"".join(wire.encode(*command) for command in commands))
+        return repr([connection.receive() for _ in commands])
+
+    with (
+        Cluster(1) as plain,
+        plain.start().leader().connect(TIMEOUT) as reference,
+        connect(cluster, 0) as proxy,
+        Repeater(lambda: cluster.move_database(1), 0.5),
+    ):
+        proxy.call("FLUSHALL")
+        for _ in range(150):
+            commands = [random_command() for _ in range(4)]
+            if random.random() < 0.5:
+                commands = [["MULTI"], *commands, ["EXEC"]]
+            expect_equal(exchange(proxy, commands), exchange(reference, commands), str(commands))
+
+
+def removal(cluster):
+    """The databases of a removed group go to the others."""
+    with connect(cluster, 7) as connection:
+        connection.call("SET", "a", 7)
+        cluster.admin("REMOVE", cluster.database_owner(7).id)
+        cluster.settle()
+        expect_reply(connection, "GET a", b"7")
+    expect(len(cluster.groups()) == 3, f"the group remains: {cluster.groups()}")
+
+
+CHECKS = [url, scripts, large_values, flush_once, moving, like_unsharded, removal]
+
+
+def body(options: argparse.Namespace) -> None:
+    with Sharded(4, 4) as cluster:
+        run_checks(select_checks(CHECKS, options.names), cluster.start())
+        cluster.wait_replicas_equal()
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=900)
