@@ -55,6 +55,7 @@ package struct GatewayOptions: Sendable {
     package var maximumIdleMilliseconds: UInt64 = 30_000
 
     package var clientScope: ClientScope = .member
+    package var proxyOrder: ProxyOrder = .connection
     package var dataset = DatasetOptions()
     package var region: RegionOptions = RegionOptions()
     package var moves = MoveLimits()

@@ -67,7 +67,7 @@ struct LoggedCommand {
         switch TransactionStep(command) {
         case .prepare(let step): return unwrap(step.part.commands, depth: depth - 1)
         case .decide(let step): return unwrap(step.part.commands, depth: depth - 1)
-        case .commit, .abort, .finish: return []
+        case .commit, .abort, .finish, .lock: return []
         case nil: break
         }
         guard name == "kv.slot" || command.id.kind == .transaction else { return [command] }

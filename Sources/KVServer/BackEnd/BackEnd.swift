@@ -10,7 +10,7 @@ package import Raft
 package final class BackEnd {
     let member: MemberState
     let clients: ClientTable
-    private let memory: ClientMemory
+    let memory: ClientMemory
     let inFlight: InFlightLimit
     private let reads: ReadBatcher
     let writes: WriteBatcher
@@ -318,6 +318,7 @@ package final class BackEnd {
 
     /// Disconnects the clients of a link, and forgets it.
     func closeLink(_ index: Int) {
+        memory.loans.copyAll(lentTo: index)
         for slot in clients.slots(of: index) { notices.receive(.disconnected, index, slot) }
         clients.closeLink(index)
     }

@@ -59,6 +59,8 @@ struct NoticeReceiver {
         case .monitored(let line): operations.monitors.send(line)
         case .stoppedMonitoring: operations.monitors.remove(client)
         case .chain: locks.beginChain(of: client)
+        case .lockedChain(let number): client.chain = RequestChain(number: number)
+        case .breakChain: client.chain.isBroken = true
         case .operationEnded:
             blocked.cancel(client)
             locks.release(client)

@@ -202,6 +202,11 @@ final class RequestRunner {
                 }
                 ticket.send(.revisions(revisions))
             }
+        case .measure(let limit):
+            let count: Int = member.node.inspect {
+                unsafe PipelineCost.count(of: bytes, within: Int(limit), in: $0)
+            }
+            ticket.send(output: .number(count), byteCount: 0)
         case .subscribe(let topic, let names): pubSub.subscribe(to: topic, names, ticket)
         case .unsubscribe(let topic, let names):
             pubSub.remove(client, from: topic, names)

@@ -90,16 +90,6 @@ enum Reply {
     }
 }
 
-/// A string value that is sent straight from the store.
-///
-/// The back end keeps the bytes valid and unchanged until it gets ``Notice/loanReturned(_:)`` or ``Notice/disconnected``.
-@safe struct LentBytes {
-    let id: UInt64
-    @unsafe let bytes: UnsafeRawBufferPointer
-
-    var count: Int { unsafe bytes.count }
-}
-
 /// A message for one connection that answers no request.
 enum ConnectionEvent {
     /// A Pub/Sub message: `count` bulk strings, which are the same in RESP2 and RESP3.

@@ -130,6 +130,8 @@ enum OtherRequest {
     case reserve
     /// Replies with ``Reply/revisions(_:)``.
     case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
+    /// The bytes are commands. See `PipelineCost`.
+    case measure(replyBytes: UInt32)
     case subscribe(Topic, [[UInt8]])
     case unsubscribe(Topic, [[UInt8]])
     case watchChanges(WatchRequest)

@@ -83,6 +83,10 @@ enum Notice {
     case stoppedMonitoring
     /// The following requests begin a new ``RequestChain``.
     case chain
+    /// The same for those that run under a `PipelineLock`, with the number of their chain.
+    case lockedChain(UInt64)
+    /// Has the requests turned away that are neither answered nor in the log.
+    case breakChain
     /// Ends what a ``GroupOperation`` has left: its position among the blocked clients, or its hold on transactions.
     case operationEnded
 }

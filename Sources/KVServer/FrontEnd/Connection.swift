@@ -150,6 +150,14 @@ final class Connection {
             guard let details else { return context.outbox.send(request, slot: id.index) }
             return context.outbox.send(.request(slot: id.index, request, details))
         }
+        if details == nil, request.bytes.count <= RequestHistory.longestRequest,
+            unsafe context.outbox.payload.bytes.withUnsafeBytes({
+                unsafe router.follow(
+                    with: request, UnsafeRawBufferPointer(rebasing: $0[request.bytes]))
+            })
+        {
+            return
+        }
         let bytes: [UInt8] = Array(context.outbox.payload.bytes[request.bytes])
         if bytes.count > RequestHistory.longestRequest {
             context.outbox.payload.bytes.removeSubrange(request.bytes)
@@ -197,7 +205,11 @@ final class Connection {
 
     func notify(_ notice: Notice) {
         context.outbox.send(.notice(slot: id.index, notice))
-        router?.repeatToGroups(notice)
+        router?.events.repeatToGroups(notice)
+    }
+
+    func returnLoan(_ loan: UInt64) {
+        if router?.traffic.borrowed.end(loan, of: id) != true { notify(.loanReturned(loan)) }
     }
 
     /// Gives up the awaited reply, for which the client gets nothing.
@@ -275,6 +287,21 @@ final class Connection {
     /// A blocking or paused command does not wait for such a client, which has probably gone.
     func closeIfInputIsExhausted() {
         if input.hasEnded, !input.isStalled || isBlocked || input.isSuspended { beginClosing() }
+    }
+
+    /// Keeps a connection whose socket is broken while it has writes that only sharding has held back.
+    /// - Returns: False if it can be removed now.
+    func linger() -> Bool {
+        guard socket.lingersUntil == nil else { return true }
+        guard let router, !socket.isEvicted,
+            router.unsent.contains(where: { $0.isWrite && !$0.isWaiting })
+                || input.isStalled && !isBlocked
+                    && (router.hasDirectoryCommand || router.hasRegisteredScript)
+        else { return false }
+        (socket.lingersUntil, input.hasEnded) = (context.now + 10_000, true)
+        closeIfInputIsExhausted()
+        scheduleFlush()
+        return true
     }
 
     /// Closes the connection in the next flush, and drops its replies.

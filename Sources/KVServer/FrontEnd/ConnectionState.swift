@@ -42,6 +42,8 @@ struct SocketState {
     /// True if the socket takes no output for now.
     var isFull = false
     var isEvicted = false
+    /// Set once the socket is gone: until when the remaining writes may run, in milliseconds.
+    var lingersUntil: UInt64?
     /// True if `CLIENT KILL` has evicted the connection, rather than a lack of memory.
     var isKilled = false
     /// What the sink was last told to wait for.

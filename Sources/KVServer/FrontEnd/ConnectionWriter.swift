@@ -9,6 +9,9 @@ struct ConnectionWriter {
     func serve(_ connection: Connection) {
         connection.socket.isScheduled = false
         let context = connection.context
+        if let deadline = connection.socket.lingersUntil {
+            return drain(connection, until: deadline)
+        }
         if connection.socket.isEvicted {
             if !connection.socket.isKilled { context.outbox.count { $0.connectionsEvicted += 1 } }
             return close(connection)
@@ -20,18 +23,33 @@ struct ConnectionWriter {
         }
         var backlog = connection.socket.backlog
         if connection.replies.hasOutput, !connection.socket.isFull {
-            guard send(connection, &backlog) else { return close(connection) }
+            guard send(connection, &backlog) else {
+                return connection.linger() ? sink.close(connection.id) : close(connection)
+            }
         }
         if connection.input.isStalled { parser.resume(connection) }
         if connection.isClosing, connection.replies.isEmpty { return close(connection) }
         connection.updateUsage()
         report(backlog, of: connection)
-        connection.router?.reportBacklog()
+        connection.router?.flushed()
         let interest = interest(of: connection)
         if interest != connection.socket.interest {
             connection.socket.interest = interest
             sink.wait(for: interest, on: connection.id)
         }
+    }
+
+    /// Serves a connection without a socket, whose replies are dropped.
+    private func drain(_ connection: Connection, until deadline: UInt64) {
+        while connection.replies.hasOutput, unsafe connection.replies.send({ $0.count }) != nil {}
+        for loan in connection.replies.takeReturnedLoans() { connection.returnLoan(loan) }
+        if connection.input.isStalled { parser.resume(connection) }
+        guard !connection.isClosing || !connection.replies.isSettled, !connection.socket.isEvicted,
+            connection.context.now < deadline
+        else { return connections.remove(connection) }
+        connection.updateUsage()
+        report(connection.socket.backlog, of: connection)
+        connection.router?.flushed()
     }
 
     /// - Returns: false if the connection is broken.
@@ -46,7 +64,7 @@ struct ConnectionWriter {
         connection.socket.isFull = taken < offered
         connection.socket.sentBytes += taken
         for loan in connection.replies.takeReturnedLoans() {
-            connection.notify(.loanReturned(loan))
+            connection.returnLoan(loan)
         }
         if let buffer = connection.replies.takeMemory() {
             if isLong { backlog.hasTakenLongReply = true }
@@ -63,6 +81,9 @@ struct ConnectionWriter {
         backlog.hasLongRequest =
             !connection.input.unread.isEmpty && !connection.isBlocked
             && connection.input.byteCount > assured + connection.context.options.maximumUnreadBytes
+        if connection.router?.hasLongRequest == true, !connection.isBlocked {
+            backlog.hasLongRequest = true
+        }
         guard backlog != connection.socket.backlog else { return }
         connection.socket.backlog = backlog
         connection.notify(.backlog(backlog))

@@ -95,9 +95,9 @@ package final class FrontEnd {
         connection.scheduleFlush()
     }
 
-    /// Forgets a broken connection without telling the sink. Its writes that were proposed may still take effect.
+    /// Forgets a broken connection without telling the sink. Its writes may still take effect.
     package func disconnected(_ id: ConnectionID) {
-        if let connection = connections[id] { connections.remove(connection) }
+        if let connection = connections[id], !connection.linger() { connections.remove(connection) }
     }
 
     /// The connection's socket takes output again.

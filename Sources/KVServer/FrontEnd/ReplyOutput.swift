@@ -106,7 +106,11 @@ struct ReplyOutput {
         if let next = externals.first, next.offset == sentBytes {
             switch next.reply {
             case .lent(let value):
-                return unsafe body(UnsafeRawBufferPointer(rebasing: value.bytes[next.sentBytes...]))
+                var result: Result?
+                unsafe value.withBytes {
+                    result = unsafe body(UnsafeRawBufferPointer(rebasing: $0[next.sentBytes...]))
+                }
+                return result
             case .spooled(let reply):
                 return unsafe reply.middle.bytes(from: next.sentBytes)?.withUnsafeBytes(body)
             }

@@ -23,6 +23,16 @@ struct ReplyRouter {
         connection.replies.complete(number) { unsafe Self.write(reply, payload, to: &$0) }
     }
 
+    /// Delivers the reply of a group.
+    func complete(
+        _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID
+    ) {
+        guard case .short(let short) = reply else {
+            return unsafe deliver(.reply(id, number: number, reply), payload)
+        }
+        unsafe deliver(short, payload, number: number, to: id)
+    }
+
     /// Static, so that a closure that calls it need not retain the router's references for every reply.
     @inline(__always)
     private static func write(
@@ -75,7 +85,7 @@ struct ReplyRouter {
         switch reply {
         case .buffer(let bytes): connection.replies.complete(number, adopting: bytes)
         case .lent(let value) where connection.replies.slot(number).isDiscarded:
-            connection.notify(.loanReturned(value.id))
+            connection.returnLoan(value.id)
             connection.replies.complete(number) { _ in }
         case .lent(let value): connection.replies.complete(number, .lent(value))
         case .spooled where connection.replies.slot(number).isDiscarded:

@@ -16,6 +16,15 @@ package final class RoutingTable: Sendable {
         let digest: UInt32?
     }
 
+    /// What this node knows about a group's ability to serve.
+    enum Availability {
+        case serving
+        /// This node's replica knows no leader, but a majority is connected.
+        case electing
+        /// A majority is not connected, and no replica on this node knows a leader.
+        case down
+    }
+
     package let node: MemberID
     package let map: ClusterMap
     /// The nodes whose client addresses are known.
@@ -35,6 +44,8 @@ package final class RoutingTable: Sendable {
     private let ledGroups: [GroupNumber]
     /// The index in `groups` for each group number.
     private let indexes: [Int?]
+    /// The groups that are not serving. Only looked up.
+    private let outages: [GroupNumber: Availability]
 
     /// - Parameter reports: From the replicas on this node, the directory's included.
     init(
@@ -61,6 +72,8 @@ package final class RoutingTable: Sendable {
                 id: .directory, leader: reports.first?.leader, replicas: [node],
                 digest: digest(.directory))
         ]
+        var outages: [GroupNumber: Availability] =
+            groups[0].leader == nil ? [.directory: .electing] : [:]
         let offline: Set<MemberID> = Set(map.nodes.filter { $0.isOffline == true }.map(\.id))
         for group in map.groups where group.leader != nil || map.owners.includes(group.id) {
             let own: GroupReport? = reports.first { $0.group == group.id && $0.isServing }
@@ -68,6 +81,12 @@ package final class RoutingTable: Sendable {
                 group.leader != nil && $0.state == .created
                     && ($0.node == node ? own != nil : reachable.contains($0.node))
             }.map(\.node)
+            if own?.leader == nil, group.leader != nil {
+                let lost: Set<MemberID> = Set(group.replicas.map(\.node)).subtracting(reachable)
+                outages[group.id] =
+                    isCurrent && !group.hasMajority(without: lost)
+                    ? .down : nodes.contains(node) ? .electing : nil
+            }
             // A replica learns of an election before the directory does.
             let leader: MemberID? =
                 nodes.contains(node) ? own?.leader ?? group.leader : group.leader
@@ -82,8 +101,12 @@ package final class RoutingTable: Sendable {
         }
         var indexes: [Int?] = Array(repeating: nil, count: Int(map.lastGroup) + 1)
         for (index, group) in groups.enumerated() { indexes[Int(group.id)] = index }
-        (self.groups, self.indexes) = (groups, indexes)
+        (self.groups, self.indexes, self.outages) = (groups, indexes, outages)
     }
+
+    var hasOutage: Bool { !outages.isEmpty }
+
+    func availability(of group: GroupNumber) -> Availability { outages[group] ?? .serving }
 
     /// True once the directory has ``StoreFeature/crossGroupTransactions``, which has the same version as self-healing.
     package var supportsTransactions: Bool { supportsHealing }
@@ -138,6 +161,7 @@ package final class RoutingTable: Sendable {
 
     /// True if a request that was routed by this table would be routed in the same way by another.
     func routesLike(_ other: RoutingTable) -> Bool {
-        self === other || groups == other.groups && map.owners == other.map.owners
+        self === other
+            || groups == other.groups && map.owners == other.map.owners && outages == other.outages
     }
 }

@@ -12,7 +12,7 @@ internal import SwiftRaftLua
 /// It keeps the bytes it was read from, with all that is around them, and copies nothing.
 public struct KVCommand: Sendable {
     /// Its bytes: two for database and number, then the arguments, each behind its length in four, up to the end.
-    private let reader: ByteReader
+    private var reader: ByteReader
 
     /// Not kept: with it a command would not fit into registers, and be copied at every call.
     private var command: CommandID {
@@ -129,6 +129,18 @@ public struct KVCommand: Sendable {
         return try? SlotEnvelope(from: &rest)
     }
 
+    /// Replaces an envelope by its contents, and returns its header.
+    @inline(__always)
+    mutating func removeEnvelope() -> (route: SlotRoute, identity: RetryIdentity, chain: UInt64)? {
+        if let (route, chain) = withView(SlotEnvelope.usualHead) {
+            _ = try? reader.skip(SlotEnvelope.usualHeadBytes)
+            return (route, .none, chain)
+        }
+        guard let envelope else { return nil }
+        reader = envelope.contents
+        return (envelope.route, envelope.identity, envelope.chain)
+    }
+
     /// A checksum of the command's bytes, which is never 0.
     var digest: UInt64 { withView { ValueDigest($0).rawValue | 1 } }
 
@@ -238,6 +250,7 @@ extension KVCommand: WireCodable {
             throw DecodingFailure("a command, not number \(number)", at: self.reader.position)
         }
         _ = try reader.skip(reader.remaining)
+        if number == SlotEnvelope.number, withView(Self.isUsualEnvelope) { return }
         guard withView({ CommandCall(command, $0[Self.numberBytes..<$0.count], now: 0).isSound() })
         else {
             throw DecodingFailure(
@@ -252,6 +265,16 @@ extension KVCommand: WireCodable {
             throw DecodingFailure("one command for a slot", at: reader.position)
         }
         _ = try KVCommand(from: &contents)
+    }
+
+    /// True for a sound command behind ``SlotEnvelope/usualHead(of:)``.
+    private static func isUsualEnvelope(_ bytes: ByteView) -> Bool {
+        let start: Int = SlotEnvelope.usualHeadBytes
+        guard SlotEnvelope.usualHead(of: bytes) != nil,
+            let command = CommandID(logged: bytes.load(UInt16.self, at: start)),
+            command.spec.number != SlotEnvelope.number
+        else { return false }
+        return CommandCall(command, bytes[start + numberBytes..<bytes.count], now: 0).isSound()
     }
 
     /// Writes the command's bytes.

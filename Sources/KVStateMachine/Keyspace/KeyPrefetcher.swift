@@ -8,23 +8,46 @@ extension KVStore {
     /// In a large store, waiting for these two, one after the other, is most of what a `SET` takes. Group prefetching: Chen,
     /// Ailamaki, Gibbons & Mowry, "Improving hash join performance through prefetching", 2004.
     public func prefetch(for commands: UpcomingCommands) {
-        KeyPrefetcher.prefetch(in: databases.first) { visit in
-            unsafe commands.forEach { KeyPrefetcher.visitKeys(of: unsafe ByteView($0), visit) }
+        var other: UInt8 = 0
+        func prefetch(in keyspace: borrowing Keyspace, _ database: UInt8) {
+            KeyPrefetcher.prefetch(in: keyspace) { visit in
+                unsafe commands.forEach { bytes in
+                    guard let (command, bytes) = KeyPrefetcher.command(in: unsafe ByteView(bytes))
+                    else { return }
+                    guard command.database == database else { return other = command.database }
+                    KeyPrefetcher.visitKeys(
+                        of: command, in: bytes, from: KVCommand.numberBytes, visit)
+                }
+            }
+        }
+        prefetch(in: databases.first, 0)
+        // The commands of one entry rarely use more than one further database.
+        if case let database = other, database != 0 {
+            databases.read(database) { prefetch(in: $0, database) }
         }
     }
 
     /// Whether there are too many keys for the processor's caches, so that prefetching for reads pays.
-    package var prefetchesReads: Bool { databases.first.shards[0].table.count > 1024 }
+    package var prefetchesReads: Bool {
+        databases.first.shards[0].table.count > 1024 || isSharded
+    }
 
     /// Does what ``prefetch(for:)`` does for some reads.
     /// - Parameter read: Returns the command and the arguments at an index, if there is a command.
     package func prefetch(
         reads indices: Range<Int>, _ read: (Int) -> (CommandID, UnsafeRawBufferPointer)?
     ) {
-        KeyPrefetcher.prefetch(in: databases.first) { visit in
-            for index in indices {
-                guard let (command, arguments) = unsafe read(index) else { continue }
-                KeyPrefetcher.visitKeys(of: command, in: unsafe ByteView(arguments), from: 0, visit)
+        let database: UInt8 = unsafe indices.first.flatMap(read)?.0.database ?? 0
+        databases.read(database) { keyspace in
+            guard keyspace.shards[0].table.count > 1024 else { return }
+            KeyPrefetcher.prefetch(in: keyspace) { visit in
+                for index in indices {
+                    guard let (command, arguments) = unsafe read(index),
+                        command.database == database
+                    else { continue }
+                    KeyPrefetcher.visitKeys(
+                        of: command, in: unsafe ByteView(arguments), from: 0, visit)
+                }
             }
         }
     }
@@ -68,10 +91,10 @@ private enum KeyPrefetcher {
         }
     }
 
-    /// Visits the short keys that a command for database 0 begins with, until `body` wants no more.
+    /// The command in some bytes, without its envelope.
     /// - Parameter bytes: Any: nobody has checked them yet.
     @inline(__always)
-    static func visitKeys(of bytes: ByteView, _ body: (ByteView) -> Bool) {
+    static func command(in bytes: ByteView) -> (CommandID, ByteView)? {
         let offset = KVCommand.numberBytes
         var bytes: ByteView = bytes
         if bytes.count > 16, bytes.load(UInt16.self, at: 0) == SlotEnvelope.number {
@@ -81,16 +104,16 @@ private enum KeyPrefetcher {
         }
         guard bytes.count > offset,
             let command = CommandID(logged: bytes.load(UInt16.self, at: 0))
-        else { return }
-        visitKeys(of: command, in: bytes, from: offset, body)
+        else { return nil }
+        return (command, bytes)
     }
 
+    /// Visits the short keys that a command begins with, until `body` wants no more.
     /// - Parameter start: The offset of the first argument.
     @inline(__always)
     static func visitKeys(
         of command: CommandID, in bytes: ByteView, from start: Int, _ body: (ByteView) -> Bool
     ) {
-        guard command.database == 0 else { return }
         var offset: Int = start
         let keys = command.spec.keys
         var argument = 1

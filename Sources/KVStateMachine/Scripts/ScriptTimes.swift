@@ -62,7 +62,7 @@ struct ScriptTimes {
             min(steps / ScriptRun.stepsOfMicrosecond, Self.longest), earlier - earlier / 32)
     }
 
-    private func time(of call: CommandCall) -> Int {
+    func time(of call: CommandCall) -> Int {
         var call: CommandCall = call
         guard call.command.isScript, !call.isEmpty else { return firstRun ?? Self.longest }
         return times[ValueDigest(call.next()).rawValue] ?? firstRun ?? Self.longest

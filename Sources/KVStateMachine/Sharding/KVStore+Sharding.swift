@@ -60,6 +60,11 @@ extension KVStore {
         return sharding.obstacle(to: keys(), route, ignoresLocks: ignoresLocks())
     }
 
+    /// Checks a read that needs a ``PipelineLock``.
+    package func obstacle(toLockedChain chain: UInt64) -> KVReply? {
+        transactions?.locks.pipelines.use(chain: chain) == true ? nil : .locked
+    }
+
     /// True if a read names keys, or is about all of them.
     package static func usesKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool
     {
@@ -86,13 +91,13 @@ extension ShardState {
         -> KVReply?
     {
         self.term = term
-        if let envelope = command.envelope {
+        if let envelope = command.removeEnvelope() {
             guard serves(envelope.route) else {
                 return turnAway(envelope.chain, with: .redirect, at: now)
             }
-            command = KVCommand(checked: envelope.contents)
             if envelope.route.spansSlots || transactions.hasLocks
-                || transactions.chains.mayContain(envelope.chain),
+                || transactions.chains.mayContain(envelope.chain)
+                || PipelineLock.isNeeded(byChain: envelope.chain),
                 let reply = obstacle(to: command, envelope.route, chain: envelope.chain)
             {
                 return turnAway(envelope.chain, with: reply, at: now)
@@ -117,6 +122,9 @@ extension ShardState {
         -> KVReply?
     {
         if transactions.chains.contains(chain) { return .redirect }
+        if PipelineLock.isNeeded(byChain: chain) {
+            return transactions.locks.pipelines.use(chain: chain) ? nil : .locked
+        }
         guard route.spansSlots || !transactions.locks.isEmpty else { return nil }
         return obstacle(to: CommandKeys(of: command), route, ignoresLocks: false)
     }

@@ -140,6 +140,13 @@ final class ShardState {
         slots.serves(route) && !route.definitions.isOlder(than: definitionsVersion)
     }
 
+    /// The slots that take no new locks, because their move has had to wait for some.
+    var drainingSlots: SlotRange? {
+        slots.outgoing.flatMap {
+            $0.id == transactions.drainingMove && $0.stage == .copying ? $0.slots : nil
+        }
+    }
+
     func record(_ bytes: ByteView) {
         history = ValueDigest.folded(
             history ^ 0x8EBC_6AF0_9C88_C6E3, ValueDigest(bytes).rawValue ^ 0x5899_65CC_7537_4CC3)

@@ -42,7 +42,7 @@ package struct SlotEnvelope {
     private static func writeUsualHead(
         _ route: SlotRoute, _ chain: UInt64, _ commandBytes: Int, to writer: inout ByteWriter
     ) {
-        unsafe writer.write(upTo: 27) { free in
+        unsafe writer.write(upTo: usualHeadBytes) { free in
             var end: Int = 0
             func store<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
                 unsafe free.storeBytes(of: number.littleEndian, toByteOffset: end, as: Number.self)
@@ -58,6 +58,22 @@ package struct SlotEnvelope {
             store(UInt32(commandBytes))
             return end
         }
+    }
+
+    static var usualHeadBytes: Int { 27 }
+
+    /// Reads such a head; nil for any other bytes.
+    @inline(__always)
+    static func usualHead(of bytes: ByteView) -> (route: SlotRoute, chain: UInt64)? {
+        guard bytes.count >= usualHeadBytes + KVCommand.numberBytes,
+            bytes.load(UInt16.self, at: 0) == number,
+            bytes.load(UInt32.self, at: 2) == 17, bytes.load(UInt8.self, at: 12) == 0,
+            Int(bytes.load(UInt32.self, at: 23)) == bytes.count - usualHeadBytes
+        else { return nil }
+        let route: SlotRoute = SlotRoute(
+            slot: bytes.load(UInt16.self, at: 6), epoch: bytes.load(UInt32.self, at: 8),
+            definitions: DefinitionsStamp(rawValue: bytes.load(UInt16.self, at: 13)))
+        return (route, bytes.load(UInt64.self, at: 15))
     }
 
     /// - Parameter reader: Positioned after the command's number.

@@ -15,6 +15,11 @@ package struct CommandKeys {
     /// True for `SORT` with patterns that name keys.
     private(set) var hasPatterns: Bool = false
 
+    /// Stands in place of the names for a ``PipelineLock``.
+    package private(set) var footprint: KeyFootprint?
+
+    package init(_ footprint: KeyFootprint) { self.footprint = footprint }
+
     package init(names: [DatabaseKey]) {
         self.names = names
         usesAllKeys = names.contains { $0.isWhole && $0.database == 0 }

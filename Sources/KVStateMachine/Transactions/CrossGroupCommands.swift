@@ -90,7 +90,7 @@ extension TransactionStep {
         case .commit(let step):
             guard let lock = store.transactions?.locks[step.marker.id] else { return 0 }
             return Self.replyBytes(of: lock.part.commands, in: store)
-        case .abort, .finish: return 0
+        case .abort, .finish, .lock: return 0
         }
     }
 

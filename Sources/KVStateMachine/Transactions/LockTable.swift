@@ -19,15 +19,23 @@ package struct TransactionLock {
     /// The size of its keys, commands and exported values.
     package let byteCount: UInt32
     var suspended: [SuspendedExpiry] = []
+    /// Set for the lock of a pipeline, whose part is empty. Its keys can expire and be evicted.
+    package var pipeline: PipelineLock?
 
     /// The slot that identifies its group.
-    package var slot: UInt16 { part.keys[0].slot }
+    package var slot: UInt16 { part.keys.first?.slot ?? homeSlot }
+
+    func overlaps(_ range: SlotRange) -> Bool {
+        pipeline?.footprint.slots.contains(where: range.contains)
+            ?? part.keys.contains { $0.overlaps(range) }
+    }
 
     var slots: [UInt16] { Set(part.keys.map(\.slot)).sorted() }
 }
 
 /// Owns the locks of a group.
 package struct LockTable {
+    package let pipelines: PipelineLockIndex = PipelineLockIndex()
     private(set) var byteCount: Int = 0
     private var locks: [TransactionID: TransactionLock] = [:]
     private var byKey: [DatabaseKey: TransactionID] = [:]
@@ -37,14 +45,16 @@ package struct LockTable {
 
     package var isEmpty: Bool { locks.isEmpty }
 
-    package var keyCount: Int { byKey.count }
+    package var keyCount: Int { byKey.count + pipelines.keyCount }
 
     /// Sorted by id.
     package var all: [TransactionLock] { locks.values.sorted { $0.id < $1.id } }
 
     package subscript(id: TransactionID) -> TransactionLock? { locks[id] }
 
-    package func contains(_ key: DatabaseKey) -> Bool { holder(of: key) != nil }
+    package func contains(_ key: DatabaseKey) -> Bool {
+        holder(of: key) != nil || pipelines.conflict(with: CommandKeys(names: [key])) != nil
+    }
 
     func locksAll(of database: UInt8) -> Bool { byDatabase[database] != nil }
 
@@ -52,18 +62,30 @@ package struct LockTable {
         byKey[key] ?? byDatabase[key.database]
     }
 
+    /// True if a transaction keeps the key from expiring and from being evicted.
     @inline(__always)
     func contains(_ key: ByteView, in database: UInt8) -> Bool {
-        !isEmpty && contains(DatabaseKey(key.bytes, in: database))
+        !byKey.isEmpty && holder(of: DatabaseKey(key.bytes, in: database)) != nil
     }
 
     /// A lock that a command has to wait for.
     package func conflict(with keys: CommandKeys) -> TransactionLock? {
         guard !isEmpty else { return nil }
         if keys.usesAllKeys,
-            let lock = all.first(where: { $0.part.keys.contains { $0.database == 0 } })
+            let lock = all.first(where: {
+                $0.overlaps(KeySlot.all) || $0.part.keys.contains { $0.database == 0 }
+            })
         {
             return lock
+        }
+        if let id = pipelines.conflict(with: keys) { return locks[id] }
+        guard !byKey.isEmpty else { return nil }
+        if let footprint = keys.footprint {
+            let near: Set<TransactionID> = Set(
+                footprint.slots.flatMap { bySlot[$0] ?? [] } + [byDatabase[0]].compactMap(\.self))
+            return near.sorted().compactMap { locks[$0] }.first {
+                $0.part.keys.contains(where: footprint.overlaps)
+            }
         }
         for name in keys.names {
             let inSlot: TransactionID? =
@@ -77,6 +99,7 @@ package struct LockTable {
 
     mutating func add(_ lock: TransactionLock) {
         locks[lock.id] = lock
+        lock.pipeline.map(pipelines.add)
         byteCount += Int(lock.byteCount)
         for key in lock.part.keys {
             byKey[key] = lock.id
@@ -88,6 +111,7 @@ package struct LockTable {
     mutating func remove(_ id: TransactionID) -> TransactionLock? {
         guard let lock = locks.removeValue(forKey: id) else { return nil }
         byteCount -= Int(lock.byteCount)
+        lock.pipeline.map(pipelines.remove)
         for key in lock.part.keys {
             byKey[key] = nil
             if key.isWhole { byDatabase[key.database] = nil }
@@ -105,9 +129,16 @@ package struct LockTable {
         locks[id]?.suspended.append(TransactionLock.SuspendedExpiry(key: key, deadline: deadline))
     }
 
+    /// The top bit of the number of locks says that those of pipelines come first, with a number of their own.
     func write(to writer: inout ByteWriter) {
-        writer.write(UInt32(locks.count))
-        for lock in all {
+        let ofPipelines: [TransactionLock] = all.filter { $0.pipeline != nil }
+        writer.write(UInt32(locks.count - ofPipelines.count) | (ofPipelines.isEmpty ? 0 : 1 << 31))
+        if !ofPipelines.isEmpty { writer.write(UInt32(ofPipelines.count)) }
+        for lock in ofPipelines {
+            lock.pipeline?.write(to: &writer)
+            writer.write(lock.time)
+        }
+        for lock in all where lock.pipeline == nil {
             writer.write(
                 fields: lock.id, lock.homeSlot, lock.time, lock.part, lock.byteCount, lock.suspended
             )
@@ -115,7 +146,11 @@ package struct LockTable {
     }
 
     mutating func restore(from reader: inout ByteReader) throws(DecodingFailure) {
-        for _ in 0..<(try reader.read(UInt32.self)) {
+        let count: UInt32 = try reader.read()
+        for _ in 0..<(count >> 31 == 1 ? try reader.read(UInt32.self) : 0) {
+            try add(TransactionLock(reader.field(), at: reader.time()))
+        }
+        for _ in 0..<count & ~(1 << 31) {
             try add(
                 TransactionLock(
                     id: reader.field(), homeSlot: reader.read(), time: reader.time(),

@@ -36,6 +36,10 @@ struct StepApplier {
             }
             step.marker.note(.transactionBegan, in: store.news)
             return CommitWork(step, lock, table)
+        case .lock(let lock):
+            return FinishedWork(
+                reply: store.semantics.has(.pipelineLocks)
+                    ? lock.apply(to: state, at: store.now) : .redirect)
         case .abort(let id, let slot): return FinishedWork(reply: abort(id, slot, in: &store))
         case .finish(let id, let replies):
             finish(id, replies, in: &store)
@@ -97,10 +101,7 @@ struct StepApplier {
             return StepOutcome.outdated(floor: table.ended.floor).reply
         }
         let keys: CommandKeys = CommandKeys(names: part.keys)
-        var draining: SlotRange?
-        if let move = state.slots.outgoing, move.id == table.drainingMove, move.stage == .copying {
-            draining = move.slots
-        }
+        let draining: SlotRange? = state.drainingSlots
         guard part.keys.allSatisfy({ $0.isServed(by: state.slots) && !$0.overlaps(draining) })
         else { return .redirect }
         guard table.locks.conflict(with: keys) == nil else { return .locked }

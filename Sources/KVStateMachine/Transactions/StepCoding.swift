@@ -34,6 +34,7 @@ extension TransactionStep: WireCodable {
         case 3: self = .commit(try reader.field())
         case 4: self = try .abort(reader.field(), slot: reader.read())
         case 5: self = try .finish(reader.field(), replies: reader.field())
+        case 6: self = .lock(try reader.field())
         case _: throw DecodingFailure("a step of a transaction", at: reader.position)
         }
     }
@@ -55,6 +56,7 @@ extension TransactionStep: WireCodable {
         case .commit(let step): writer.write(fields: UInt8(3), step)
         case .abort(let id, let slot): writer.write(fields: UInt8(4), id, slot)
         case .finish(let id, let replies): writer.write(fields: UInt8(5), id, replies)
+        case .lock(let lock): writer.write(fields: UInt8(6), lock)
         }
     }
 }

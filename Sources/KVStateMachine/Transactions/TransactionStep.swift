@@ -26,6 +26,8 @@ package enum TransactionStep: Sendable {
     case abort(TransactionID, slot: UInt16)
     /// The replies are those of the participants, in order. They are nil unless a retry record can keep them.
     case finish(TransactionID, replies: [KVReply]?)
+    /// Ended by an `abort`.
+    case lock(PipelineLock)
 
     /// What one group checks, locks and runs.
     package struct Part: Sendable {
@@ -98,7 +100,7 @@ package enum TransactionStep: Sendable {
         switch self {
         case .prepare(let step): step.part
         case .decide(let step): step.part
-        case .commit, .abort, .finish: nil
+        case .commit, .abort, .finish, .lock: nil
         }
     }
 

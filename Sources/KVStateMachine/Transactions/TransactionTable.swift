@@ -54,7 +54,7 @@ package final class TransactionTable {
     /// The start of the oldest transaction that keeps one of some slots from moving; nil if there is none.
     package func oldestTime(in slots: SlotRange) -> Int64? {
         let times: [Int64] =
-            locks.all.filter { $0.part.keys.contains { $0.overlaps(slots) } }.map(\.time)
+            locks.all.filter { $0.overlaps(slots) }.map(\.time)
             + decisions.filter { slots.contains($0.slot) }.map(\.time)
         return times.min()
     }
@@ -93,7 +93,7 @@ package final class TransactionTable {
 
     /// Drops the transactions of the slots that a repaired group does not get.
     func keep(only slots: GroupSlots, in databases: inout Databases) {
-        for lock in locks.all where !lock.slots.allSatisfy(slots.serves) {
+        for lock in locks.all where lock.pipeline != nil || !lock.slots.allSatisfy(slots.serves) {
             unlock(lock.id, in: &databases)
         }
         for decision in decisions where !slots.serves(decision.slot) {

@@ -75,6 +75,8 @@ package enum StoreFeature: Sendable {
     case remoteCalls
     /// Scan cursors stay below 2^53.
     case shortCursors
+    /// Locks that keep the order of a pipeline across groups.
+    case pipelineLocks
     /// Nodes report their memory to each other. An entry can have its own limit on data, and staged keys count against none.
     case nodeMemory
     /// The log records subscriptions and polling consumers, so that every member knows of them.
@@ -116,7 +118,7 @@ package enum StoreFeature: Sendable {
             .regions:
             15
         case .forwardedShardMessages, .shardedGuarantees,
-            .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
+            .scriptRollback, .scriptSettings, .pipelineLocks, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
             .shardedDatabases,
             .remoteCalls:

@@ -54,6 +54,9 @@ enum Help {
                                       are placed in different zones.
           --proxy-address HOST:PORT   Listen here for clients that know nothing of
                                       slots, and forward their commands (default: off).
+          --proxy-order ORDER         connection: a pipeline on the proxy port runs in
+                                      order (default). key: only the commands for each
+                                      key do, so that no group waits for another.
           --group-threads N|auto      Threads that run the groups, at least 2. auto is
                                       the usable cores, at most 16 (default).
           --replace-after TIME|off    Rebuild the replicas of a node on other nodes

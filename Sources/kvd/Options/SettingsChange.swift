@@ -40,6 +40,7 @@ struct SettingsChange {
         wait("sentinel-address", \.sentinel.address)
         wait("advertise-sentinel-address", \.sentinel.advertised)
         wait("proxy-address", \.sharding.proxyAddress)
+        wait("proxy-order", \.sharding.proxyOrder)
         wait("zone", \.sharding.zone)
         wait("group-threads", \.sharding.threadCount)
         wait("replace-after", \.sharding.replaceAfter)

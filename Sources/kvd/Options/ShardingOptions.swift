@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVServer
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform
@@ -12,6 +13,7 @@ struct ShardingOptions: Equatable {
     /// Empty for none.
     var zone: String = ""
     var proxyAddress: SocketAddress?
+    var proxyOrder: ProxyOrder = .connection
     /// The threads that run the data groups; nil for `auto`.
     var threadCount: Int?
     /// nil for `off`.
@@ -20,7 +22,7 @@ struct ShardingOptions: Equatable {
 
     static let names: [String] = [
         "groups", "replicas", "zone", "proxy-address", "group-threads", "replace-after",
-        "auto-rebalance",
+        "auto-rebalance", "proxy-order",
     ]
 }
 
@@ -43,6 +45,7 @@ extension ShardingOptions {
             }
         }
         proxyAddress = try settings["proxy-address"].map(addresses.listening)
+        proxyOrder = try settings["proxy-order"]?.choice(ProxyOrder.self) ?? .connection
         threadCount = try settings["group-threads"]?.integerOrAuto(in: 2...256)
         if let setting = settings["replace-after"] {
             replaceAfter =

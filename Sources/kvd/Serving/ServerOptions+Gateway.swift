@@ -23,6 +23,7 @@ extension ServerOptions {
         gateway.clientMemory = clientMemory
         gateway.parameters = parameters
         gateway.clientScope = clientScope
+        gateway.proxyOrder = sharding.proxyOrder
         gateway.dataset.maximumBytes = maximumMemory
         gateway.dataset.evictionPolicy = evictionPolicy
         residentMemory?.fit(&gateway)

@@ -15,9 +15,6 @@ time. When all are back, every answer is held against what the keys hold.
 # timed = true
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--seconds 5"
-# expected_failure.reason = "Without a majority, the commands of a pipeline time out one after another"
-# expected_failure.output = "(both followers|leader and a follower) (stopped|killed): an answer .* took"
-# expected_failure.setting = "sharded"
 
 import threading
 import time
@@ -25,7 +22,7 @@ import time
 import _harness  # noqa: F401
 import wire
 from cluster import Failure, expect, wait_until
-from proxied import any_cluster
+from proxied import IS_SHARDED, any_cluster
 from script import plural, run, say
 
 # What a busy machine may add to what the contract says.
@@ -135,6 +132,8 @@ class Answers:
 
 def scene(number, cluster, what, missing, how, seconds, expected):
     """Some members are missing for a while; `expected` kinds of answers must be among those given."""
+    if IS_SHARDED:
+        cluster.settle()
     leader, followers = cluster.leader(), cluster.followers()
     gone = missing(leader, followers)
     rest = [member for member in cluster.members if member not in gone]
@@ -142,6 +141,12 @@ def scene(number, cluster, what, missing, how, seconds, expected):
         Client(member, f"scene:{number}:{member.id}:{i}", ask)
         for member in rest for i, ask in enumerate((Client.write, Client.write, Client.read))
     ]
+    if IS_SHARDED:
+        # Only a write that reaches a leader can be in doubt, and each member leads another group.
+        clients += [
+            Client(member, group.key(f"scene:{number}:{member.id}"), Client.write)
+            for member in rest for group in cluster.groups()
+        ]
     wait_until("clients go on", lambda: all(c.count >= 20 for c in clients), 10)
     for member in gone:
         how(member)

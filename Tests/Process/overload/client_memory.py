@@ -14,9 +14,6 @@ at the median.
 # timed = true
 # settings = ["io-threads", "sharded"]
 # arguments.nightly = "--seconds 12"
-# expected_failure.reason = "With large values on the proxy port, a node exceeds its memory budget for clients"
-# expected_failure.output = "failed: [0-9]+ MiB are more than 320"
-# expected_failure.setting = "sharded"
 
 import multiprocessing
 import os

@@ -55,7 +55,8 @@ extension Request {
             case .session, .users, .turn, .reserve: return true
             case .blocking(_, _, _, let isStale): return !isStale
             case .revisions(_, _, let consistency): return consistency != .stale
-            case .subscribe, .unsubscribe, .watchChanges, .track, .export, .admin: return false
+            case .subscribe, .unsubscribe, .watchChanges, .track, .export, .admin, .measure:
+                return false
             }
         }
     }

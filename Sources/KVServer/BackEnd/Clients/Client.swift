@@ -278,6 +278,7 @@ struct Ticket {
     func obstacle(in store: borrowing KVStore, _ keys: () -> CommandKeys) -> KVReply? {
         guard route.isRouted else { return nil }
         guard !client.chain.isBroken else { return .redirect }
+        if client.chain.isLocked { return store.obstacle(toLockedChain: client.chain.number) }
         return store.obstacle(
             to: route, ignoresLocks: client.reads.consistency != .linearizable, keys)
     }

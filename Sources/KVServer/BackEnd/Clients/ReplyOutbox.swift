@@ -5,6 +5,8 @@ final class ReplyOutbox {
     let frontEnd: Int
     /// True if the front end is at the other end of a link, and so perhaps on another node.
     let isLink: Bool
+    /// True if the front end is in another process, and so cannot borrow values.
+    var isRemote: Bool = false
     /// See ``RequestBatch/directoryIndex``, and the time in milliseconds when it last rose.
     var directoryIndex: (value: UInt64, since: UInt64) = (0, 0)
     private(set) var sequence = BatchSequence()

@@ -16,6 +16,7 @@ final class ValueLoans {
     /// A value that is kept alive while a front end sends it, and the client that receives it.
     private struct Loan {
         let value: LentValue
+        let bytes: LentBytes
         let client: Client
     }
 
@@ -26,9 +27,22 @@ final class ValueLoans {
     /// Keeps a value alive until the client's front end returns it.
     func lend(_ value: LentValue, to client: Client) -> LentBytes {
         lastID += 1
-        loans[lastID] = Loan(value: value, client: client)
+        let bytes: LentBytes = unsafe LentBytes(id: lastID, bytes: value.bytes)
+        loans[lastID] = Loan(value: value, bytes: bytes, client: client)
         client.lentBytes += value.count
-        return unsafe LentBytes(id: lastID, bytes: value.bytes)
+        return bytes
+    }
+
+    /// Gives the front end of a link its own copies, because the link ends.
+    func copyAll(lentTo frontEnd: Int) {
+        var copies: [ObjectIdentifier: [UInt8]] = [:]
+        // unordered: each loan is changed by itself
+        for loan in loans.values where loan.client.outbox.frontEnd == frontEnd {
+            let copy: [UInt8] =
+                unsafe copies[ObjectIdentifier(loan.value)] ?? Array(loan.value.bytes)
+            copies[ObjectIdentifier(loan.value)] = copy
+            loan.bytes.replace(by: copy)
+        }
     }
 
     func end(_ id: UInt64, of client: Client) {

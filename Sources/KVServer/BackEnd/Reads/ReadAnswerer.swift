@@ -177,7 +177,7 @@ final class ReadAnswerer {
             return true
         }
         if case .value(let value) = answer, 8 * value.count > assuredBytes,
-            !ticket.client.outbox.isLink,
+            !ticket.client.outbox.isRemote,
             let value = unsafe store.lend(command, arguments, count: value.count)
         {
             ticket.send(.lent(memory.loans.lend(value, to: ticket.client)))

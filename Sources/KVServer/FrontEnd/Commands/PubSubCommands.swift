@@ -35,7 +35,7 @@ enum PubSubCommands {
         let (removed, reply) = connection.subscriptions.remove(
             names, from: topic, ReplyWriter(version: connection.version))
         if removed.isEmpty { return connection.answer { $1 += reply } }
-        connection.router?.repeatToGroups(.unsubscribed(topic, removed))
+        connection.router?.events.repeatToGroups(.unsubscribed(topic, removed))
         return connection.send(.unsubscribe(topic, removed), then: .confirmSubscriptions(reply))
     }
 

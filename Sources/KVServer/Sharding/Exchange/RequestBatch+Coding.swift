@@ -70,6 +70,8 @@ extension Notice {
         case .permissionsChanged: writer.write(tag: 7, slot)
         case .tracking(let notice): writer.write(tag: 9, slot, notice)
         case .chain: writer.write(tag: 10, slot)
+        case .lockedChain(let number): writer.write(tag: 12, slot, number)
+        case .breakChain: writer.write(tag: 13, slot)
         case .operationEnded: writer.write(tag: 11, slot)
         case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
             .stoppedMonitoring,
@@ -93,6 +95,8 @@ extension Notice {
         case 9: self = .tracking(try reader.next())
         case 10: self = .chain
         case 11: self = .operationEnded
+        case 12: self = .lockedChain(try reader.read())
+        case 13: self = .breakChain
         case _: throw reader.invalid("notice")
         }
     }
@@ -147,6 +151,7 @@ extension Request {
         case (.other, .other(.turn(let command, _, let turn))):
             writer.write(tag: 8, turn.keyIndexes, turn.milliseconds)
             command.write(nil, to: &writer)
+        case (.other, .other(.measure(let limit))): writer.write(tag: 13, limit)
         case (.other, _): preconditionFailure("a request for the local node on a link to another")
         }
     }
@@ -210,6 +215,7 @@ extension Request {
             details = .other(
                 .turn(command, try command.blockingRequest(payload[range], reader), turn))
         case 12: details = .other(.reserve)
+        case 13: details = .other(.measure(replyBytes: try reader.read()))
         case _: throw reader.invalid("request")
         }
         let request: Request = Request(

@@ -11,23 +11,6 @@ internal import Raft
 ///
 /// A request for several groups becomes a ``GroupOperation``, which runs alone.
 final class ConnectionRouter {
-    /// Where a request goes.
-    enum Target: Equatable {
-        /// To this node's back end of the directory, as in an unsharded cluster.
-        case directory
-        /// The same, for a change of users, functions or scripts. Its reply waits until the change has spread.
-        case definitions(DefinitionScope)
-        case slot(UInt16)
-        /// To the groups of its keys, which are in several slots.
-        case keys
-        /// To all groups, or for a cluster client to those that this node leads.
-        case allGroups
-        /// To the groups that the connection has written to.
-        case writtenGroups
-        /// To this node's replica of a group.
-        case replica(GroupNumber)
-    }
-
     /// The target of the command that is being started, and whether it is forwarded. ``SlotDispatcher`` sets them.
     var next: (target: Target, isForwarded: Bool) = (.directory, false)
     /// True if the client is never sent to another node: it knows nothing of slots, or has sent `KV.FORWARD`.
@@ -47,20 +30,22 @@ final class ConnectionRouter {
     unowned let connection: Connection
     let links: GroupLinks
     /// True if a request waits for those in flight to other groups, as it does on the proxy port.
-    private let keepsOrder: Bool
-    var attachments: LinkAttachments
-    private var backlog: RequestBacklog = RequestBacklog()
-    private var operation: GroupOperation?
-    /// Where the latest request has gone.
-    private var destination: (group: GroupNumber, isLeader: Bool) = (.directory, false)
-    private var isAdvancing: Bool = false
-    private var inFlightBytes: Int = 0
-    /// By request number, from `firstNumber` on; nil once answered.
-    private var inFlight: Queue<RoutedRequest?> = Queue()
-    private var firstNumber: UInt32 = 0
-    private var redirected: [RoutedRequest] = []
+    let keepsOrder: Bool
+    var traffic: LinkTraffic
+    var planner: PipelinePlanner = PipelinePlanner()
+    /// Set while the operation is a ``Pipeline`` that sends the client's own requests.
+    var pipeline: (any PipelineReceiver)?
     /// True if the routes have changed since the requests in flight were sent.
-    private var isOutdated: Bool = false
+    var isOutdated: Bool = false
+    /// The group on other nodes in which the latest request has timed out.
+    var silentGroup: GroupNumber?
+    private(set) var backlog: RequestBacklog = RequestBacklog()
+    private(set) var operation: GroupOperation?
+    private var operationBytes: Int = 0
+    private var redirected: [RoutedRequest] = []
+    /// The replies to the latest long request, and to the one that the ``LongRequestGate`` counts.
+    private var longReplies: (latest: UInt32?, admitted: UInt32?)
+    private var isAdvancing: Bool = false
     private var isRetryScheduled: Bool = false
 
     /// Request numbers leave the top bit to the ``MergedWatch``.
@@ -71,36 +56,72 @@ final class ConnectionRouter {
 
     init(_ connection: Connection, _ links: GroupLinks, forwards: Bool, keepsOrder: Bool) {
         self.connection = connection
-        self.keepsOrder = keepsOrder
-        attachments = LinkAttachments(connection.id, clientID: connection.info.id)
+        self.keepsOrder = keepsOrder && connection.context.options.proxyOrder == .connection
+        traffic = LinkTraffic(connection)
         self.links = links
         self.forwards = forwards
         layout = KnownLayout(connection.context.view.ledSlots)
     }
 
     var placer: RequestPlacer { RequestPlacer(router: self) }
+    var events: RouterEvents { RouterEvents(router: self) }
+
+    var attachments: LinkAttachments {
+        _read { yield traffic.attachments }
+        _modify { yield &traffic.attachments }
+    }
+
+    /// The client's requests that wait or belong to the operation.
+    var unsent: [RoutedRequest] { redirected + backlog.all + (operation?.requests ?? []) }
+
+    var hasLongRequest: Bool {
+        longReplies.latest.map { connection.replies.isAwaited($0) } ?? false
+    }
 
     var isIdle: Bool {
-        inFlight.isEmpty && redirected.isEmpty && backlog.isEmpty && operation == nil
+        traffic.inFlight.isEmpty && redirected.isEmpty && backlog.isEmpty && operation == nil
     }
 
     /// The blocking command that waits. The connection then has no other request.
     var blockingRequest: RoutedRequest? {
         let request: RoutedRequest? =
-            operation?.requests.first ?? redirected.first ?? backlog.first ?? inFlight.first ?? nil
+            operation?.requests.first ?? redirected.first ?? backlog.first ?? traffic.inFlight.first
         return request?.isWaiting == true ? request : nil
     }
 
     /// The approximate memory of the kept requests and events.
-    var byteCount: Int { inFlightBytes + backlog.byteCount + (watch?.bufferedBytes ?? 0) }
+    var byteCount: Int {
+        max(traffic.inFlight.byteCount, operationBytes) + backlog.byteCount
+            + (pipeline?.byteCount ?? 0) + (watch?.bufferedBytes ?? 0)
+    }
 
     var acceptsRequest: Bool {
         isIdle
             || redirected.isEmpty && !isOutdated
-                && inFlightBytes + backlog.byteCount < Self.maximumBytes
+                && (pipeline == nil ? traffic.inFlight.byteCount : 0) + backlog.byteCount
+                    < Self.maximumBytes
     }
 
     // MARK: Sending
+
+    /// Makes a `PUBLISH` a part of the pipeline, so that it does not hold the later commands back.
+    func takesMessage(_ id: CommandID) -> Bool {
+        guard keepsOrder, id.name == "publish", !connection.subscriptions.isActive else {
+            return false
+        }
+        next = (.message, true)
+        return true
+    }
+
+    /// Sends the command that is being started, if it can take the way of the previous one.
+    @inline(__always)
+    func follow(with request: Request, _ bytes: UnsafeRawBufferPointer) -> Bool {
+        guard case .slot(let slot) = next.target, backlog.isEmpty,
+            unsafe traffic.follow(with: request, bytes, to: slot, isForwarded: next.isForwarded)
+        else { return false }
+        next = (.directory, false)
+        return true
+    }
 
     /// Sends the command that is being started to ``next``, which ``SlotDispatcher`` has found reachable.
     func send(_ request: Request, _ details: RequestDetails?, _ bytes: [UInt8]) {
@@ -108,31 +129,29 @@ final class ConnectionRouter {
             reply: request.reply, version: request.version, body: request.body, details: details,
             bytes: bytes, target: next.target, isForwarded: next.isForwarded)
         next = (.directory, false)
-        let isSimple: Bool = if case .slot = routed.target { true } else { isPlaceable(routed) }
-        guard !isSimple || !backlog.isEmpty || operation != nil || !mayFollowThoseInFlight(routed)
-        else { return placer.place(routed) }
+        if case .keys = routed.target { routed.findSlots() }
+        if routed.isLong { longReplies.latest = routed.reply }
+        if backlog.isEmpty, operation == nil, mayFollowThoseInFlight(routed),
+            placer.isPlaceable(routed)
+        {
+            return placer.place(routed)
+        }
         // It must not be answered before its handler has returned.
-        if backlog.isEmpty, inFlight.isEmpty { links.scheduleAdvance(of: connection.id) }
+        if backlog.isEmpty, operation == nil { links.scheduleAdvance(of: connection.id) }
         backlog.append(routed)
-    }
-
-    /// True if a new request goes to groups that are reachable, without an operation.
-    @inline(never)
-    private func isPlaceable(_ request: RoutedRequest) -> Bool {
-        guard let table = connection.context.view.routing else { return false }
-        if request.target == .keys { request.findSlots() }
-        return !request.needsOperation(in: table)
-            && request.slots.first.flatMap { table.refusal(of: $0, isForwarded: true) } == nil
     }
 
     @inline(__always)
     private func mayFollowThoseInFlight(_ request: RoutedRequest) -> Bool {
-        guard !inFlight.isEmpty else { return true }
-        guard !isOutdated, request.goesToLeader == destination.isLeader else { return false }
+        guard !traffic.inFlight.isEmpty else { return true }
+        guard !isOutdated, request.goesToLeader == traffic.destination.isLeader else {
+            return false
+        }
         guard keepsOrder || request.target == .keys,
             let owners = connection.context.view.routing?.map.owners
         else { return true }
-        return request.group(by: owners).map { !keepsOrder || $0 == destination.group } ?? false
+        return request.group(by: owners).map { !keepsOrder || $0 == traffic.destination.group }
+            ?? false
     }
 
     /// Sends the requests of the backlog that need wait no longer.
@@ -143,20 +162,32 @@ final class ConnectionRouter {
         while operation == nil, redirected.isEmpty, let request = backlog.first,
             mayFollowThoseInFlight(request)
         {
-            var count: Int = request.needsOperation(in: table) ? 1 : 0
-            if count == 0, keepsOrder, table.supportsTransactions, inFlight.isEmpty {
-                count = backlog.pipelineLength(by: table.map.owners)
-            }
-            guard count > 0 else {
-                placer.resend(backlog.removeFirst()[0])
+            guard !placer.dismiss(request, table) else {
+                backlog.removeFirst()
                 continue
             }
-            // A transaction must not take locks and then wait for its client to read.
-            guard inFlight.isEmpty,
-                connection.replies.outputBytes < connection.context.options.maximumOutputBytes
-            else { return scheduleRetry() }
-            beginOperation(for: backlog.removeFirst(count))
+            // An operation must not take locks and then wait for its client to read.
+            let mayBegin: Bool =
+                traffic.inFlight.isEmpty
+                && connection.replies.outputBytes < connection.context.options.maximumOutputBytes
+            if mayBegin, keepsOrder, let (method, count) = planner.plan(backlog, by: table) {
+                Pipeline.start(backlog.removeFirst(count), method, on: self, table)
+                continue
+            }
+            let needsOperation: Bool = request.needsOperation(in: table)
+            guard mayBegin || !needsOperation, !request.isLong || admitLong(request) else {
+                return scheduleRetry()
+            }
+            backlog.removeFirst()
+            needsOperation ? beginOperation(for: [request]) : placer.resend(request)
         }
+    }
+
+    private func admitLong(_ request: RoutedRequest) -> Bool {
+        if longReplies.admitted.take() != nil { links.finishLongRequest(of: connection.id) }
+        guard links.admitsLongRequest(request.bytes.count, of: connection.id) else { return false }
+        longReplies.admitted = request.reply
+        return true
     }
 
     // MARK: Operations
@@ -168,16 +199,16 @@ final class ConnectionRouter {
     func openOperation(for requests: [RoutedRequest]) -> GroupOperation {
         let new: GroupOperation = GroupOperation(self, for: requests)
         (operation, isOutdated) = (new, false)
+        operationBytes = requests.reduce(0) { $0 + $1.byteCount }
+        traffic.inFlight.closeShortcut()
         return new
     }
 
-    /// - Parameter unanswered: Those of its requests that now have to run one by one.
+    /// - Parameter unanswered: Those of its requests that have yet to run.
     func endOperation(resuming unanswered: [RoutedRequest]) {
-        // Only a blocking command has requests left, whose replies are ignored.
-        firstNumber &+= UInt32(inFlight.count)
-        if !inFlight.isEmpty { attachments.breakAllChains() }
-        (operation, inFlight, inFlightBytes) = (nil, Queue(), 0)
-        for request in unanswered { request.runsAlone = true }
+        if !traffic.inFlight.isEmpty { attachments.breakAllChains() }
+        traffic.inFlight.removeAll()
+        (operation, pipeline, operationBytes) = (nil, nil, 0)
         backlog.prepend(unanswered)
         connection.scheduleFlush()
         advance()
@@ -186,9 +217,7 @@ final class ConnectionRouter {
     // MARK: Links
 
     func send(_ request: RoutedRequest, _ route: SlotRoute, on link: GroupLink) {
-        if inFlight.isEmpty { isOutdated = false }
-        destination = (link.group, request.goesToLeader)
-        let number: UInt32 = (firstNumber &+ UInt32(inFlight.count)) & Self.numberMask
+        if traffic.inFlight.isEmpty { isOutdated = false }
         var route: SlotRoute = route
         route.definitions = links.stamp
         if request.isWaiting {
@@ -198,24 +227,20 @@ final class ConnectionRouter {
                 request.deadline = .max
             }
         }
-        attachments.prepare(link, isWrite: request.isWrite, usesChains: links.stamp != .none)
-        tracking?.prepare(request, number: number, on: link)
-        request.link = link
-        inFlight.append(request)
-        inFlightBytes += request.byteCount
-        let start: Int = link.outbox.payload.bytes.count
-        link.outbox.payload.bytes += request.bytes
-        transmit(
-            Request(
-                reply: number, version: request.version, route: route,
-                bytes: start..<start + request.bytes.count, body: request.body), request.details,
-            on: link)
+        tracking?.prepare(request, number: traffic.inFlight.nextNumber, on: link)
+        traffic.send(request, route, on: link, mayBeFollowed: operation == nil && tracking == nil)
+    }
+
+    func send(_ requests: [RoutedRequest], by owners: SlotOwners, on link: GroupLink) {
+        traffic.send(requests, by: owners, links.stamp, on: link)
     }
 
     /// Tells a group what the request that has just been sent reads.
     func track(_ tracked: TrackedRequest, isTraced: Bool) {
         let unsent: RoutedRequest? = backlog.last ?? operation?.requests.last
-        guard let request = unsent ?? (inFlight.isEmpty ? nil : inFlight[inFlight.count - 1]),
+        let sent: (number: UInt32, request: RoutedRequest)? =
+            unsent == nil ? traffic.inFlight.suffix(1).first : nil
+        guard let request = unsent ?? sent?.request,
             request.reply == tracked.reply
         else { return }
         request.tracked = tracked
@@ -223,88 +248,69 @@ final class ConnectionRouter {
             request.tracked?.fingerprint = Fingerprint(
                 Array(request.bytes.dropFirst(LogCommand.headerBytes)))
         }
-        guard unsent == nil, let link = request.link else { return }
-        tracking?.prepare(
-            request, number: (firstNumber &+ UInt32(inFlight.count - 1)) & Self.numberMask, on: link
-        )
+        if let sent, let link = request.link {
+            tracking?.prepare(request, number: sent.number, on: link)
+        }
     }
 
     func notify(_ notice: Notice, on link: GroupLink) { attachments.notify(notice, on: link) }
 
     func send(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
         attachments.attach(link)
-        transmit(request, details, on: link)
+        traffic.transmit(request, details, on: link)
     }
 
-    @inline(__always)
-    private func transmit(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
-        let id: ConnectionID = connection.id
-        if let details {
-            link.outbox.send(.request(slot: id.index, request, details))
-        } else {
-            link.outbox.send(request, slot: id.index)
+    /// Call it after the connection's output has been written.
+    func flushed() {
+        if let reply = longReplies.admitted, !connection.replies.isAwaited(reply) {
+            longReplies.admitted = nil
+            links.finishLongRequest(of: connection.id)
         }
-    }
-
-    /// Repeats a notice to the groups, if it concerns them.
-    func repeatToGroups(_ notice: Notice) {
-        switch notice {
-        case .closing: break
-        case .permissionsChanged(let user):
-            let unsent: [RoutedRequest] = redirected + backlog.all + (operation?.requests ?? [])
-            for request in unsent + (0..<inFlight.count).compactMap({ inFlight[$0] }) {
-                (request.fanOut?.request ?? request).recheck(as: user)
-            }
-            // Another node would make it queue again.
-            if blockingRequest?.isPermitted == true { return }
-        case .tracking(.stopped): tracking = nil
-        case .stoppedWatching: watch.take()?.stop()
-        case .unsubscribed(.shardChannel, _):
-            if connection.subscriptions.count(of: .shardChannel) == 0 {
-                subscriptions = ShardSubscriptions()
-            }
-        case .disconnected:
-            operation?.onDisconnect?()
-            operation?.discard()
-        case .connected, .forwards, .backlog, .wantsMemory, .loanReturned, .subscribed,
-            .unsubscribed,
-            .tracking,
-            .denied, .audit, .monitored, .stoppedMonitoring, .chain, .operationEnded:
-            return
+        var (unsent, early): (Int, Int) = (
+            connection.replies.output.ownCount, connection.replies.earlyBytes
+        )
+        // A pipeline holds locks, so it waits for its client only if its replies are far longer than measured.
+        if pipeline != nil,
+            unsent + early < connection.context.options.maximumOutputBytes + 3
+                * PipelinePlanner.replyBytes
+        {
+            (unsent, early) = (0, 0)
         }
-        attachments.notifyAll(notice)
-    }
-
-    /// Tells each group how much output waits, so that it holds further replies back.
-    func reportBacklog() {
-        let unsent: Int = connection.replies.output.ownCount
-        // Replies that wait for an earlier one count too, except in the group that owes that one.
-        var early: Int = connection.replies.earlyBytes
-        if early < Self.maximumBytes || !redirected.isEmpty || operation != nil { early = 0 }
-        attachments.reportBacklog { link in
-            let isAwaited: Bool = early > 0 && inFlight.first??.link === link
-            return unsent + (isAwaited ? 0 : early) + (watch?.heldBytes(from: link) ?? 0)
+        if early < Self.maximumBytes || !redirected.isEmpty || operation != nil && pipeline == nil {
+            early = 0
         }
+        traffic.reportBacklog(unsent: unsent, early: early, watch)
     }
 
     // MARK: Receiving
 
+    /// True if the reply to a request goes to the client, and waits for no other group.
+    func isNextReply(_ number: UInt32) -> Bool {
+        traffic.inFlight.isFirst(number) && operation == nil && redirected.isEmpty
+            && traffic.inFlight.first?.fanOut == nil
+    }
+
+    /// Ends a request that has taken the shortcut and has not been turned away, if nothing else waits for that.
+    /// - Returns: The number of the reply, which the caller delivers.
+    @inline(__always)
+    func finishPlain(_ number: UInt32) -> UInt32? {
+        guard number <= Self.numberMask, backlog.isEmpty else { return nil }
+        return traffic.inFlight.removePlain(number)
+    }
+
     func receive(_ reply: Reply, _ payload: UnsafeRawBufferPointer, number: UInt32) {
         guard number <= Self.numberMask else { return watch?.receive(reply, number: number) ?? () }
-        let index: Int = Int((number &- firstNumber) & Self.numberMask)
-        guard index < inFlight.count, let request = inFlight[index] else { return }
-        inFlight[index] = nil
-        inFlightBytes -= request.byteCount
-        while case .some(nil) = inFlight.first {
-            inFlight.removeFirst(1)
-            firstNumber &+= 1
-        }
-        if reply.isTurnedAway || request.fanOut != nil || request.completion != nil {
+        guard let request = traffic.inFlight.remove(number) else { return }
+        if let pipeline, request.completion == nil {
+            if reply.isTurnedAway { request.link.map { attachments.breakChain(on: $0) } }
+            unsafe pipeline.receive(reply, payload, for: request)
+        } else if reply.isTurnedAway || request.fanOut != nil || request.completion != nil {
             unsafe receive(reply, payload, for: request)
         } else {
-            unsafe links.complete(request.reply, with: reply, payload, on: connection.id)
+            unsafe links.replyRouter.complete(
+                request.reply, with: reply, payload, on: connection.id)
         }
-        guard inFlight.isEmpty else { return }
+        guard traffic.inFlight.isEmpty else { return }
         guard !redirected.isEmpty else { return backlog.isEmpty ? () : advance() }
         // A request that has met a lock waits at the leader, so it needs no pause.
         if isOutdated || redirected.contains(where: \.goesToLeader) {
@@ -319,6 +325,7 @@ final class ConnectionRouter {
         _ reply: Reply, _ payload: UnsafeRawBufferPointer, for request: RoutedRequest
     ) {
         if reply.isTurnedAway {
+            traffic.inFlight.closeShortcut()
             request.link.map { attachments.breakChain(on: $0) }
             (request.fanOut?.request ?? request).goesToLeader = reply.success?.isLocked == true
         }
@@ -360,7 +367,7 @@ final class ConnectionRouter {
         tracking?.connect()
         operation?.resume()
         defer { advance() }
-        guard inFlight.isEmpty, !redirected.isEmpty else { return }
+        guard traffic.inFlight.isEmpty, !redirected.isEmpty else { return }
         let last: UInt32 = connection.replies.lastNumber
         let requests: [RoutedRequest] = redirected.sorted { last &- $0.reply > last &- $1.reply }
         redirected = []
@@ -377,38 +384,8 @@ final class ConnectionRouter {
     }
 
     func complete(_ number: UInt32, with reply: Reply) {
-        unsafe links.complete(
+        unsafe links.replyRouter.complete(
             number, with: reply, UnsafeRawBufferPointer(start: nil, count: 0), on: connection.id)
     }
 
-    // MARK: Changes
-
-    func routesChanged() {
-        isOutdated = true
-        watch?.connect()
-        tracking?.connect()
-        guard let owners = connection.context.view.routing?.map.owners else { return }
-        ShardSubscriptions.end(
-            subscriptions.removeMoved(by: owners), on: connection, forwards: forwards)
-    }
-
-    func messagesLost(on link: GroupLink) {
-        if subscriptions.uses(link) { connection.beginClosing() }
-    }
-
-    /// - Parameter wasRefused: True if none of the link's requests was executed.
-    func closed(_ link: GroupLink, wasRefused: Bool) {
-        attachments.remove(link)
-        if !wasRefused { messagesLost(on: link) }
-        watch?.closed(link)
-        tracking?.closed(link, wasRefused: wasRefused)
-        let numbers: [UInt32] = (0..<inFlight.count).filter { inFlight[$0]?.link === link }.map {
-            (firstNumber &+ UInt32($0)) & Self.numberMask
-        }
-        for number in numbers {
-            unsafe receive(
-                wasRefused ? .redirected([]) : .failed(.outcomeUnknown),
-                UnsafeRawBufferPointer(start: nil, count: 0), number: number)
-        }
-    }
 }

@@ -19,6 +19,10 @@ final class GroupLink {
         self.group = group
         self.node = node
     }
+
+    func endLoan(_ id: UInt64, of connection: ConnectionID) {
+        outbox.send(.notice(slot: connection.index, .loanReturned(id)))
+    }
 }
 
 /// Owns a front end's links to the groups, and passes what arrives on them to the connections' routers.
@@ -34,6 +38,7 @@ final class GroupLinks {
     /// A lower bound for the times in the ids of transactions.
     private var transactionTime: UInt64 = 1
     private var links: [GroupLink] = []
+    private var longRequests: LongRequestGate
     /// By group number: the link that was used last.
     private var recent: [GroupLink?] = []
     /// How often a replica of each group has refused a link since the table changed. So many are passed over.
@@ -58,6 +63,7 @@ final class GroupLinks {
         self.switchboard = switchboard
         self.frontEnd = UInt16(frontEnd)
         lastNumber = seed
+        longRequests = LongRequestGate(context.options)
     }
 
     var hasWork: Bool {
@@ -125,16 +131,19 @@ final class GroupLinks {
     /// Has ``ConnectionRouter/advance()`` called in this iteration or the next.
     func scheduleAdvance(of id: ConnectionID) { advancing.append(id) }
 
-    /// Answers a request of a connection.
-    func complete(
-        _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID
-    ) {
-        let router = ReplyRouter(connections: connections, context: context, meter: context.meter)
-        if case .short(let short) = reply {
-            unsafe router.deliver(short, payload, number: number, to: id)
-        } else {
-            unsafe router.deliver(.reply(id, number: number, reply), payload)
-        }
+    var replyRouter: ReplyRouter {
+        ReplyRouter(connections: connections, context: context, meter: context.meter)
+    }
+
+    func admitsLongRequest(_ byteCount: Int, of id: ConnectionID) -> Bool {
+        guard longRequests.admits(byteCount, of: id, at: context.now) else { return false }
+        longRequests.next.map(scheduleAdvance)
+        return true
+    }
+
+    func finishLongRequest(of id: ConnectionID) {
+        longRequests.finish(id)
+        longRequests.next.map(scheduleAdvance)
     }
 
     // MARK: One iteration
@@ -147,7 +156,7 @@ final class GroupLinks {
             return
         }
         (refusals, refusingLeaders) = ([:], [])
-        for connection in connections.all { connection.router?.routesChanged() }
+        for connection in connections.all { connection.router?.events.routesChanged() }
         if !waiting.isEmpty { nextRetry = 0 }
     }
 
@@ -200,12 +209,18 @@ final class GroupLinks {
             return close(link, wasRefused: false)
         }
         link.outbox.receive(batch.header)
+        let replies: ReplyRouter = replyRouter
         unsafe batch.payload.withUnsafeBytes { payload in
             var next: Int = 0
             for entry in batch.entries {
                 switch entry {
                 case .reply(let id, let number, let reply):
-                    unsafe connections[id]?.router?.receive(.short(reply), payload, number: number)
+                    guard let router = replies.connections[id]?.router else { continue }
+                    if let own = router.finishPlain(number) {
+                        unsafe replies.deliver(reply, payload, number: own, to: id)
+                    } else {
+                        unsafe router.receive(.short(reply), payload, number: number)
+                    }
                 case .message:
                     unsafe receive(batch.messages[next], payload, on: link)
                     next += 1
@@ -219,17 +234,16 @@ final class GroupLinks {
     ) {
         switch message {
         case .reply(let id, let number, let reply):
-            unsafe connections[id]?.router?.receive(reply, payload, number: number)
+            unsafe connections[id]?.router?.events.receive(reply, payload, number: number, on: link)
         case .event(let id, .change(let event)):
             connections[id]?.router?.watch?.receive(event, on: link)
         // A router limits its requests in flight by itself.
         case .event(_, .pause): break
         case .event:
-            unsafe ReplyRouter(connections: connections, context: context, meter: context.meter)
-                .deliver(message, payload)
+            unsafe replyRouter.deliver(message, payload)
         case .broadcast:
             for slot in link.connections.sorted() {
-                connections[slot: slot]?.router?.messagesLost(on: link)
+                connections[slot: slot]?.router?.events.messagesLost(on: link)
             }
         }
     }
@@ -250,7 +264,7 @@ final class GroupLinks {
             switchboard.send(.close(link.id, link.group), to: link.node)
         }
         for slot in link.connections.sorted() {
-            connections[slot: slot]?.router?.closed(link, wasRefused: wasRefused)
+            connections[slot: slot]?.router?.events.closed(link, wasRefused: wasRefused)
         }
     }
 }

@@ -70,6 +70,13 @@ struct LinkAttachments {
         for index in attachments.indices { attachments[index].hasLastWrite = false }
     }
 
+    /// Makes the following requests run under the lock of a pipeline.
+    mutating func beginChain(_ number: UInt64, on link: GroupLink) {
+        let index: Int = attach(link)
+        attachments[index].needsChain = false
+        send(.lockedChain(number), on: link)
+    }
+
     mutating func breakChain(on link: GroupLink) {
         if let index = index(of: link) { attachments[index].needsChain = true }
     }

@@ -71,7 +71,7 @@ final class MergedWatch {
             return connection.refuse(ErrorText.unreachable(lost.id))
         }
         connection.subscriptions.beginWatching(prefix)
-        router.repeatToGroups(.stoppedWatching)
+        router.events.repeatToGroups(.stoppedWatching)
         watch.startsNow = revision?.uppercased() == "NOW"
         if let positions = revision.flatMap({ watch.positions(in: $0, table.map) }) {
             watch.streams = positions.map { Stream($0.group, at: $0.position) }
@@ -202,7 +202,7 @@ final class MergedWatch {
     private func interrupt(_ stream: Stream, _ error: Reply) {
         if let reply = reply.take() {
             router.complete(reply, with: error)
-            return router.repeatToGroups(.stoppedWatching)
+            return router.events.repeatToGroups(.stoppedWatching)
         }
         // It has sent a part of its initial sync, and not the changes of those keys.
         let isPartial: Bool = stream.position == nil && stream.request == nil && !startsNow

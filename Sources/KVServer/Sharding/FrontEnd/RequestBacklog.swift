@@ -8,8 +8,7 @@ struct RequestBacklog {
     private(set) var byteCount: Int = 0
     private var requests: Queue<RoutedRequest> = Queue()
 
-    private static var longestPipeline: Int { 512 }
-
+    var count: Int { requests.count }
     var isEmpty: Bool { requests.isEmpty }
 
     var first: RoutedRequest? { requests.first }
@@ -17,6 +16,8 @@ struct RequestBacklog {
     var last: RoutedRequest? { requests.isEmpty ? nil : requests[requests.count - 1] }
 
     var all: [RoutedRequest] { (0..<requests.count).map { requests[$0] } }
+
+    func prefix(_ count: Int) -> ArraySlice<RoutedRequest> { requests.elements.prefix(count) }
 
     mutating func append(_ request: RoutedRequest) {
         requests.append(request)
@@ -30,32 +31,16 @@ struct RequestBacklog {
 
     @discardableResult
     mutating func removeFirst(_ count: Int = 1) -> [RoutedRequest] {
-        let removed: [RoutedRequest] = (0..<count).compactMap { _ in requests.popFirst() }
+        let removed: [RoutedRequest] = Array(prefix(count))
+        requests.removeFirst(removed.count)
         byteCount -= removed.reduce(0) { $0 + $1.byteCount }
         // The queue keeps removed elements for a while.
-        if requests.isEmpty { requests = Queue() }
+        if requests.isEmpty {
+            requests = Queue()
+        } else if removed.first?.isLong == true {
+            requests.releaseRemoved()
+        }
         return removed
     }
 
-    /// How many of the first requests take fewer rounds as one transaction; 0 if they do not.
-    func pipelineLength(by owners: SlotOwners) -> Int {
-        var (count, rounds): (Int, Int) = (0, 0)
-        var (hasWrites, hasLongReplies): (Bool, Bool) = (false, false)
-        var group: GroupNumber?
-        while count < min(requests.count, Self.longestPipeline) {
-            let request: RoutedRequest = requests[count]
-            guard request.mayJoinPipeline, request.version == requests[0].version,
-                request.consistency == requests[0].consistency,
-                case .slot(let slot) = request.target,
-                // A write cannot be repeated alone if the replies turn out to be too long together.
-                !((hasWrites || request.isWrite) && (hasLongReplies || request.mayHaveLongReply))
-            else { break }
-            (hasWrites, hasLongReplies) = (
-                hasWrites || request.isWrite, hasLongReplies || request.mayHaveLongReply
-            )
-            if exchange(&group, with: owners[slot].group) != group { rounds += 1 }
-            count += 1
-        }
-        return rounds > (hasWrites ? 3 : 2) ? count : 0
-    }
 }

@@ -7,11 +7,63 @@ import Raft
 struct RequestPlacer {
     let router: ConnectionRouter
 
+    /// True if a new request can be sent at once, and would not be answered by ``place(_:)``.
+    func isPlaceable(_ request: RoutedRequest) -> Bool {
+        let connection: Connection = router.connection
+        guard let table = connection.context.view.routing, !request.isLong,
+            connection.socket.lingersUntil == nil, downGroup(of: request, table) == nil
+        else { return false }
+        if case .slot = request.target { return true }
+        return !request.needsOperation(in: table)
+            && request.slots.first.flatMap { table.refusal(of: $0, isForwarded: true) } == nil
+    }
+
+    /// Answers a waiting request if its group is down, or if it only serves a client that has left.
+    /// - Returns: True if it has been answered.
+    func dismiss(_ request: RoutedRequest, _ table: RoutingTable) -> Bool {
+        guard router.connection.socket.lingersUntil != nil,
+            request.isWaiting || request.body.commandID?.kind == .read
+        else { return refuseIfDown(request, table) }
+        answer(request, with: .short(.encoded(0..<0)))
+        return true
+    }
+
+    /// - Returns: True if the request has been refused.
+    func refuseIfDown(_ request: RoutedRequest, _ table: RoutingTable) -> Bool {
+        guard let group = downGroup(of: request, table) else { return false }
+        fail(
+            request,
+            table[group]?.replicas.isEmpty == false
+                ? ErrorText.noMajority(group) : ErrorText.unreachable(group))
+        return true
+    }
+
+    /// A group whose majority the request needs, and should not wait for.
+    private func downGroup(of request: RoutedRequest, _ table: RoutingTable) -> GroupNumber? {
+        guard table.hasOutage || request.isOverdue, request.consistency == .linearizable else {
+            return nil
+        }
+        if case .other(.subscribe) = request.details { return nil }
+        let groups: [GroupNumber] =
+            request.target == .allGroups
+            ? table.groupsWithKeys(isForwarded: request.isForwarded).map(\.id)
+            : request.groups(by: table.map.owners)
+        return groups.first { group in
+            switch table.availability(of: group) {
+            case .down: true
+            case .electing: request.isOverdue
+            case .serving: request.isOverdue && group == router.silentGroup
+            }
+        }
+    }
+
     /// Sends a request by the current table, or answers it with an error.
     func place(_ request: RoutedRequest) {
         guard let table = router.connection.context.view.routing else { return }
         switch request.target {
         case .directory, .definitions: preconditionFailure("a request for the directory was routed")
+        case .message:
+            router.send(request, .none, on: router.links.link(to: .directory, on: table.node))
         case .replica(let group):
             router.send(request, .none, on: router.links.link(to: group, on: table.node))
         case .slot(let slot): place(request, in: slot, table)

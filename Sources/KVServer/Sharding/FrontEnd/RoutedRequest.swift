@@ -38,8 +38,12 @@ final class RoutedRequest {
     var epoch: UInt32 = 0
     /// True once it has met a lock. It then waits in the ``LockQueue`` of the group's leader.
     var goesToLeader: Bool = false
-    /// True once it has failed as a part of a pipeline's transaction.
+    /// True once it has failed as a part of a ``Pipeline``.
     var runsAlone: Bool = false
+    /// Its index in its ``Pipeline``.
+    var position: Int = 0
+    /// True if it has waited while an earlier request timed out, so it does not wait for an election too.
+    var isOverdue: Bool = false
     /// Set if a ``GroupOperation`` takes the reply instead of the client.
     var completion: ((Reply) -> Void)?
     /// For ``ConnectionRouter/Target/keys``: the slot of each key.
@@ -58,7 +62,9 @@ final class RoutedRequest {
         self.isForwarded = isForwarded
     }
 
-    var byteCount: Int { bytes.count + 128 }
+    var byteCount: Int { bytes.count + Self.overhead }
+
+    static var overhead: Int { 128 }
 
     /// nil if it is no command of the store, or a read with invalid arguments.
     var command: KVCommand? {
@@ -67,7 +73,7 @@ final class RoutedRequest {
         return try? (writer.bytes + bytes).fromWire(KVCommand.self)
     }
 
-    private var keys: CommandKeys {
+    var keys: CommandKeys {
         if case .other(.revisions(let database, let keys, _)) = details {
             return CommandKeys(names: keys, in: database)
         }
@@ -108,15 +114,44 @@ final class RoutedRequest {
         }
     }
 
-    /// True if it does the same inside `MULTI` as alone.
+    /// True if it is a command with keys or a message, and needs no treatment of its own.
     var mayJoinPipeline: Bool {
-        guard !runsAlone, details == nil, tracked == nil, deadline == .max, let id = body.commandID
+        guard !runsAlone, !goesToLeader, tracked == nil, deadline == .max, isPermitted, !isLong,
+            let id = body.commandID, !id.spec.isInternal
         else { return false }
-        return id.isOfOneKey && !id.isScripting && !id.spec.isInternal
+        guard case .slot = target else { return isMessage || !slots.isEmpty }
+        return id.isOfOneKey || id.name != "scan"
+    }
+
+    /// True for a `PUBLISH` behind commands for keys.
+    var isMessage: Bool { if case .message = target { true } else { false } }
+
+    /// True if it has to pass the ``LongRequestGate``.
+    var isLong: Bool { bytes.count >= 768 << 10 }
+
+    /// The slot that routes a command for one group.
+    var slot: UInt16 { if case .slot(let slot) = target { slot } else { slots.first ?? 0 } }
+
+    /// The groups of its keys, in ascending order.
+    func groups(by owners: SlotOwners) -> [GroupNumber] {
+        group(by: owners).map { [$0] } ?? Set(slots.map { owners[$0].group }).sorted()
+    }
+
+    /// Calls `body` with a command of the store, and its arguments in their log format.
+    @inline(__always)
+    func withCall(_ body: (CommandID, UnsafeRawBufferPointer) -> Void) {
+        guard let id = self.body.commandID else { return }
+        let start: Int = isRead ? 0 : LogCommand.headerBytes
+        unsafe bytes.withUnsafeBytes {
+            unsafe body(id, UnsafeRawBufferPointer(rebasing: $0[start...]))
+        }
     }
 
     var mayHaveLongReply: Bool {
-        if case .log(let command) = body { command.answerElements != nil } else { true }
+        if case .log(let extra) = details, !extra.reads.isEmpty { return true }
+        return if case .log(let command) = body {
+            command.answerElements != nil || command.hasScripts
+        } else { true }
     }
 
     /// True if it takes a ``GroupOperation``.
@@ -131,6 +166,7 @@ final class RoutedRequest {
     /// The group that has all of its keys; nil if there are several, or it is not routed by keys.
     func group(by owners: SlotOwners) -> GroupNumber? {
         if case .slot(let slot) = target { return owners[slot].group }
+        if isMessage { return .directory }
         let first: GroupNumber? = slots.first.map { owners[$0].group }
         return slots.allSatisfy { owners[$0].group == first } ? first : nil
     }

@@ -44,7 +44,7 @@ extension ErrorText {
             "TRYAGAIN a slot of these keys is moving, or its group is starting: retry; not executed"
         case .replica(let group):
             "ERR this node has no running replica of group \(group): choose a node from KV.GROUP LIST"
-        case .allGroups, .writtenGroups, .directory, .definitions:
+        case .allGroups, .writtenGroups, .directory, .definitions, .message:
             "TRYAGAIN slots are moving, or a group is starting: retry"
         }
     }

@@ -179,7 +179,9 @@ private struct Command {
         if connection.consistency != .linearizable && id.kind == .read || slot >= KeySlot.count {
             router.next.isForwarded = true
         }
-        if let error = table.refusal(of: slot, isForwarded: router.next.isForwarded) {
+        if !router.next.isForwarded || router.traffic.inFlight.shortcut?.route.slot != slot,
+            let error = table.refusal(of: slot, isForwarded: router.next.isForwarded)
+        {
             if id.kind == .transaction { TransactionCommands.end(on: connection) }
             connection.calls.note(.rejected)
             return connection.refuse(error)
@@ -212,7 +214,7 @@ private struct Command {
 
     /// Commands for the directory, such as `PUBLISH` and `SCRIPT LOAD`, stay in order with those for keys.
     func routeToDirectory() -> Step? {
-        guard router.isIdle else { return .wait }
+        guard router.isIdle else { return mayRoute && router.takesMessage(id) ? nil : .wait }
         router.hasDirectoryCommand = true
         return nil
     }

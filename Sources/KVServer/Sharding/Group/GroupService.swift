@@ -133,6 +133,7 @@ final class GroupService {
         backEnd.saves.cancel()
         sendReplies()
         for link in links {
+            backEnd.memory.loans.copyAll(lentTo: link.index)
             switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node)
         }
         for message in inbox.take() {
@@ -216,6 +217,7 @@ final class GroupService {
         links[index].receivedBatches += 1
         batch.frontEnd = links[index].index
         let outbox: ReplyOutbox = backEnd.clients.outboxes[batch.frontEnd]
+        outbox.isRemote = id.node != switchboard.node
         if batch.directoryIndex > outbox.directoryIndex.value {
             outbox.directoryIndex = (batch.directoryIndex, backEnd.member.now)
         }

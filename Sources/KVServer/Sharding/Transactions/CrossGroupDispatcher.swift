@@ -10,7 +10,6 @@ enum CrossGroupDispatcher {
         guard let request = operation.requests.first, request.target != .allGroups else {
             return GroupFence(operation).start()
         }
-        guard operation.requests.count == 1 else { return runPipeline(operation) }
         if let table = operation.table, KeyReservation.isNeeded(for: request, in: table) {
             return KeyReservation.runRequest(of: operation, in: table)
         }
@@ -39,28 +38,6 @@ enum CrossGroupDispatcher {
                 .invalidate(tracked.tracksScriptReads ? .all : .keys(tracked.keys)))
         }
         operation.end(with: [reply])
-    }
-
-    /// Runs pipelined commands as one transaction, which keeps their order in fewer rounds than running each after the other.
-    private static func runPipeline(_ operation: GroupOperation) {
-        let commands: [KVCommand] = operation.requests.compactMap(\.command)
-        guard commands.count == operation.requests.count else { return operation.end(with: []) }
-        let onlyReads: Bool = !operation.requests.contains(where: \.isWrite)
-        let coordinator: TransactionCoordinator = TransactionCoordinator(
-            KVCommand(atomically: commands), in: operation
-        ) { result in
-            guard case .done(let reply) = result else { return operation.end(with: []) }
-            guard case .output(.array(let replies)) = reply else {
-                return operation.end(with: onlyReads ? [] : commands.map { _ in reply })
-            }
-            // The limit on the replies of a transaction does not apply to a pipeline.
-            let isCut: Bool = onlyReads && replies.contains(.error(.replyTooLarge))
-            operation.end(with: isCut ? [] : replies.map(Reply.output))
-        }
-        (coordinator.isOptional, coordinator.consistency) = (
-            true, operation.requests[0].consistency
-        )
-        coordinator.start()
     }
 
     /// `WATCH`. The revisions need not be from one point in time, because `EXEC` compares all of them under locks.

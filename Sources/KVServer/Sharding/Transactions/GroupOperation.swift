@@ -148,6 +148,14 @@ final class GroupOperation {
         send(.log(logged), nil, command.encoded, route, on: link, completion: completion)
     }
 
+    /// Sends a step without waiting for it. If it is lost, a ``TransactionResolver`` repeats it.
+    func post(_ step: TransactionStep, to group: GroupNumber) {
+        guard let node = link(to: group, toLeader: true)?.node else { return }
+        let switchboard: Switchboard = router.links.switchboard
+        switchboard.send(
+            .call(.unanswered(from: switchboard.node), group, KVCommand(step)), to: node)
+    }
+
     /// Sends some requests at once, and calls `completion` with their answers in the same order.
     func gather<Item>(
         _ items: some Collection<Item>, _ send: (Item, @escaping (Answer) -> Void) -> Void,

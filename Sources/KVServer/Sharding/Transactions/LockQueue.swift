@@ -20,6 +20,7 @@ final class LockQueue {
         let ticket: Ticket
         let kind: Kind
         let keys: CommandKeys
+        lazy var footprint: KeyFootprint = KeyFootprint(keys)
         /// Its position in the order of arrival.
         var number: UInt64 = .max
         var isWaiting: Bool = true
@@ -60,6 +61,7 @@ final class LockQueue {
     private var entries: [Entry] = []
     private var byKey: [DatabaseKey: [Entry]] = [:]
     private var ofAllKeys: [Entry] = []
+    private var ofPipelines: [Entry] = []
     /// The scripts, which wait for whole slots.
     private var bySlot: [UInt16: [Entry]] = [:]
     /// For each key, the step that is about to lock it.
@@ -109,6 +111,7 @@ final class LockQueue {
         let isPlain: Bool =
             request.body.commandID?.spec.isInternal != true && !request.route.spansSlots
         guard !isPlain || !isQuiet || ticket.client.chain.isBroken else { return nil }
+        guard !ticket.client.chain.isLocked || ticket.client.chain.isBroken else { return nil }
         return unsafe examine(request, details, bytes, ticket)
     }
 
@@ -208,13 +211,19 @@ final class LockQueue {
                 .step(takesLocks: step.identity.isSome, waits: step.waits),
                 CommandKeys(names: step.part.keys)
             )
+        case .lock(let step):
+            (.step(takesLocks: true, waits: step.waits), CommandKeys(step.footprint))
         case .decide, .commit, .abort, .finish: nil
         }
     }
 
     private func admit(_ entry: Entry) -> Step? {
         // Its coordinator then releases the locks in other groups, which drain at the same time.
-        if case .step(takesLocks: true, _) = entry.kind, member.now < drainsUntil {
+        if case .step(takesLocks: true, _) = entry.kind,
+            member.now < drainsUntil
+                || entry.keys.footprint != nil
+                    && !member.view.supports(StoreFeature.pipelineLocks.version)
+        {
             if entry.hasWaited { remove(entry) }
             entry.ticket.redirect()
             return .done
@@ -262,13 +271,17 @@ final class LockQueue {
     }
 
     private func isBehindOthers(_ entry: Entry) -> Bool {
-        func isBlocked(by others: [Entry]) -> Bool {
+        func isBlocked(by others: some Sequence<Entry>) -> Bool {
             others.contains {
                 !$0.isRemoved && $0.ticket.client !== entry.ticket.client
                     && ($0.number < entry.number || !$0.isWaiting) && mustYield(entry, to: $0)
             }
         }
         guard !entry.keys.usesAllKeys else { return isBlocked(by: entries) }
+        let unlisted: [Entry] = entry.keys.footprint == nil ? ofPipelines : entries
+        if isBlocked(by: unlisted.lazy.filter { $0.footprint.overlaps(entry.footprint) }) {
+            return true
+        }
         guard case .step = entry.kind else {
             return isBlocked(by: entry.keys.names.compactMap { claims[$0] })
         }
@@ -339,6 +352,7 @@ final class LockQueue {
     private func add(_ entry: Entry) {
         entry.number = (entries.last?.number ?? 0) + 1
         entries.append(entry)
+        if entry.keys.footprint != nil { ofPipelines.append(entry) }
         if entry.keys.usesAllKeys { ofAllKeys.append(entry) }
         for slot in entry.keys.wholeSlots where bySlot[slot]?.last !== entry {
             bySlot[slot, default: []].append(entry)
@@ -366,6 +380,7 @@ final class LockQueue {
         guard !removed.isEmpty else { return }
         entries.removeAll(where: \.isRemoved)
         ofAllKeys.removeAll(where: \.isRemoved)
+        ofPipelines.removeAll(where: \.isRemoved)
         let keys: [DatabaseKey] = removed.flatMap(\.keys.names)
         for key in keys where claims[key]?.isRemoved == true { claims[key] = nil }
         sweep(keys, in: &byKey)

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVStateMachine
+
 /// The requests that a connection has sent on a link since the last was turned away. See `BrokenChains` in the store.
 struct RequestChain {
     /// 0 if the front end does not use chains.
     var number: UInt64 = 0
     var isBroken: Bool = false
+
+    /// True if its requests run under the lock of their pipeline.
+    var isLocked: Bool { PipelineLock.isNeeded(byChain: number) }
 }

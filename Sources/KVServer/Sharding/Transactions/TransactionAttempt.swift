@@ -152,11 +152,11 @@ final class TransactionAttempt {
         operation.onDisconnect = nil
         if let previous = previousID.take() {
             for part in plan.parts.dropFirst() {
-                post(.abort(previous, slot: part.slot), to: part.group)
+                operation.post(.abort(previous, slot: part.slot), to: part.group)
             }
         }
         for index in exchange(&prepared, with: []) {
-            post(.abort(id, slot: plan.parts[index].slot), to: plan.parts[index].group)
+            operation.post(.abort(id, slot: plan.parts[index].slot), to: plan.parts[index].group)
         }
     }
 
@@ -208,7 +208,7 @@ final class TransactionAttempt {
 
     private func finish(_ replies: [KVReply?], own: KVReply) {
         operation.onDisconnect = nil
-        post(
+        operation.post(
             identity.isSome ? .finishing(id, replies) : .finish(id, replies: nil),
             to: plan.parts[0].group)
         completion(
@@ -239,14 +239,6 @@ final class TransactionAttempt {
         operation.send(
             .log(logged), nil, command.encoded, owners.route(to: part.slot),
             on: operation.link(to: part.group, toLeader: true), completion: completion)
-    }
-
-    /// Sends a step without waiting for it. If it is lost, a ``TransactionResolver`` repeats it.
-    private func post(_ step: TransactionStep, to group: GroupNumber) {
-        guard let node = operation.link(to: group, toLeader: true)?.node else { return }
-        let switchboard: Switchboard = operation.router.links.switchboard
-        switchboard.send(
-            .call(.unanswered(from: switchboard.node), group, KVCommand(step)), to: node)
     }
 
     private func inDoubt(_ text: String) -> Reply {

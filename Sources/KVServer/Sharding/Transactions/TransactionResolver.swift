@@ -31,6 +31,7 @@ final class TransactionResolver {
     private let calls: GroupCalls
     /// When each open transaction is resolved. Only looked up.
     private var deadlines: [TransactionID: (time: UInt64, isDecided: Bool)] = [:]
+    private var pipelineLocks: PipelineLockExpiry = PipelineLockExpiry()
     private var resolvedCount: UInt64 = 0
     private var finishes: [KVCommand] = []
     /// The transactions whose clients have disconnected, and since when. Only looked up.
@@ -90,6 +91,14 @@ final class TransactionResolver {
             &deadlines, with: [:])
         guard let table = locks.table, table.hasOpenTransactions else { return nextCheck = .max }
         nextCheck = member.now + Self.pollMilliseconds
+        if mayAct {
+            for step in pipelineLocks.review(table.locks, calls.table, at: member.now) {
+                conclude(step)
+            }
+        } else {
+            // A pipeline has had to wait for the election too.
+            pipelineLocks = PipelineLockExpiry()
+        }
         func isDue(_ id: TransactionID, byteCount: Int) -> Bool {
             let (isDecided, transfer): (Bool, UInt64) = (
                 table.isDecided(id), UInt64(byteCount >> 10)
@@ -104,7 +113,9 @@ final class TransactionResolver {
             return isDue
         }
         for lock in table.locks.all
-        where !table.isDecided(lock.id) && isDue(lock.id, byteCount: Int(lock.byteCount)) {
+        where lock.pipeline == nil && !table.isDecided(lock.id)
+            && isDue(lock.id, byteCount: Int(lock.byteCount))
+        {
             abort(lock.id, homeSlot: lock.homeSlot, slot: lock.slot)
         }
         for decision in table.decisions where isDue(decision.id, byteCount: decision.byteCount) {

@@ -17,7 +17,7 @@ enum Unblocking {
         request.completion = { [unowned router, unowned request] in
             router.complete(request.reply, with: reply(to: request, for: $0))
         }
-        router.repeatToGroups(.permissionsChanged(nil))
+        router.events.repeatToGroups(.permissionsChanged(nil))
         return true
     }
 

@@ -31,14 +31,17 @@ struct LoggedStep {
         }
         guard try reader.read(UInt16.self) == TransactionStep.number else { return nil }
         var argument: ByteReader = ByteReader(try reader.readCounted())
-        (kind, id, keys) =
+        let step: (Kind, TransactionID, [DatabaseKey])? =
             switch try TransactionStep(from: &argument) {
             case .prepare(let step): (.prepare, step.id, step.part.keys)
             case .decide(let step): (.decide, step.id, step.part.keys)
             case .commit(let step): (.commit, step.marker.id, [])
             case .abort(let id, _): (.abort, id, [])
             case .finish(let id, _): (.finish, id, [])
+            case .lock: nil
             }
+        guard let step else { return nil }
+        (kind, id, keys) = step
     }
 }
 

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// Applies changes of the connection, the routes and the links to a ``ConnectionRouter``. It owns nothing.
+struct RouterEvents {
+    let router: ConnectionRouter
+
+    /// Repeats a notice to the groups, if it concerns them.
+    func repeatToGroups(_ notice: Notice) {
+        switch notice {
+        case .closing: break
+        case .permissionsChanged(let user):
+            for request in router.unsent + router.traffic.inFlight.suffix().map(\.request) {
+                (request.fanOut?.request ?? request).recheck(as: user)
+            }
+            // Another node would make it queue again.
+            if router.blockingRequest?.isPermitted == true { return }
+        case .tracking(.stopped): router.tracking = nil
+        case .stoppedWatching: router.watch.take()?.stop()
+        case .unsubscribed(.shardChannel, _):
+            if router.connection.subscriptions.count(of: .shardChannel) == 0 {
+                router.subscriptions = ShardSubscriptions()
+            }
+        case .disconnected:
+            router.operation?.onDisconnect?()
+            router.operation?.discard()
+        case .connected, .forwards, .backlog, .wantsMemory, .loanReturned, .subscribed,
+            .unsubscribed, .tracking, .denied, .audit, .monitored, .stoppedMonitoring, .chain,
+            .lockedChain, .breakChain, .operationEnded:
+            return
+        }
+        router.attachments.notifyAll(notice)
+    }
+
+    func routesChanged() {
+        router.isOutdated = true
+        router.traffic.inFlight.closeShortcut()
+        router.watch?.connect()
+        router.tracking?.connect()
+        guard let owners = router.connection.context.view.routing?.map.owners else { return }
+        ShardSubscriptions.end(
+            router.subscriptions.removeMoved(by: owners), on: router.connection,
+            forwards: router.forwards)
+    }
+
+    func messagesLost(on link: GroupLink) {
+        if router.subscriptions.uses(link) { router.connection.beginClosing() }
+    }
+
+    /// - Parameter wasRefused: True if none of the link's requests was executed.
+    func closed(_ link: GroupLink, wasRefused: Bool) {
+        router.traffic.inFlight.closeShortcut()
+        router.attachments.remove(link)
+        if !wasRefused { messagesLost(on: link) }
+        router.watch?.closed(link)
+        router.tracking?.closed(link, wasRefused: wasRefused)
+        for (number, request) in router.traffic.inFlight.suffix() where request.link === link {
+            unsafe router.receive(
+                wasRefused ? .redirected([]) : .failed(.outcomeUnknown),
+                UnsafeRawBufferPointer(start: nil, count: 0), number: number)
+        }
+    }
+
+    /// Takes a reply that owns memory.
+    func receive(
+        _ reply: Reply, _ payload: UnsafeRawBufferPointer, number: UInt32, on link: GroupLink
+    ) {
+        var reply: Reply = reply
+        if case .lent(let value) = reply {
+            reply = router.traffic.borrow(value, from: link, isNext: router.isNextReply(number))
+        } else if reply.isLeaderTimeout,
+            (router.backlog.last ?? router.operation?.requests.last)?.isOverdue == false
+        {
+            // Without sharding, they would have timed out together with it.
+            for request in router.unsent { request.isOverdue = true }
+            router.silentGroup = link.node == router.links.switchboard.node ? nil : link.group
+        }
+        unsafe router.receive(reply, payload, number: number)
+    }
+}
+
+extension Reply {
+    /// True if a replica has waited for a leader or a majority in vain.
+    fileprivate var isLeaderTimeout: Bool {
+        if case .failed(let error) = self {
+            return error == .outcomeUnknown || error == .rejected(.noLeader)
+        }
+        if case .refused(let text) = self {
+            return text.elementsEqual(ReadError.unavailable.replyText.utf8)
+        }
+        return false
+    }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// Finds the locks of pipelines that have stalled, on a group's leader. Their end needs no other group.
+struct PipelineLockExpiry {
+    /// When each lock's use count last changed, in milliseconds. Only looked up.
+    private var progress: [TransactionID: (useCount: Int, time: UInt64)] = [:]
+
+    /// Longer than the ``PipelineLocker`` takes, and shorter than other commands wait in the ``LockQueue``.
+    private static var timeout: UInt64 { 2000 }
+    private static var timeoutWithoutCoordinator: UInt64 { 300 }
+
+    /// - Returns: The steps to propose.
+    mutating func review(_ locks: LockTable, _ table: RoutingTable?, at now: UInt64)
+        -> [TransactionStep]
+    {
+        let earlier: [TransactionID: (useCount: Int, time: UInt64)] = exchange(&progress, with: [:])
+        return locks.all.compactMap(\.pipeline).compactMap { lock in
+            let useCount: Int = locks.pipelines.useCount(of: lock)
+            let since: UInt64 =
+                earlier[lock.id].flatMap { $0.useCount == useCount ? $0.time : nil } ?? now
+            let isReachable: Bool = table?.place(of: MemberID(lock.node))?.isDown != true
+            let isDue: Bool =
+                now >= since + (isReachable ? Self.timeout : Self.timeoutWithoutCoordinator)
+            progress[lock.id] = (useCount, isDue ? now : since)
+            return isDue ? .abort(lock.id, slot: lock.footprint.slot) : nil
+        }
+    }
+}

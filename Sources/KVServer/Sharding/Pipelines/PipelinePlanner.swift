@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// Which commands of a connection to the proxy port take effect in the order in which they were sent.
+package enum ProxyOrder: String, CaseIterable, Sendable {
+    /// All of them.
+    case connection
+    /// Those that have a key in common.
+    case key
+}
+
+/// Finds the waiting requests of a connection that take fewer rounds together, and owns the limit on their number.
+struct PipelinePlanner {
+    enum Method {
+        /// See ``ReadPipeline``, ``LockedPipeline`` and ``MergedPipeline``.
+        case read, locked, merged
+    }
+
+    private var limit: Int = Self.longest
+
+    private static var longest: Int { 4096 }
+    private static var longestMerged: Int { 512 }
+    /// How many commands for one group may join a transaction because they lie between two commands across groups.
+    private static var longestGap: Int { 32 }
+    /// The bytes of replies that a pipeline should not exceed.
+    static var replyBytes: Int { 8 << 20 }
+
+    mutating func noteSuccess(count: Int) { limit = min(Self.longest, max(limit, 4 * count)) }
+
+    mutating func shorten(to count: Int) { limit = min(Self.longest, max(8, count)) }
+
+    /// - Returns: nil if the first request runs alone.
+    func plan(_ backlog: RequestBacklog, by table: RoutingTable) -> (method: Method, count: Int)? {
+        guard backlog.count > 1, let first = backlog.first, !first.isMessage,
+            table.supportsTransactions
+        else { return nil }
+        let requests: ArraySlice<RoutedRequest> = backlog.prefix(limit)
+        return table.supportsDatabases && first.group(by: table.map.owners) != nil
+            ? Self.planIndependent(requests, table)
+            : Self.planMerged(requests.prefix(Self.longestMerged), table)
+    }
+
+    private static func planIndependent(
+        _ requests: ArraySlice<RoutedRequest>, _ table: RoutingTable
+    ) -> (Method, Int)? {
+        var (extent, onlyReads): (Extent, Bool) = (Extent(), true)
+        let (owners, consistency): (SlotOwners, ReadConsistency?) = (
+            table.map.owners, requests.first?.consistency
+        )
+        for request in requests {
+            guard request.mayJoinPipeline, let group = request.group(by: owners) else { break }
+            let state: RoutingTable.Availability = table.availability(of: group)
+            guard state != .electing, extent.add(request, to: state == .down ? extent.group : group)
+            else { break }
+            onlyReads =
+                onlyReads && request.consistency == consistency && ReadPipeline.accepts(request)
+        }
+        guard extent.rounds > (onlyReads ? 2 : 3), onlyReads || !table.isStandby else { return nil }
+        return (onlyReads ? .read : .locked, extent.count)
+    }
+
+    /// Before ``StoreFeature/pipelineLocks``, independent commands are merged too.
+    private static func planMerged(_ requests: ArraySlice<RoutedRequest>, _ table: RoutingTable)
+        -> (Method, Int)?
+    {
+        var (extent, count): (Extent, Int) = (Extent(), 0)
+        let hasScripts: Bool =
+            table.supportsDatabases && requests.first?.body.commandID?.isScript == true
+        for request in requests {
+            let group: GroupNumber? = request.group(by: table.map.owners)
+            guard extent.count - count <= longestGap, request.mayJoinPipeline,
+                request.version == requests.first?.version,
+                request.consistency == requests.first?.consistency,
+                request.groups(by: table.map.owners).allSatisfy({
+                    table.availability(of: $0) == .serving
+                }),
+                MergedPipeline.accepts(
+                    request, isAcrossGroups: group == nil, hasScripts: hasScripts),
+                extent.add(request, to: group),
+                table.supportsDatabases || extent.longestWrite == 0 || extent.longReplies == 0
+            else { break }
+            if group == nil || !table.supportsDatabases { count = extent.count }
+        }
+        return count > 1 && extent.rounds > 3 ? (.merged, count) : nil
+    }
+
+    /// The size of consecutive requests.
+    private struct Extent {
+        var count: Int = 0
+        /// How many rounds they take one after the other.
+        var rounds: Int = 0
+        var group: GroupNumber?
+        var longestWrite: Int = 0
+        var longReplies: Int = 0
+
+        /// - Parameter next: nil for several groups.
+        /// - Returns: False if the requests could read too much of what they have written, which no group can measure.
+        mutating func add(_ request: RoutedRequest, to next: GroupNumber?) -> Bool {
+            if request.isWrite { longestWrite = max(longestWrite, request.bytes.count) }
+            if request.mayHaveLongReply { longReplies += 1 }
+            guard longestWrite * longReplies <= replyBytes else { return false }
+            rounds += next == nil ? 3 : next == group ? 0 : 1
+            (count, group) = (count + 1, next)
+            return true
+        }
+    }
+}

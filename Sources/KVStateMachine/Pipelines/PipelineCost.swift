@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Estimates the replies and the running time of pipelined commands, from the values that their keys have now.
+package struct PipelineCost {
+    private var replyBytes: Int = 0
+    private var microseconds: Int = 0
+
+    private static var maximumMicroseconds: Int { 250_000 }
+
+    /// How many of the first commands can run together.
+    /// - Parameter commands: Any bytes. Each command is in its log format, after its length.
+    package static func count(
+        of commands: UnsafeRawBufferPointer, within replyBytes: Int, in store: borrowing KVStore
+    ) -> Int {
+        var rest: ByteView = unsafe ByteView(commands)
+        var (cost, count): (PipelineCost, Int) = (PipelineCost(), 0)
+        let start: Int = CommandCall.lengthBytes + KVCommand.numberBytes
+        while rest.count >= start, cost.microseconds < maximumMicroseconds {
+            let end: Int = CommandCall.lengthBytes + Int(rest.load(UInt32.self, at: 0))
+            guard start...rest.count ~= end,
+                let id = CommandID(logged: rest.load(UInt16.self, at: CommandCall.lengthBytes))
+            else { break }
+            let call: CommandCall = CommandCall(id, rest[start..<end], now: store.now)
+            if call.isSound() { cost.add(call, in: store) }
+            guard cost.replyBytes <= replyBytes else { break }
+            (rest, count) = (rest[end..<rest.count], count + 1)
+        }
+        return count
+    }
+
+    private mutating func add(_ call: CommandCall, in store: borrowing KVStore) {
+        var rest: CommandCall = call
+        guard call.command.kind != .transaction else {
+            while !rest.isEmpty {
+                if case .command(let item) = rest.item() { add(item, in: store) }
+            }
+            return
+        }
+        guard var count = try? call.command.spec.action.check?(&rest).elementCount else { return }
+        if call.command.isScript {
+            microseconds += store.scripting.times.time(of: call)
+            count = 1
+        }
+        for key in CommandKeys(of: call).names {
+            replyBytes +=
+                key.isWhole
+                ? store.databases.read(key.database) { $0.shards.keyBytes }
+                : key.name.withView {
+                    unsafe store.valueLength(of: $0.buffer, in: key.database, elements: count)
+                }
+        }
+    }
+}
