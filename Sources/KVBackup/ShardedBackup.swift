@@ -80,7 +80,16 @@ package struct ShardedBackup: Sendable {
             outgoing.id == move.id, case .released = outgoing.stage,
             outline.slots.incoming?.stage == .ready
         else { return (slotCount, outline.keyCount) }
-        return (slotCount + outgoing.slots.count, outline.keyCount + outline.stagedKeyCount)
+        let arriving: Int = outgoing.slots.database == 0 ? outgoing.slots.count : 0
+        return (slotCount + arriving, outline.keyCount + outline.stagedKeyCount)
+    }
+
+    /// True if one of the databases 1 to 15 has no keys in the snapshot that owns it.
+    package func isEmpty(database: UInt8) -> Bool {
+        snapshots.contains {
+            $0.outline.slots.owners.databases(of: $0.group).contains(database)
+                && !$0.outline.usedDatabases.contains(database)
+        }
     }
 
     private struct Row {

@@ -12,6 +12,8 @@ package struct GroupList: Sendable {
         package let members: [Int]
         /// Nil if the group did not answer.
         package let keys: Int?
+        /// Those of the databases 1 to 15 that it has.
+        package let databases: [Int]
     }
 
     package let groups: [Group]
@@ -26,7 +28,8 @@ package struct GroupList: Sendable {
             }
             return Group(
                 id: row.number("id") ?? 0, slots: slots, leader: row.number("leader"),
-                members: row.numbers("members"), keys: row.number("keys"))
+                members: row.numbers("members"), keys: row.number("keys"),
+                databases: row.numbers("databases"))
         }
     }
 }

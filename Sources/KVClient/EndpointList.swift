@@ -19,6 +19,8 @@ package struct EndpointList: Sendable, Equatable {
     package private(set) var user: String?
     /// The password in the URLs, if they have one.
     package private(set) var password: [UInt8]?
+    /// The database in the URLs, if they name one.
+    private var database: Int?
 
     package init(parsing texts: [String]) throws(Invalid) {
         var hasPlainURL = false
@@ -35,7 +37,7 @@ package struct EndpointList: Sendable, Equatable {
                     throw Invalid(
                         reason:
                             "invalid endpoint URL: expected redis[s]://USER:PASSWORD@HOST[:PORT]"
-                            + " with no database or options, the same login for all endpoints,"
+                            + " with no options, the same login and database for all endpoints,"
                             + " and special characters percent-encoded")
                 }
             }
@@ -56,6 +58,13 @@ package struct EndpointList: Sendable, Equatable {
                 reason: "the login in the endpoint URL differs from the user or password that is"
                     + " also given: remove one of them")
         }
+        guard database == nil || [0, database].contains(options.database) else {
+            throw Invalid(
+                reason:
+                    "the database in the endpoint URL differs from the one that is also given: remove one of them"
+            )
+        }
+        options.database = database ?? options.database
         options.user = user ?? options.user
         options.password = password ?? options.password
     }
@@ -81,10 +90,19 @@ package struct EndpointList: Sendable, Equatable {
             rest = rest[at...].dropFirst()
         }
         let address = rest.prefix { !"/?#".contains($0) }
-        guard ["", "/", "/0"].contains(rest.dropFirst(address.count)) else {
-            throw invalid(
-                "a database or options after the port are not supported; remove them, and use"
-                    + " SELECT to choose a database")
+        let path: Substring = rest.dropFirst(address.count)
+        if !path.isEmpty, path != "/" {
+            guard let number = (0...15).first(where: { path == "/\($0)" }),
+                isTLS != nil || number == 0
+            else {
+                throw invalid(
+                    "expected redis://HOST:PORT/DATABASE, with a database from 0 to 15 and no options"
+                )
+            }
+            guard database ?? number == number else {
+                throw invalid("all endpoints need the same database")
+            }
+            database = number
         }
         if address.allSatisfy(\.isNumber) { throw invalid("it has no host; expected HOST:PORT") }
         let hasPort = address.contains(":") && !address.hasSuffix("]")

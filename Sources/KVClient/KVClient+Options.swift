@@ -33,6 +33,8 @@ extension KVClient {
         /// How fresh the result of a read must be.
         public var consistency = Consistency.linearizable
 
+        /// The database that calls use, 0 to 15. An endpoint such as `redis://host/1` sets it too.
+        public var database: Int = 0
         /// The user to authenticate as, if ``password`` is set.
         public var user = "default"
 
@@ -86,6 +88,7 @@ extension KVClient {
 
         /// Why a client cannot use these options; nil if it can.
         var problem: String? {
+            guard 0...15 ~= database else { return "database is \(database); expected 0 to 15" }
             guard 1...64 ~= connections else {
                 return "connections is \(connections); expected 1 to 64"
             }

@@ -35,7 +35,7 @@ public final class KVClient: Sendable {
     /// Creates a client. It connects when you make the first call.
     /// - Parameters:
     ///   - endpoints: Members in order of preference; the client discovers the others from them.
-    ///     Write each as `HOST`, `HOST:PORT`, or `redis[s]://[USER:PASSWORD@]HOST[:PORT]`. The
+    ///     Write each as `HOST`, `HOST:PORT`, or `redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]`. The
     ///     default port is 6379. A host name stands for all its addresses, and is resolved again
     ///     for each new connection.
     ///   - options: Timeouts, credentials, TLS and other settings.
@@ -130,7 +130,7 @@ public final class KVClient: Sendable {
     /// The batch goes on after an error reply. After any other failure it stops, and the commands
     /// that were not sent fail with ``ClientError/notExecuted(endpoint:message:)``.
     ///
-    /// In a sharded cluster, commands that share no slot may run in any order. Some may therefore
+    /// In database 0 of a sharded cluster, commands that share no slot may run in any order. Some may therefore
     /// be executed after an earlier one has failed; the results say which.
     ///
     /// Without write protection, consecutive commands are pipelined and are not retried. If a member

@@ -46,7 +46,8 @@ final class Journal {
     func unit(of record: Record) -> (id: Int, keyCount: Int) { components.find(record.node) }
 
     /// Takes the changes of the entry that a group has just applied.
-    func record(_ news: News, of group: GroupNumber, at time: Int64) {
+    /// - Parameter moved: The databases that have arrived or left with the entry, which the store reports like a flush.
+    func record(_ news: News, of group: GroupNumber, at time: Int64, moved: Set<UInt8>) {
         var starts: ArraySlice<Int> = news.takeTrace().commands.map(\.firstChange)[...]
         var (number, replaced): (Int, Set<UInt8>) = (0, [])
         var (anchor, transaction): (Int?, TransactionID?) = (nil, nil)
@@ -64,9 +65,10 @@ final class Journal {
                     anchor = transaction.flatMap { transactions[$0] }
                 case .transactionEnded: if let id = transaction.take() { transactions[id] = anchor }
                 case .replaced:
+                    replaced.insert(change.database)
+                    guard !moved.contains(change.database) else { return }
                     flushes[change.database, default: []].append(moment)
                     lastFlushes[change.database, default: [:]][group] = moment
-                    replaced.insert(change.database)
                 case .set, .deleted, .expired:
                     guard
                         let node = add(

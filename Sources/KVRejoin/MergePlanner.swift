@@ -96,7 +96,10 @@ struct MergePlanner {
         else { return true }
         let flushes: [GroupNumber: Journal.Moment] =
             divergence.oldJournal.lastFlushes[key.database] ?? [:]
-        if let flush = flushes[write.moment.group], flush > write.moment {
+        // A flush of database 0 reaches each group at its own time.
+        let flush: Journal.Moment? =
+            key.database == 0 ? flushes[write.moment.group] : flushes.values.max()
+        if let flush, flush > write.moment {
             return true
         }
         // A hash that was filled again after a flush lacks its earlier fields.

@@ -71,7 +71,7 @@ package enum Rejoin {
             folder: folder.path, counts: report.counts, warnings: warnings)
         saved(summary)
         guard options.merges else { return summary }
-        if let obstacle = divergence.gap ?? shardingObstacle(units, new) {
+        if let obstacle = try divergence.gap ?? shardingObstacle(units, new) {
             throw Complaint(
                 "cannot merge the old primary's changes, because \(obstacle). It still has its data. Read \(folder["report.txt"]), and repeat the command without --merge",
                 .failure)
@@ -85,10 +85,12 @@ package enum Rejoin {
         return summary
     }
 
-    private static func shardingObstacle(_ units: [MergeUnit], _ new: Side) -> String? {
-        new.description.layout.isSharded
+    private static func shardingObstacle(_ units: [MergeUnit], _ new: Side) throws -> String? {
+        try new.description.layout.isSharded
             && units.contains { $0.decision == .merge && $0.keys.last?.database != 0 }
-            ? "it uses several databases, and the new primary is sharded" : nil
+            && new.link.connect().call(["SELECT".word, 1.word]).errorText != nil
+            ? "it uses several databases, and the sharded new primary refuses SELECT: upgrade all of its nodes"
+            : nil
     }
 
     private static func saveFinalState(_ divergence: Divergence, in folder: Folder) throws {

@@ -9,8 +9,8 @@ internal import SwiftRaftSlots
 final class ReplayedCluster {
     /// The directory comes first.
     let groups: [ReplayedGroup]
-    /// The position in ``groups`` of each slot's owner.
-    private var owners: [Int] = Array(repeating: 0, count: KeySlot.all.count)
+    /// The position in ``groups`` of the owner of each hash slot and ``DatabaseSlot``.
+    private var owners: [Int] = Array(repeating: 0, count: Int(DatabaseSlot.all.upperBound) + 1)
     private var readBytes: Int = 0
 
     init(_ groups: [ReplayedGroup]) { self.groups = groups }
@@ -57,12 +57,12 @@ final class ReplayedCluster {
         var counts: [Int] = owners.map { _ in 0 }
         for (position, group) in groups.enumerated() {
             let ranges: [SlotRange] =
-                group.inspect { $0.slots }?.owners.slots(of: group.download.group) ?? []
+                group.inspect { $0.slots }?.owners.holdings(of: group.download.group) ?? []
             for slot in ranges.joined().map(Int.init) {
                 (owners[slot], counts[slot]) = (position, counts[slot] + 1)
             }
         }
-        return counts.allSatisfy { $0 == 1 }
+        return [KeySlot.all, DatabaseSlot.all].joined().allSatisfy { counts[Int($0)] == 1 }
     }
 
     func value(of key: StoredKey) throws -> StoredValue? {
@@ -115,7 +115,7 @@ final class ReplayedCluster {
     }
 
     private func owner(of key: StoredKey) -> ReplayedGroup {
-        groups[owners[Int(KeySlot.of(key.name))]]
+        groups[owners[Int(DatabaseKey(key.name, in: key.database).slot)]]
     }
 
     private func noteRead(of byteCount: Int) throws {

@@ -76,10 +76,18 @@ final class ReplayedGroup {
                     time: state.time, commandCount: UInt32(records.count), commands: records)))
     }
 
+    /// Those of the databases 1 to 15 that the group has; nil unless it is sharded.
+    private var databases: Set<UInt8>? {
+        inspect { $0.slots }.map { Set($0.owners.databases(of: $0.group)) }
+    }
+
     private func apply(_ entry: ShippedEntry) throws {
+        let before: Set<UInt8>? = journal == nil ? nil : databases
         try state.apply(entry)
         let (news, time): (News, Int64) = inspect { ($0.news, $0.clusterTime.milliseconds) }
         _ = news.takeMessages()
-        journal?.record(news, of: download.group, at: time)
+        journal?.record(
+            news, of: download.group, at: time,
+            moved: before?.symmetricDifference(databases ?? []) ?? [])
     }
 }

@@ -17,7 +17,7 @@ extension Arguments {
         case "endpoint": try takeEndpointCommand(from: &rest)
         case "snapshot": try takeSnapshotCommand(from: &rest)
         case "member": try takeMemberCommand(from: &rest)
-        case let name? where ["group", "slots", "rebalance", "drain"].contains(name):
+        case let name? where ["group", "slots", "database", "rebalance", "drain"].contains(name):
             ownOptions = GroupCommand.options
             let words = try takeWords(from: &rest)
             if action != .prompt { return }
@@ -292,10 +292,11 @@ extension Arguments {
 
     /// The options for one connection that the program has to itself.
     func clientOptions(
-        _ protection: KVClient.Options.WriteProtection
+        _ protection: KVClient.Options.WriteProtection, database: Int = 0
     ) -> KVClient.Options {
         var options = KVClient.Options()
         options.writeProtection = protection
+        options.database = database
         options.consistency = consistency == .stale ? .stale : .linearizable
         options.connections = 1
         options.isExclusive = true

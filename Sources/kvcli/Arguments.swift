@@ -45,6 +45,17 @@ struct Arguments: Equatable {
         case bundle(DebugBundle)
         case completion(ShellCompletion)
 
+        /// Whether it reads or writes an application's keys, but cannot do so in a chosen database.
+        var hasFixedDatabases: Bool {
+            switch self {
+            case .bench, .importData, .exportData: true
+            case .help, .explain, .version, .completion, .checkHistory, .archive, .prompt, .pipe,
+                .command, .endpoint, .snapshot, .moveLeader, .member, .group, .watch, .skip, .clock,
+                .region, .checkPerformance, .checkConsistency, .checkDisk, .bundle:
+                false
+            }
+        }
+
         /// Whether it talks to a server.
         var connects: Bool {
             switch self {
@@ -67,6 +78,8 @@ struct Arguments: Equatable {
     var format = Format.simple
     var consistency = Consistency.linearizable
     var timeout = Duration.seconds(5)
+    /// The database in which commands, the prompt, `--pipe` and `watch` start.
+    var database: Int = 0
     /// Whose the password is.
     var user = "default"
     var password: [UInt8]?
@@ -137,6 +150,7 @@ struct Arguments: Equatable {
             case "-w", "--write-out": format = try Self.choice(try value(), of: name)
             case "--consistency": consistency = try Self.choice(try value(), of: name)
             case "--timeout": timeout = try Self.seconds(try value(), of: name)
+            case "--db": database = Int(try Self.number(name, in: [name: try value()], 0...15, 0))
             case "--user": user = try value()
             case "--password-file": try takePassword(from: try value())
             case "--data-dir" where !ownOptions.contains(name): dataDirectory = try value()
@@ -200,13 +214,17 @@ struct Arguments: Equatable {
         }
     }
 
-    /// Takes the login and TLS from endpoints that are URLs.
+    /// Takes the login, the database and TLS from endpoints that are URLs.
     private mutating func applyEndpointURLs() throws(Complaint) {
-        var options = clientOptions(.none)
+        var options = clientOptions(.none, database: database)
         do throws(EndpointList.Invalid) { try endpointList?.configure(&options) } catch {
             throw Self.usage(error.reason)
         }
         (user, password, tls) = (options.user, options.password, options.tls)
+        database = options.database
+        guard database == 0 || !action.hasFixedDatabases else {
+            throw Self.usage("bench, import and export cannot be limited to database \(database)")
+        }
     }
 
     private static func choice<Choice: RawRepresentable & CaseIterable>(

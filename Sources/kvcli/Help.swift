@@ -37,6 +37,7 @@ enum Help {
         ("  [--from-backup FILE|--empty]", "Rebuild it from a backup, or without keys."),
         ("  [--force]", "Accept damaged or unloaded replicas."),
         ("slots move FIRST-LAST --to ID", "Move slots to a group."),
+        ("database move N --to ID", "Move database N (1 to 15) to a group."),
         (
             "drain NODE [--undo]",
             "Move all replicas off a node. With --undo, let it take replicas again."
@@ -45,7 +46,7 @@ enum Help {
         ("  [--cancel]", "Stop the plan that is in progress."),
         (
             "  [--dry-run]",
-            "Only show the plan. Also for group add, remove and repair, slots move and drain."
+            "Only show the plan. Also for group add, remove and repair, moves and drain."
         ),
         ("  [--no-wait]", "Do not wait until the plan is done."),
         ("  [--yes]", "Accept a plan that overfills a node."),
@@ -163,6 +164,7 @@ enum Help {
           --consistency linearizable|stale
                                    stale reads one member's data, which may be old.
           --timeout SECONDS        Limit for one command with its retries. Default: 5.
+          --db N                   Database for commands and watch. Default: 0.
           --user NAME              User name. Default: $KVCLI_USER, or "default".
           --password-file FILE     File with the password. Default: $KVCLI_PASSWORD.
           --tls                    Connect with TLS.

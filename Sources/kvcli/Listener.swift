@@ -41,7 +41,9 @@ struct Listener {
         while !Task.isCancelled {
             do throws(ClientError) {
                 let client = try KVClient(
-                    endpoints: endpoints, options: arguments.clientOptions(.none), listener: take)
+                    endpoints: endpoints,
+                    options: arguments.clientOptions(.none, database: arguments.database),
+                    listener: take)
                 do throws(ClientError) {
                     _ = try await client.call("HELLO", "3")
                     if hasBegun { tell("reconnected to \(client.endpoint)") }
@@ -106,7 +108,7 @@ struct Listener {
         }
         Console.note("Reading messages... (press Ctrl-C to quit)")
         try await Listener(arguments) { client throws(ClientError) in
-            if database > 0 { _ = try await client.call("SELECT", "\(database)") }
+            if database != arguments.database { _ = try await client.call("SELECT", "\(database)") }
             for request in requests { show(try await client.call(request)) }
         } take: { message in
             show(message)

@@ -19,7 +19,8 @@ struct Runner {
         self.arguments = arguments
         do throws(ClientError) {
             client = try KVClient(
-                endpoints: arguments.endpoints, options: arguments.clientOptions(protection))
+                endpoints: arguments.endpoints,
+                options: arguments.clientOptions(protection, database: arguments.database))
         } catch {
             throw Complaint(error, endpointCount: arguments.endpoints.count)
         }

@@ -174,7 +174,8 @@ extension ClientScene {
 
     @Test(arguments: [
         (" , ", "no endpoint"), ("6379", "no host"), ("a 6379", "no host"), ("a:x", "port"),
-        ("http://a:1", "redis://HOST"), ("redis://a/2", "SELECT"), ("redis://a?db=2", "SELECT"),
+        ("http://a:1", "redis://HOST"), ("redis://a/16", "0 to 15"),
+        ("redis://a?db=2", "/DATABASE"), ("redis://a/1,redis://b/2", "same database"),
         ("redis://a,rediss://b", "mix"), ("::1", "brackets"),
         ("redis://u:sec,ret@a", "percent-encoded"), ("redis://:sec@a,redis://:ret@b", "same login"),
     ])

@@ -155,6 +155,28 @@ extension ClientScene {
         #expect(scene.isUnknown == isSharded)
     }
 
+    @Test func `a flush in a transaction is retried, and an old node's refusal leaves it in doubt`()
+    {
+        var scene = ClientScene.inDoubt(ClientRequest(transaction: [command("FLUSHALL")]))
+        #expect(scene.sentNext().last == "KV.ONCE 7 1 EXEC")
+        scene.reply(":1")
+        scene.lose()
+        #expect(scene.sentNext().last == "KV.ONCE 7 1 EXEC")
+        scene.reply(":1", "+OK", "-ERR not in a sharded cluster", "-EXECABORT no")
+        #expect(scene.isUnknown)
+    }
+
+    @Test func `every connection selects the client's database before it takes a call`() {
+        var scene = ClientScene(requestsForwarding: true) { $0.database = 3 }
+        scene.submit("GET a")
+        for _ in 0..<2 {
+            #expect(scene.sentNext() == ["KV.FORWARD", "SELECT 3"])
+            scene.reply(":1", "+OK")
+            #expect(scene.sent() == ["GET a"])
+            scene.lose()
+        }
+    }
+
     @Test func `CROSSSLOT does not settle a write that may have run across groups`() {
         var scene = ClientScene.inDoubt(ClientRequest(command("MSET a 1 b 2")))
         #expect(scene.sentNext().last == "KV.ONCE 7 1 MSET a 1 b 2")

@@ -49,4 +49,11 @@ import Testing
         }
         #expect(error?.message == "it needs machine version 11, and the cluster runs 10")
     }
+
+    @Test func `a sharded store runs commands across databases, and flushes all of them`() throws {
+        let store = ScratchStore(version: newest, keepsAllKeys: true)
+        try store.enableSharding()
+        let lines = ["MSET a 1 b 2", "RENAME a c", "MOVE b 0", "COPY c d DB 4", "SWAPDB 0 5"]
+        #expect(try run(lines + ["FLUSHALL", "RPUSH c 1", "DEL c"], on: store) == 0)
+    }
 }

@@ -57,6 +57,7 @@ private func list(ranges: Int) -> String {
     @Test(arguments: [
         ("group add 2 --replicas 5 --dry-run", "ADD 2 REPLICAS 5 DRYRUN"),
         ("group remove 3 --no-wait", "REMOVE 3"), ("slots move 7 --to 2 --no-wait", "MOVE 7 7 2"),
+        ("database move 15 --to 2 --no-wait", "MOVEDB 15 2"),
         ("rebalance --cancel --no-wait", "CANCEL"), ("drain 4 --undo --no-wait", "UNDRAIN 4"),
     ]) func `a change that does not wait sends one request and shows the plan`(
         line: String, request: String
@@ -69,7 +70,8 @@ private func list(ranges: Int) -> String {
     @Test(arguments: [
         "group", "group add 0", "group add 256", "group remove", "group list --yes", "drain x",
         "slots move 1-2", "slots move 2-1 --to 1", "slots move 0-16384 --to 1",
-        "slots move 1-2-3 --to 1",
+        "slots move 1-2-3 --to 1", "database move 0 --to 1", "database move 16 --to 1",
+        "database move 1", "--db 16 ping", "--db 1 bench", "--db 1 --endpoints redis://a/2 ping",
         "rebalance --cancel --replicas 3", "rebalance --replicas 8", "rebalance --dry-run=1",
     ]) func `a malformed command is a usage error`(line: String) {
         #expect(#expect(throws: Complaint.self) { try parse(line) }?.code == .badUsage)
@@ -101,7 +103,7 @@ private func list(ranges: Int) -> String {
         #expect(long.render(.simple).hasSuffix("8000   0-9,20-29,40-49,60-69,80-89 +795\n"))
         #expect(
             GroupList(try value(list(ranges: 2)))?.render(.json)
-                == #"[{"id":1,"slots":[[0,9],[20,29]],"leader":null,"members":[1,3],"keys":123456789}]"#
+                == #"[{"id":1,"slots":[[0,9],[20,29]],"leader":null,"members":[1,3],"keys":123456789,"databases":[]}]"#
                 + "\n")
     }
 

@@ -1197,6 +1197,14 @@ components:
               commitIndex: {type: integer}
               appliedIndex: {type: integer}
               keys: {type: integer}
+              databases:
+                type: array
+                items:
+                  type: object
+                  required: [db, keys]
+                  properties:
+                    db: {type: integer}
+                    keys: {type: integer}
               datasetBytes: {type: integer}
               datasetLimit: {type: [integer, "null"], description: The group's share of --max-memory.}
               transactions:
@@ -1240,10 +1248,22 @@ components:
                     node: {type: integer, description: The id of a member.}
                     state: {enum: [planned, created, leaving, lost]}
               retiring: {type: boolean, description: Whether the group is being removed.}
+              databases: {type: array, items: {type: integer}, description: Those of the databases 1 to 15 that it has.}
         moves:
           description: The moves under way. A move may cover only the first of its slots.
           type: array
           items: {$ref: "#/components/schemas/Move"}
+        databaseMoves:
+          description: The databases that have yet to move.
+          type: array
+          items:
+            type: object
+            required: [db, source, target, started]
+            properties:
+              db: {type: integer}
+              source: {type: integer}
+              target: {type: integer}
+              started: {type: boolean}
         plannedMoves:
           description: All slots that have yet to move, including those in moves.
           type: array

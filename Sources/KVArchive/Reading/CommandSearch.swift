@@ -42,9 +42,35 @@ struct LoggedCommand {
     }
 
     /// The clients' commands in it.
-    var contents: [KVCommand] { Self.unwrap(command, depth: 4) }
+    var contents: [KVCommand] {
+        let all: [KVCommand] = Self.unwrap(command, depth: 4)
+        // A group's part of `FLUSHALL` includes a `FLUSHDB` for each of its other databases.
+        guard all.contains(where: { $0.id.name == "flushall" }), transaction != nil else {
+            return all
+        }
+        return all.filter { $0.id.name != "flushdb" }
+    }
 
-    var isFlush: Bool { contents.contains { ["flushall", "flushdb"].contains($0.id.name) } }
+    /// The transaction across groups that it prepares or decides.
+    var transaction: TransactionID? {
+        var inner: KVCommand? = command
+        if command.id.name == "kv.slot", var reader = Self.arguments(of: command).last {
+            inner = try? KVCommand(from: &reader)
+        }
+        return switch inner.flatMap({ TransactionStep($0) }) {
+        case .prepare(let step): step.id
+        case .decide(let step): step.id
+        case .commit, .abort, .finish, nil: nil
+        }
+    }
+
+    /// True for a flush that has entries in other groups too.
+    var isFlush: Bool {
+        contents.contains {
+            ["flushall", "flushdb"].contains($0.id.name)
+                && ($0.id.database == 0 || transaction != nil)
+        }
+    }
 
     /// The time of an `OrderStamp`; nil for any other command.
     var stamp: Int64? {

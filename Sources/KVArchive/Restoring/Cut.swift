@@ -63,13 +63,17 @@ struct Cut {
         else { throw unknown }
         guard !segment.isOnlyGroup else { return }
         let moment: Int64 =
-            named.isFlush ? try stopAtFlush(of: group, at: entry.time, in: archive) : entry.time
+            named.isFlush
+            ? try stopAtFlush(named.transaction, of: group, at: entry.time, in: archive)
+            : entry.time
         time = moment + 1
         try divide(moment, isFlush: named.isFlush, in: archive)
     }
 
     /// Stops the other groups at their entries of the same flush, and returns the earliest time of all.
+    /// - Parameter transaction: nil for a flush that each group has got by itself, whose entries are matched by their times.
     private mutating func stopAtFlush(
+        _ transaction: TransactionID?,
         of named: ArchivedGroup, at moment: Int64, in archive: ArchivedHistory
     ) throws -> Int64 {
         func flushes(in group: ArchivedGroup, since start: Int64) throws -> [(
@@ -77,7 +81,8 @@ struct Cut {
         )] {
             var found: [(time: Int64, position: CommandPosition)] = []
             try group.scan(start...moment + Self.flushSpread) { entry in
-                for logged in LoggedCommand.all(in: entry) where logged.isFlush {
+                for logged in LoggedCommand.all(in: entry)
+                where logged.transaction == transaction && (transaction != nil || logged.isFlush) {
                     found.append(
                         (entry.time, CommandPosition(index: entry.index, offset: logged.offset)))
                 }
@@ -95,7 +100,10 @@ struct Cut {
                 in: group, since: start
             ).first {
                 other in
-                !own.contains { $0 < moment && abs($0 - other.time) < abs(moment - other.time) }
+                transaction != nil
+                    || !own.contains {
+                        $0 < moment && abs($0 - other.time) < abs(moment - other.time)
+                    }
             }
             stops[group.folder.group] = sibling?.position
             earliest = min(earliest, sibling?.time ?? .max)

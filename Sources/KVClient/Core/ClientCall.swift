@@ -71,11 +71,11 @@ struct ClientCall: Sendable {
 
     /// Whether a ``Probe`` finds the outcome after this refusal.
     ///
-    /// During an upgrade, one node can return `CROSSSLOT` for a write that another has run across
+    /// During an upgrade, one node can refuse a write that another has run across
     /// groups. A probe would miss its retry record, which is in the slot of the first key.
     func canProbe(after refusal: ErrorReply) -> Bool {
         isInDoubt && probe == nil && refusal.isCausedBySharding
-            && !(mayHaveRunSharded && refusal.code == "CROSSSLOT")
+            && !mayHaveRunSharded
     }
 
     /// The error for the caller. An earlier refusal explains more than a later endpoint that is down or silent.
@@ -94,7 +94,7 @@ struct ClientCall: Sendable {
     /// data group drops the records of a session ten minutes after the session's last write to it.
     func obstacleToRetry(at now: UInt64, isSharded: Bool) -> String? {
         guard let inDoubtSince else { return nil }
-        if isSharded, request.isFlush { return "a sharded cluster would flush again" }
+        if isSharded, request.isFlush { return "a sharded cluster might flush again" }
         switch stamp {
         case .token: return now >= inDoubtSince + 7_000_000_000 ? "its token may have expired" : nil
         case .sequence:

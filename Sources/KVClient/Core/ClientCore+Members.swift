@@ -36,7 +36,8 @@ extension ClientCore {
 
     /// Asks a sharded cluster which node leads each slot, while there are calls to send.
     mutating func findSlots(at now: UInt64) {
-        guard options.findsMembers, !options.isExclusive, !isClosing, !queue.isEmpty,
+        guard options.findsMembers, options.database == 0, !options.isExclusive, !isClosing,
+            !queue.isEmpty,
             routes.beginRefresh(at: now)
         else { return }
         startOwnCall(

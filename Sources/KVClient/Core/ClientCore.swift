@@ -91,8 +91,10 @@ package struct ClientCore: Sendable {
         self.tokenPrefix = tokenPrefix
         self.requestsForwarding = requestsForwarding
         let password = options.password.map { [Array("AUTH".utf8), Array(options.user.utf8), $0] }
+        let selection: [Command] =
+            options.database == 0 ? [] : [Command(words: "SELECT", "\(options.database)")]
         setup = ConnectionSetup(
-            (password.map { [$0] } ?? []) + preamble
+            (password.map { [$0] } ?? []) + selection + preamble
                 + (options.consistency == .stale ? [[Array("READONLY".utf8)]] : []))
         lanes = (0..<options.connections).map { ClientLane(endpoint: $0 % endpoints.count) }
         health = endpoints.map { _ in EndpointHealth() }

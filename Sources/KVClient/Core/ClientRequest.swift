@@ -71,7 +71,7 @@ struct ClientRequest: Sendable {
     /// The slot of the first key; nil if there is none.
     var slot: UInt16? { leading.lazy.compactMap(\.slot).first ?? last.slot }
 
-    /// Whether it is `FLUSHALL` or `FLUSHDB`, whose retries a sharded cluster cannot recognize.
+    /// Whether it is a bare `FLUSHALL` or `FLUSHDB`, whose retries a sharded cluster recognizes only from machine version 16.
     var isFlush: Bool { last.name == "FLUSHALL" || last.name == "FLUSHDB" }
 
     /// How long the server may hold the request; nil unless it blocks.

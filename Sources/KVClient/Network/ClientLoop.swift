@@ -56,6 +56,8 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     let tls: TLSContext?
     /// How many calls may be pending.
     let maximumCalls: Int
+    /// The database that a new connection selects.
+    let database: Int
     private let inbox = Locked(Inbox())
     private let closed = Gate()
     private let published: Locked<Status>
@@ -80,6 +82,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         self.pushes = pushes
         self.tls = tls
         maximumCalls = core.options.maximumCalls
+        database = core.options.database
         self.listener = listener
         let loop = try EventLoop(name: "kv-client")
         self.loop = loop

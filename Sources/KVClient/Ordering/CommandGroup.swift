@@ -7,18 +7,20 @@ internal import RESP
 /// Stamps alone do not keep pipelined writes in order: a member can refuse one write and accept
 /// the next. So a group with writes is sent as one stamped transaction, and only one is in flight.
 ///
-/// In a sharded cluster each slot has one in flight, which needs no locks, so only the commands of
+/// In database 0 of a sharded cluster each slot has one in flight, which needs no locks, so only the commands of
 /// one slot keep their order. A command without keys, or with keys in several slots, waits for all
 /// before it, and those after it wait for it.
 struct CommandGroup: Sendable {
     private let sender: CommandSender
+    private let database: Int
     private let budget: TimeBudget
 
     /// The cluster keeps 4 KiB of a reply for a retry, which holds about this many integers.
     private static let maximumCount = 400
     private static let maximumBytes = 1 << 20
 
-    init(_ sender: CommandSender, _ budget: TimeBudget) {
+    init(_ sender: CommandSender, in database: Int, _ budget: TimeBudget) {
+        self.database = database
         self.sender = sender
         self.budget = budget
     }
@@ -56,7 +58,8 @@ struct CommandGroup: Sendable {
         } catch {
             return [.failure(error)]
         }
-        return await sender.loop.status.isSharded ? bySlot(commands) : transaction(commands)
+        return await sender.loop.status.isSharded && database == 0
+            ? bySlot(commands) : transaction(commands)
     }
 
     /// Runs the commands at the start that each use one slot, or several, or none.

@@ -43,6 +43,9 @@ final class CommandSender: Sendable {
     /// where no text can be mistaken for an error of the server.
     func call(_ command: Command, timeout: Duration?) async -> CommandResult {
         let request = ClientRequest(command)
+        if request.isFlush, loop.status.protectsWrites {
+            return await flush(request, TimeBudget(timeout))
+        }
         guard request.isBareScript, request.canBeStamped else {
             return await loop.send(request, timeout: timeout)
         }
@@ -58,6 +61,30 @@ final class CommandSender: Sendable {
         } catch {
             return .failure(error)
         }
+    }
+
+    /// Sends a flush to a sharded cluster in a transaction, which the cluster accepts only if it can recognize a retry.
+    private func flush(_ request: ClientRequest, _ budget: TimeBudget) async -> CommandResult {
+        do throws(ClientError) {
+            if !loop.status.isSharded,
+                case .failure(let error) = await loop.send(
+                    ClientRequest(Command(words: "KV.FORWARD")), timeout: budget.left),
+                !error.isAnswer
+            {
+                throw error
+            }
+            if loop.status.isSharded, try await canUseTransactions(timeout: budget.left) {
+                let outcome: TransactionOutcome = try await transaction(
+                    [request.last], timeout: budget.left)
+                if outcome.queued[0].errorReply == nil {
+                    return outcome.results(of: [request.last], from: endpoint)?.first
+                        ?? outcome.result(from: endpoint)
+                }
+            }
+        } catch {
+            return .failure(error)
+        }
+        return await loop.send(request, timeout: budget.left)
     }
 
     /// Sends `MULTI`, the commands and `end` as one request.

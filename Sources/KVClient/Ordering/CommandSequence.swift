@@ -8,7 +8,7 @@ internal import RESP
 /// settings such as `SELECT` on each new connection, and holds a transaction until its `EXEC`.
 package struct CommandSequence: Sendable {
     /// The selected database.
-    package private(set) var database = 0
+    package private(set) var database: Int
     /// The user and password of the last successful `AUTH` or `HELLO … AUTH`.
     package private(set) var login: (user: String, password: [UInt8])?
     /// Whether `QUIT` has ended the sequence.
@@ -27,7 +27,7 @@ package struct CommandSequence: Sendable {
     /// - Parameter client: It must be exclusive, unless the commands need no connection of their own.
     package init(_ client: KVClient) { self.init(client.sender) }
 
-    init(_ sender: CommandSender) { self.sender = sender }
+    init(_ sender: CommandSender) { (self.sender, database) = (sender, sender.loop.database) }
 
     /// Whether `MULTI` waits for its `EXEC` or `DISCARD`.
     package var isInTransaction: Bool { transaction.isOpen }
@@ -83,7 +83,7 @@ package struct CommandSequence: Sendable {
             return await continueTransaction(commands, budget)
         }
         let group = CommandGroup.prefix(of: commands)
-        if !group.isEmpty { return await CommandGroup(sender, budget).run(group) }
+        if !group.isEmpty { return await CommandGroup(sender, in: database, budget).run(group) }
         if Self.isBare(command, "MULTI") { return [await openTransaction(command, budget)] }
         if Self.isBare(command, "EXEC") || Self.isBare(command, "DISCARD") {
             return [.failure(.server(message: "ERR \(command.name) without MULTI"))]
@@ -134,6 +134,7 @@ package struct CommandSequence: Sendable {
         case "UNWATCH": endTransaction()
         case "RESET":
             self = CommandSequence(sender)
+            database = 0
             sender.forgetRights()
         default: break
         }

@@ -92,7 +92,7 @@ final class HeldDeadlines {
                 report.progress("Restoring TTLs: database \(database)")
                 let command: [String] = ["EVAL", Self.keysScript, "0", cursor, "\(holdsFields)"]
                 let reply: [Value] =
-                    try target.isSharded
+                    try target.isSharded && database == 0
                     ? releaseOneByOne(from: cursor, in: target)
                     : target.call(command, database: database).elements ?? []
                 cursor = reply.first?.text ?? "0"
@@ -104,7 +104,7 @@ final class HeldDeadlines {
         (holdsKeys, holdsFields) = (false, false)
     }
 
-    /// Does the work of ``keysScript`` in a sharded cluster, where a script is confined to one slot.
+    /// Does the work of ``keysScript`` in database 0 of a sharded cluster, where a script is confined to one slot.
     private func releaseOneByOne(from cursor: String, in target: ImportTarget) throws -> [Value] {
         let page: [Value] = try target.call(["SCAN", cursor, "COUNT", "1000"]).elements ?? []
         var keys: [[UInt8]] = []

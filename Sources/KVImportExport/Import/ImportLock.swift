@@ -7,8 +7,8 @@ import SwiftRaftPlatform
 ///
 /// The lock is a key in database 0 that exists while data is copied. Every transaction of an import
 /// depends on that key's revision, so an import that has lost the key writes nothing more. Neither
-/// does a transaction of a killed import that arrives late. In a sharded cluster, the key is checked before
-/// each batch instead, so such an import can still write one batch.
+/// does a transaction of a killed import that arrives late. A sharded cluster gets some commands outside
+/// transactions. The key is checked before each, so such an import can still write one of them.
 enum ImportLock {
     static let key = "kvcli:import:unfinished"
     /// Why the data must not have that key.
@@ -39,6 +39,7 @@ enum ImportLock {
             return try target.add(command, database: database)
         }
         guard !target.isSharded else {
+            try release(in: target)
             try target.add(command, database: database)
             return try acquire(in: target)
         }

@@ -7,25 +7,21 @@ import SwiftRaftPlatform
 /// Writes commands to kvd in order, and each once.
 ///
 /// They go in transactions that carry a session's number, and only one is under way: so it can be sent again to any
-/// member, and nothing overtakes it. In a sharded cluster, one transaction for each slot is under way.
+/// member, and nothing overtakes it.
 final class ImportTarget {
     /// Called while members are tried in turn.
     var whileWaiting: () -> Void = {}
     /// The revision that the key of ``ImportLock`` must have for a transaction to be executed.
     var lockRevision: Int64?
     private(set) var isSharded: Bool = false
+    private(set) var databases: Range<Int> = ImportItem.databases
     private let report: any ImportReport
     private let timeout: Duration
     private var members: [ServerLink.Server]
     private var link: ServerLink?
     private var session = (id: "", number: 0, used: ContinuousClock.now)
-    /// By slot; an unsharded cluster has only slot 0.
-    private var batch: [UInt16: ImportTransaction] = [:]
+    private var batch: ImportBatch = ImportBatch()
     private var size: BatchSize = BatchSize()
-
-    private static let lockSlot: SlotUse = SlotUse(["GET".word, ImportLock.key.word])
-
-    var databases: Range<Int> { isSharded ? 0..<1 : ImportItem.databases }
 
     /// - Parameter endpoints: At least one. The other members are reached with the first one's credentials.
     init(_ endpoints: [ServerLink.Server], timeout: Duration, _ report: any ImportReport) throws {
@@ -38,6 +34,9 @@ final class ImportTarget {
             members.append(member)
         }
         isSharded = try exchange(["KV.FORWARD".word].request, 1, within: timeout)[0].integer == 1
+        if isSharded, try ask([["SELECT", "1"], ["SELECT", "0"]])[0].errorText != nil {
+            databases = 0..<1
+        }
         try openSession()
         // If the user may not run transactions, their commands would run one by one.
         try add(["EXISTS".word, ImportLock.key.word], database: 0)
@@ -58,61 +57,74 @@ final class ImportTarget {
     }
 
     func add(_ command: [[UInt8]], database: Int) throws {
-        var slot: UInt16 = 0
-        if isSharded {
-            guard case .slot(let own) = SlotUse(command) else { return try runAlone(command) }
-            slot = own
+        if isSharded, ImportBatch.runsAlone(command) {
+            try commit()
+            return try runAlone(ImportBatch.Entry(command: command, database: database))
         }
-        if batch[slot] == nil, let lockRevision, !isSharded || .slot(slot) == Self.lockSlot {
-            append(["KV.REVISION".word, ImportLock.key.word, lockRevision.word], 0, to: slot)
-        }
-        append(command, database, to: slot)
-    }
-
-    private func append(_ command: [[UInt8]], _ database: Int, to slot: UInt16) {
-        batch[slot, default: ImportTransaction()].add(command, database: isSharded ? nil : database)
+        batch.add(command, database: database)
         size.add(command, database: database)
     }
 
+    /// Call it only between the source's transactions.
     func commitIfFull() throws {
+        batch.markBoundary()
         if size.isFull { try commit() }
     }
 
     func commit() throws {
-        if batch.isEmpty { return }
-        let transactions: [ImportTransaction] = Array(batch.values)
-        (batch, size) = ([:], BatchSize())
-        let prefixes: [[[UInt8]]] = try prepareWrites(transactions.count)
-        var replies: ArraySlice<Value> = try exchange(
-            zip(transactions, prefixes).flatMap { $0.request(prefix: $1) },
-            transactions.reduce(0) { $0 + $1.replyCount })[...]
-        for transaction in transactions {
-            try transaction.check(Array(replies.prefix(transaction.replyCount)), report)
-            replies = replies.dropFirst(transaction.replyCount)
+        size = BatchSize()
+        if !batch.entries.isEmpty { try send(Swift.exchange(&batch, with: ImportBatch())) }
+    }
+
+    private func send(_ batch: ImportBatch) throws {
+        var transaction: ImportTransaction = ImportTransaction()
+        if let lockRevision {
+            transaction.add(
+                ["KV.REVISION".word, ImportLock.key.word, lockRevision.word], database: 0)
         }
+        for entry in batch.entries { transaction.add(entry.command, database: entry.database) }
+        let replies: [Value] = try exchange(
+            transaction.request(prefix: try nextStamp()), transaction.replyCount)
+        guard isSharded, replies.compactMap(\.errorText).contains(where: ImportBatch.needsSplit)
+        else {
+            return try transaction.check(replies, report)
+        }
+        guard batch.entries.count > 1, let halves = batch.halves() else {
+            return try runAlone(batch.entries[0])
+        }
+        try halves.forEach(send)
     }
 
-    /// Runs a command without a slot, which a sharded cluster does not take in a transaction.
-    private func runAlone(_ command: [[UInt8]]) throws {
-        try commit()
-        let reply: Value = try exchange((try prepareWrites(1)[0] + command).request, 1)[0]
-        try ImportTransaction.check(reply, of: command, report)
-    }
-
-    /// - Returns: For each of the next writes, the words that make it take effect once.
-    private func prepareWrites(_ count: Int) throws -> [[[UInt8]]] {
-        // Only a transaction in the lock's own slot can depend on it.
-        if isSharded, let lockRevision,
-            try call(["KV.REVISION", ImportLock.key]).integer != lockRevision
-        {
+    /// Runs a command without the lock's key, so that it involves only its own groups.
+    private func runAlone(_ entry: ImportBatch.Entry) throws {
+        if let lockRevision, try call(["KV.REVISION", ImportLock.key]).integer != lockRevision {
             throw ImportError.lockLost
         }
-        if .now - session.used > .seconds(60) { try openSession() }
-        let acknowledged: Int = session.number
-        session = (session.id, acknowledged + count, .now)
-        return (1...count).map {
-            ["KV.ONCE", session.id, "\(acknowledged + $0)", "ACK", "\(acknowledged)"].map(\.word)
+        let stamp: [[UInt8]] = try nextStamp()
+        let reply: Value = try retrying { link in
+            // If SELECT were refused, a command in the same request would run in another database.
+            if let text = try link.call(["SELECT".word, entry.database.word]).errorText {
+                throw ServerLink.Broken(reason: text)
+            }
+            return [try link.call(stamp + entry.command)]
+        }[0]
+        guard let text = reply.errorText, !text.hasPrefix("REPLYGONE") else { return }
+        if ImportBatch.needsSplit(after: text), let halves = ImportBatch(entries: [entry]).halves()
+        {
+            return try halves.forEach(send)
         }
+        guard !text.hasPrefix("OOM") else {
+            throw ImportTransaction.refusal(of: entry.command.summary, text)
+        }
+        try ImportTransaction.check(reply, of: entry.command, report)
+    }
+
+    /// The words that make the next write take effect once.
+    private func nextStamp() throws -> [[UInt8]] {
+        if .now - session.used > .seconds(60) { try openSession() }
+        session = (session.id, session.number + 1, .now)
+        return ["KV.ONCE", session.id, "\(session.number)", "ACK", "\(session.number - 1)"].map(
+            \.word)
     }
 
     private func openSession() throws {

@@ -16,11 +16,10 @@ struct ImportTransaction {
 
     var replyCount: Int { heads.count + 2 }
 
-    /// - Parameter database: nil in a sharded cluster.
-    mutating func add(_ command: [[UInt8]], database: Int?) {
-        if let database, database != self.database {
+    mutating func add(_ command: [[UInt8]], database: Int) {
+        if database != self.database {
             self.database = database
-            add(["SELECT".word, database.word], database: nil)
+            add(["SELECT".word, database.word], database: database)
         }
         RequestWriter.append(command, to: &bytes)
         heads.append(Array(command.prefix(2)))
@@ -37,8 +36,7 @@ struct ImportTransaction {
             let text = replies[place].text ?? ""
             guard text.hasPrefix("REPLYGONE") else {
                 let what = 1...heads.count ~= place ? heads[place - 1].summary : "a transaction"
-                let advice = text.hasPrefix("OOM") ? ". Raise its --max-memory" : ""
-                throw Complaint("kvd refused \(what): \(text)\(advice)", .failure)
+                throw Self.refusal(of: what, text)
             }
             report.say(
                 "\(heads.count) commands were applied, but their replies were lost in a failover.")
@@ -46,6 +44,11 @@ struct ImportTransaction {
         for (head, result) in zip(heads, replies.last?.elements ?? []) {
             try Self.check(result, of: head, report)
         }
+    }
+
+    static func refusal(of what: String, _ text: String) -> Complaint {
+        let advice: String = text.hasPrefix("OOM") ? ". Raise its --max-memory" : ""
+        return Complaint("kvd refused \(what): \(text)\(advice)", .failure)
     }
 
     /// Reports a command that has failed.

@@ -64,7 +64,7 @@ package final class Importer {
     private var follows: Bool { origin?.sources.isEmpty == false }
 
     private func check(_ files: [ImportFile]) throws -> [Part] {
-        let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
+        let filter: DatabaseFilter = DatabaseFilter(target.databases)
         let parts: [Part] = try files.map { file in
             // As in Redis, only the last file of an AOF may end in the middle of a write.
             let reader: DataReader = DataReader(
@@ -72,7 +72,7 @@ package final class Importer {
                 name: origin == nil ? file.name : nil)
             do {
                 try reader.read(bytes(of: file, "Checking")) { [self] item in
-                    try splitter.split(item) { item in
+                    try filter.pass(item) { item in
                         if case .unsupported(let what) = item { noteUnsupported(what) }
                     }
                 }
@@ -128,7 +128,7 @@ package final class Importer {
         throws
     {
         let holds: Bool = follows || replaysAOF(parts)
-        let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
+        let filter: DatabaseFilter = DatabaseFilter(target.databases)
         let holdingSink: ImportItem.Sink = { [deadlines] item in
             guard holds, case .command(let command, let database) = item else {
                 return try sink(item)
@@ -138,7 +138,7 @@ package final class Importer {
         do {
             for (file, reader) in parts {
                 try reader.read(bytes(of: file, activity)) {
-                    try splitter.split($0, into: holdingSink)
+                    try filter.pass($0, into: holdingSink)
                 }
             }
         } catch let damage as DataReader.Damage {

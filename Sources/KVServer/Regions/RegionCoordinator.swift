@@ -200,7 +200,7 @@ final class RegionCoordinator {
             map == nil || layout.groups.dropFirst().contains(where: { map?.group($0) == nil })
         {
             changes.propose(.prepareCopy(Array(layout.groups.dropFirst())))
-            if member.node.inspect({ $0.keyspace.contains { $0.database != 0 } }) {
+            if member.node.inspect({ !$0.canBeSharded }) {
                 problem =
                     "the primary is now sharded, but the old copy uses several databases: create the standby again in empty directories"
             }

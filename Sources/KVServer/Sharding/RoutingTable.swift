@@ -111,6 +111,16 @@ package final class RoutingTable: Sendable {
     /// True once the directory has ``StoreFeature/crossGroupTransactions``, which has the same version as self-healing.
     package var supportsTransactions: Bool { supportsHealing }
 
+    /// True if a group has hash slots, or databases that clients can use.
+    package func mayHaveKeys(_ group: GroupNumber) -> Bool {
+        map.owners.count(of: group) > 0 || !databases(of: group).isEmpty
+    }
+
+    /// Those of the databases 1 to 15 that a group has. There are none before the cluster supports them.
+    package func databases(of group: GroupNumber) -> [UInt8] {
+        supportsDatabases || group != .directory ? map.owners.databases(of: group) : []
+    }
+
     package subscript(group: GroupNumber) -> Group? {
         guard group < indexes.count, let index = indexes[Int(group)] else { return nil }
         return groups[index]

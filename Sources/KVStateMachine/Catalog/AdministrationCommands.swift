@@ -115,6 +115,7 @@ extension CommandSpec {
                 ADD count [REPLICAS count] [CONFIRM] [DRYRUN]
                 REMOVE group [CONFIRM] [DRYRUN]
                 MOVE first-slot last-slot group [CONFIRM] [DRYRUN]
+                MOVEDB database group [CONFIRM] [DRYRUN]
                 REBALANCE [REPLICAS count] [CONFIRM] [DRYRUN]
                 SKIP group position
                 DRAIN node [CONFIRM] [DRYRUN]

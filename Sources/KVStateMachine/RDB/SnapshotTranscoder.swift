@@ -58,6 +58,7 @@ struct SnapshotTranscoder {
     private var skipsKeys: Bool = false
     /// The numbers of keys in the databases, and of those that are moving in.
     private var keyCounts: (served: UInt64, staged: UInt64) = (0, 0)
+    private var usedDatabases: [UInt8] = []
 
     private var isSharded: Bool { parts & SnapshotCodec.shardingInFormat != 0 }
 
@@ -151,6 +152,7 @@ struct SnapshotTranscoder {
             }
             let isStaged: Bool = position == Databases.staging
             if isStaged { keyCounts.staged = count } else { keyCounts.served &+= count }
+            if !isStaged, count > 0 { usedDatabases.append(position) }
             skipsKeys = selection == .outline || isStaged
             section = .keys(count)
             guard !skipsKeys else { return }
@@ -207,7 +209,8 @@ struct SnapshotTranscoder {
         _ = try reader.skip(8)
         let (slots, map) = try ShardState.readSlotsAndMap(from: &reader)
         return SnapshotOutline(
-            slots: slots, map: map, keyCount: keyCounts.served, stagedKeyCount: keyCounts.staged)
+            slots: slots, map: map, keyCount: keyCounts.served, usedDatabases: usedDatabases,
+            stagedKeyCount: keyCounts.staged)
     }
 
     /// Reads the number of items of an optional section; 0 if the snapshot lacks the section.

@@ -14,6 +14,11 @@ extension KVStore {
 
     package var isSharded: Bool { sharding != nil }
 
+    /// False if databases 1 to 15 hold keys, and the machine version cannot shard them.
+    package var canBeSharded: Bool {
+        isSharded || semantics.has(.shardedDatabases) || keyspace.allSatisfy { $0.database == 0 }
+    }
+
     /// Counters that change whenever ``slots`` and ``clusterMap`` do, within one store.
     package var shardChanges: (slots: Int, map: Int) {
         (sharding?.slotChanges ?? 0, sharding?.mapChanges ?? 0)

@@ -115,7 +115,7 @@ extension ShardCommands {
         }
         if case .enable(let groups, let replicas, let cluster) = change, store.sharding == nil {
             let keepsDatabases: Bool = store.semantics.has(.shardedDatabases)
-            guard keepsDatabases || store.keyspace.allSatisfy({ $0.database == 0 }) else {
+            guard store.canBeSharded else {
                 throw .otherDatabasesInUse
             }
             guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }

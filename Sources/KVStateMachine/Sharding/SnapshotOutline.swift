@@ -9,6 +9,8 @@ package struct SnapshotOutline: Sendable {
     package let map: ClusterMap?
     /// The keys that the group serves.
     package let keyCount: UInt64
+    /// The databases that have keys.
+    package let usedDatabases: [UInt8]
     /// The copied keys of an incoming move.
     package let stagedKeyCount: UInt64
 

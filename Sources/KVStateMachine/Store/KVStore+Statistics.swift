@@ -61,11 +61,16 @@ extension KVStore {
     package var expiredFieldCount: Int { databases.sum { $0.expired.fields } }
 
     /// The figures of each database that has keys.
-    package var keyspace: [(database: Int, keys: Int, keysWithDeadline: Int)] {
+    package var keyspace: [DatabaseFigures] {
         databases.visible.filter { databases.exists($0) }.compactMap { number in
             databases.read(number) {
                 let count: Int = $0.count
-                return count == 0 ? nil : (Int(number), count, $0.statistics.keysWithDeadline)
+                return count == 0
+                    ? nil
+                    : DatabaseFigures(
+                        database: Int(number), keys: count,
+                        keysWithDeadline: $0.statistics.keysWithDeadline,
+                        datasetBytes: $0.shards.datasetBytes)
             }
         }
     }

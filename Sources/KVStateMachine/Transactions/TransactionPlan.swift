@@ -304,11 +304,15 @@ package struct TransactionPlan {
     /// Adds such a command once for each database and each part that has keys of it.
     private mutating func spread(_ item: KVCommand, over names: [DatabaseKey]) throws(KVError) {
         let piece: KVCommand = item.id.flushesAllDatabases ? KVCommand(own: "flushdb") : item
+        // The archive is searched by name. In a sharded store `FLUSHALL` empties only database 0, but never its copies.
+        let keepsName: Bool = !hasScripts && shipped.isEmpty
         var (seen, added): (Set<[Int]>, [UInt16]) = ([], [])
         for key in names where seen.insert([location(of: key), Int(key.database)]).inserted {
             added.append(
                 try add(
-                    piece.withCall(at: 0) { KVCommand($0.moved(to: key.database)) },
+                    (key.database == 0 && keepsName ? item : piece).withCall(at: 0) {
+                        KVCommand($0.moved(to: key.database))
+                    },
                     to: location(of: key)))
         }
         layout.items.append(ReplyLayout.Item(pieces: added))

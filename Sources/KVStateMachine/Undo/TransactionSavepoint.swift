@@ -12,7 +12,7 @@ struct TransactionSavepoint {
         let names: [Substring] = """
             set setex psetex setnx mset incr incrby decr decrby incrbyfloat del unlink expire pexpire expireat pexpireat \
             persist hset hmset hsetnx hdel hincrby hincrbyfloat lpush rpush lrem ltrim sadd srem zadd zincrby zrem \
-            zremrangebyscore zremrangebyrank xack xdel flushdb
+            zremrangebyscore zremrangebyrank xack xdel flushdb flushall
             """.split(separator: " ")
         return CommandID.all.map { names.contains($0.name[...]) }
     }()

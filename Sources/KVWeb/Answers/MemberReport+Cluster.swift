@@ -10,7 +10,11 @@ extension MemberReport {
     var cluster: JSON {
         let store: KVStore.Statistics = data
         var databases: [(database: Int, keys: Int)] = databases
-        if sharding != nil { databases = store.keys > 0 ? [(0, store.keys)] : [] }
+        if let sharding {
+            databases = sharding.replicas.flatMap(\.report.databases).totals.map {
+                ($0.database, $0.keys)
+            }
+        }
         var fields: [(name: String, value: JSON)] = [
             ("id", .integer(status.member.rawValue)), ("role", .string(role)),
             ("term", .integer(status.term.rawValue)),

@@ -34,8 +34,12 @@ package struct ShardingReport: Sendable {
     /// - Parameter time: The cluster time.
     func json(at time: Int64) -> JSON {
         let map: ClusterMap = table.map
-        let moves: [JSON] = map.moves.map { Self.move($0.slots, $0.source, $0.target) }
-        let planned: [JSON] = map.owners.differences(from: map.goal).map(Self.move)
+        let moves: [JSON] = map.moves.filter { $0.slots.database == 0 }.map {
+            Self.move($0.slots, $0.source, $0.target)
+        }
+        let planned: [JSON] = map.owners.differences(from: map.goal).filter {
+            $0.slots.database == 0
+        }.map(Self.move)
         let steps: [JSON] = ClusterPlan(of: map).steps(from: map).map { .string($0) }
         return .object([
             ("sharded", .bool(true)), ("settled", .bool(map.isSettled)),
@@ -45,6 +49,7 @@ package struct ShardingReport: Sendable {
             ("groups", .array(directory + map.groups.map(group))),
             ("moves", .array(moves)), ("plannedMoves", .array(planned)),
             ("nodes", .array(map.nodes.map(Self.node))), ("steps", .array(steps)),
+            ("databaseMoves", .array(databaseMoves)),
         ])
     }
 
@@ -60,6 +65,7 @@ package struct ShardingReport: Sendable {
                     ("commitIndex", .integer(status.commitIndex.rawValue)),
                     ("appliedIndex", .integer(status.appliedIndex.rawValue)),
                     ("keys", .integer(report.keyCount)),
+                    ("databases", .array(report.databases.map(Self.database))),
                     ("datasetBytes", .integer(report.statistics.datasetBytes)),
                     ("datasetLimit", .integer(report.datasetLimit)),
                     ("transactions", Self.transactions(report.transactions)),
@@ -67,9 +73,27 @@ package struct ShardingReport: Sendable {
             })
     }
 
-    /// The directory is listed only while it owns slots.
+    private var databaseMoves: [JSON] {
+        table.map.owners.differences(from: table.map.goal).filter { $0.slots.database != 0 }.map {
+            slots, source, target in
+            .object([
+                ("db", .integer(slots.database)), ("source", .integer(source)),
+                ("target", .integer(target)),
+                (
+                    "started",
+                    .bool(table.map.moves.contains { $0.slots == slots && $0.target == target })
+                ),
+            ])
+        }
+    }
+
+    private static func database(_ figures: DatabaseFigures) -> JSON {
+        ["db": .integer(figures.database), "keys": .integer(figures.keys)]
+    }
+
+    /// The directory is listed only while it owns slots or databases.
     private var directory: [JSON] {
-        guard table.map.owners.count(of: .directory) > 0 else { return [] }
+        guard table.mayHaveKeys(.directory) else { return [] }
         return [group(.directory, table.map.nodes.map { Self.replica($0.id, .created) })]
     }
 
@@ -85,6 +109,7 @@ package struct ShardingReport: Sendable {
             ("leader", .integer(isReachable ? leader?.rawValue : nil)),
             ("replicas", .array(replicas)),
             ("retiring", .bool(table.map.group(id)?.placement.isRetiring == true)),
+            ("databases", .array(table.databases(of: id).map { .integer($0) })),
         ])
     }
 

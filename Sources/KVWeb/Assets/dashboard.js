@@ -5,7 +5,7 @@
 import {Changes} from './changes.js'
 import {Cluster} from './cluster.js'
 import {Editor} from './editor.js'
-import {assess, keyCount, showGroups} from './groups.js'
+import {assess, keyCounts, nameDatabases, showGroups} from './groups.js'
 import {Clients, LargestKeys, SlowLog} from './inspect.js'
 import {Keys} from './keys.js'
 import {Members} from './members.js'
@@ -60,7 +60,7 @@ function judge(groups) {
   const voters = members.filter(m => m.voter !== false)
   const there = voters.filter(m => !m.isAway).length
   const majority = Math.floor(voters.length / 2) + 1
-  const serving = groups?.filter(g => g.slotCount) ?? []
+  const serving = groups?.filter(g => g.hasData) ?? []
   const spare = Math.min(there - majority, ...serving.map(g => g.spare))
   if (there < majority) {
     return [`No majority: ${voters.length - there} of ${voters.length} voters are down`,
@@ -78,8 +78,10 @@ function judge(groups) {
   }
   const stopped = serving.filter(g => !g.leader)
   if (stopped.length) {
+    const databases = nameDatabases(stopped.flatMap(g => g.databases).sort((a, b) => a - b))
     return [`${list(stopped, 'Group')} ${stopped.length > 1 ? 'have' : 'has'} no ${stopped.every(g => g.spare < 0) ? 'majority' : 'leader'}`,
-      `Commands fail for ${count(stopped.reduce((slots, g) => slots + g.slotCount, 0), 'slot')}.`
+      `Commands fail for ${count(stopped.reduce((slots, g) => slots + g.slotCount, 0), 'slot')}`
+        + `${databases && ` and ${databases}`}.`
         + (stopped.length < serving.length ? ' The other groups are available.' : '')
         + (away.length ? ` Restart ${list(away).toLowerCase()}.` : ''), true]
   }
@@ -216,8 +218,7 @@ function show() {
   write($('origin'), `${report.version} · cluster ${report.clusterId.slice(0, 8)}`)
   $('sharding').hidden = !groups
   if (groups) showGroups(cluster.map, groups)
-  if (groups) keys.showTotal(keyCount(groups))
-  else keys.showCounts(report)
+  keys.showCounts(groups ? keyCounts(groups) : report)
   for (const panel of memberPanels) panel.showMembers()
   showMembers(groups)
   showTraffic()

@@ -26,14 +26,26 @@ export function assess(cluster) {
     const {leader} = replica ?? group
     const total = name => sum(replicas.filter(r => r.group === group.id).map(r => r.transactions?.[name] ?? 0))
     const transactions = {...replica?.transactions, waiting: total('waiting'), waits: total('waits'), timeouts: total('timeouts')}
-    return {...group, replica, spare, transactions, slotCount: sum(group.slots.map(width)), leader: spare >= 0 && isUp(leader) ? leader : null}
+    const {databases = []} = group
+    const slotCount = sum(group.slots.map(width))
+    const hasData = slotCount + databases.length > 0
+    return {...group, replica, spare, transactions, slotCount, databases, hasData, leader: spare >= 0 && isUp(leader) ? leader : null}
   })
 }
 
-/** The text for the number of keys in all groups. */
-export function keyCount(groups) {
-  const keys = number(sum(groups.map(g => g.replica?.keys ?? 0)))
-  return `${groups.some(g => g.slotCount && !g.replica) ? 'at least ' : ''}${keys} in all groups`
+/** The numbers of keys in all groups, in the form of a member's report. Members of an earlier release have only database 0. */
+export function keyCounts(groups) {
+  const databases = groups.flatMap(({replica}) => replica ? replica.databases ?? [{db: 0, keys: replica.keys}] : [])
+  return {keys: sum(databases.map(database => database.keys)), databases, isPartial: groups.some(g => g.hasData && !g.replica)}
+}
+
+/** Such as `databases 1, 4`; empty for none. */
+export const nameDatabases = numbers => numbers.length ? `database${numbers.length > 1 ? 's' : ''} ${numbers.join(', ')}` : ''
+
+function describeDatabases({id, databases}, {databaseMoves = []}) {
+  const moves = databaseMoves.filter(m => m.started && [m.source, m.target].includes(id))
+    .map(m => `Database ${m.db} is moving ${m.source === id ? `to group ${m.target}` : `here from group ${m.source}`}.`)
+  return [...databases.length ? [`Holds ${nameDatabases(databases)}.`] : [], ...moves].join(' ')
 }
 
 function showStrip(strip, group, {moves, plannedMoves}) {
@@ -64,24 +76,28 @@ function showTransactions(line, {open, oldestMs, lockedKeys, waiting, waits, tim
 }
 
 function showRow(row, group, map) {
-  const {id, leader, replica, slotCount} = group
+  const {id, leader, replica, slotCount, hasData} = group
   const nodes = group.replicas.map(r => r.node + ({planned: ' (adding)', leaving: ' (leaving)', lost: ' (lost)'}[r.state] ?? ''))
   const texts = [
     id ? `Group ${id}` : 'Directory', `member${nodes.length > 1 ? 's' : ''} ${nodes.join(', ')}`,
-    !leader && slotCount ? (group.spare < 0 ? 'No majority' : 'No leader')
+    !leader && hasData ? (group.spare < 0 ? 'No majority' : 'No leader')
       : group.retiring ? 'Being removed' : leader ? `Led by member ${leader}` : 'Starting',
     count(slotCount, 'slot') + (replica ? `, ${count(replica.keys, 'key')}, ${size(replica.datasetBytes)}` : ''),
   ]
   row.querySelectorAll('h2 > *, p > *').forEach((element, index) => write(element, texts[index]))
-  row.classList.toggle('trouble', !leader && slotCount > 0)
+  row.classList.toggle('trouble', !leader && hasData)
   showStrip(row.children[1], group, map)
+  const databases = row.querySelector('.databases')
+  write(databases, describeDatabases(group, map))
+  databases.hidden = !databases.textContent
   showTransactions(row.lastChild, group.transactions)
 }
 
-function progress({settled, paused, slotsPlanned, slotsRemaining, replicas, nodes}) {
+function progress({settled, paused, slotsPlanned, slotsRemaining, replicas, nodes, databaseMoves = []}) {
   const total = Math.max(slotsPlanned, slotsRemaining)
   const drained = nodes.filter(node => node.draining).map(node => ` Member ${node.id} takes no replicas, because of a drain.`)
   return (slotsRemaining ? `${paused ? 'Moves are paused' : 'Moving slots'}: ${number(total - slotsRemaining)} of ${number(total)} moved.`
+    : databaseMoves.length ? `${paused ? 'Moves are paused for' : 'Moving'} ${nameDatabases(databaseMoves.map(m => m.db))}.`
     : settled ? `Every group has ${count(replicas, 'replica')}, and no slot is moving.` : 'Changing groups and replicas.') + drained.join('')
 }
 
@@ -92,7 +108,7 @@ export function showGroups(map, groups) {
   while (rows.children.length < groups.length) {
     rows.append(make('div', {className: 'row',
       innerHTML: '<h2><span></span><small></small></h2><div class="slots" role="img"></div><p><span></span><small></small></p>'
-        + '<small class="transactions" hidden></small>'}))
+        + '<small class="databases"></small><small class="transactions" hidden></small>'}))
   }
   groups.forEach((group, index) => showRow(rows.children[index], group, map))
   write($('progress'), progress(map))

@@ -45,26 +45,17 @@ export class Keys extends EventTarget {
   get #buttons() { return [...$('key-list').querySelectorAll('button')] }
 
   /** Shows the numbers of keys in a member's report. Members of an earlier release only count all databases together. */
-  showCounts({keys, databases}) {
+  showCounts({keys, databases, isPartial}) {
     if (!databases) return write($('key-count'), `${number(keys)} in all databases`)
-    const count = db => databases.find(database => database.db === db)?.keys ?? 0
+    const count = db => databases.reduce((sum, part) => sum + (part.db === db ? part.keys : 0), 0)
     const {db} = this.scope
     const others = keys - count(db)
-    write($('key-count'), `${number(count(db))} in database ${db}` + (others ? `, ${number(others)} in others` : ''))
+    write($('key-count'), `${isPartial ? 'at least ' : ''}${number(count(db))} in database ${db}` + (others ? `, ${number(others)} in others` : ''))
     // Changing an option closes an open menu in some browsers.
     if (document.activeElement === $('database')) return
     for (const option of $('database').options) {
       write(option, option.value + (count(option.index) ? ` (${number(count(option.index))})` : ''))
     }
-  }
-
-  /** Shows the number of keys of a sharded cluster, which has only database 0. */
-  showTotal(text) {
-    write($('key-count'), text)
-    $('database').parentElement.hidden = true
-    if (!this.scope.db) return
-    $('database').value = 0
-    $('database').dispatchEvent(new Event('change'))
   }
 
   /** Shows the keys with the prefix, or more of them. Returns false if the request should be repeated. */

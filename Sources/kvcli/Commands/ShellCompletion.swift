@@ -17,7 +17,7 @@ enum ShellCompletion: String, CaseIterable {
     }
 
     private static let valueOptions = [
-        "--endpoints", "-w", "--write-out", "--consistency", "--timeout", "--user",
+        "--endpoints", "-w", "--write-out", "--consistency", "--timeout", "--db", "--user",
         "--password-file", "--cacert", "--cert", "--key",
     ]
     private static let otherOptions = ["-x", "--tls", "--pipe", "--help", "--version"]

@@ -2,7 +2,7 @@
 
 import SwiftRaftSlots
 
-/// `kvcli group`, `slots`, `rebalance` and `drain`: what the command line asks of a sharded cluster.
+/// `kvcli group`, `slots`, `database`, `rebalance` and `drain`: what the command line asks of a sharded cluster.
 enum GroupCommand: Equatable {
     case list, status
     case change(Change, replicas: Int?, Flags)
@@ -19,6 +19,7 @@ enum GroupCommand: Equatable {
         case add(count: Int)
         case remove(group: Int)
         case move(ClosedRange<Int>, to: Int)
+        case moveDatabase(Int, to: Int)
         case rebalance, cancel
         case drain(node: Int)
         case undrain(node: Int)
@@ -40,6 +41,7 @@ enum GroupCommand: Equatable {
     private static let usages: [String: String] = [
         "group": "group list|status|add [N] [--replicas N] [--yes]|remove ID|repair ID",
         "slots": "slots move FIRST-LAST --to ID",
+        "database": "database move N --to ID",
         "rebalance": "rebalance [--replicas N|--cancel]",
         "drain": "drain NODE [--undo]",
     ]
@@ -87,6 +89,9 @@ enum GroupCommand: Equatable {
         case ("slots", "move", 3) where has("--to"):
             let group = try Self.number(values["--to"] ?? "", "group ID")
             self = change(.move(try Self.slots(words[2]), to: group))
+        case ("database", "move", 3) where has("--to"):
+            let group: Int = try Self.number(values["--to"] ?? "", "group ID")
+            self = change(.moveDatabase(try Self.number(words[2], "database", 15), to: group))
         case ("rebalance", _, 1):
             self = has("--cancel") ? change(.cancel) : change(.rebalance, replicas: try replicas())
         case ("drain", _, 2):
@@ -130,6 +135,7 @@ extension GroupCommand.Change {
         case .remove(let group): ["REMOVE", "\(group)"]
         case .move(let slots, let group):
             ["MOVE", "\(slots.lowerBound)", "\(slots.upperBound)", "\(group)"]
+        case .moveDatabase(let number, let group): ["MOVEDB", "\(number)", "\(group)"]
         case .rebalance: ["REBALANCE"]
         case .cancel: ["CANCEL"]
         case .drain(let node): ["DRAIN", "\(node)"]
@@ -140,11 +146,16 @@ extension GroupCommand.Change {
     /// False if the cluster shows that the change was cancelled or replaced by another one.
     func isVisible(in list: GroupList, _ status: PlanStatus) -> Bool {
         switch self {
-        case .add: return list.groups.allSatisfy { $0.id != 0 && !$0.slots.isEmpty }
+        case .add:
+            return list.groups.allSatisfy {
+                $0.id != 0 && !($0.slots.isEmpty && $0.databases.isEmpty)
+            }
         case .remove(let group): return !list.groups.contains { $0.id == group }
         case .move(let slots, let group):
             let owned = list.groups.first { $0.id == group }?.slots ?? []
             return slots.allSatisfy { slot in owned.contains { $0.contains(slot) } }
+        case .moveDatabase(let number, let group):
+            return list.groups.contains { $0.id == group && $0.databases.contains(number) }
         case .drain(let node): return status.nodes.allSatisfy { $0.id != node || $0.groups.isEmpty }
         case .rebalance, .cancel, .undrain: return true
         }

@@ -56,7 +56,9 @@ struct GroupRepairCommand {
             for part in parts {
                 request += [
                     "FROM", "\(part.token)",
-                    part.slots.map { "\($0.lowerBound)-\($0.upperBound)" }.joined(separator: ","),
+                    part.slots.map {
+                        $0.database == 0 ? "\($0.lowerBound)-\($0.upperBound)" : "db\($0.database)"
+                    }.joined(separator: ","),
                 ]
             }
         }
@@ -100,7 +102,7 @@ struct GroupRepairCommand {
         throw Complaint("cannot connect to \(reason)", .cannotConnect)
     }
 
-    /// The slots may have belonged to other groups at the time of the backup.
+    /// The slots and databases may have belonged to other groups at the time of the backup.
     private func parts(in path: String, for plan: ReplyFields) throws -> [Part] {
         guard let backup = try ShardedBackup(file: path),
             "\(backup.cluster)" == plan.text("cluster")
@@ -108,18 +110,23 @@ struct GroupRepairCommand {
             throw Complaint(
                 "\(path) is not a backup of this sharded cluster; nothing was changed", .failure)
         }
-        let owned: [SlotRange] = plan.list("slots").compactMap { pair in
+        var owned: [SlotRange] = plan.list("slots").compactMap { pair in
             let bounds: [UInt16] = (pair.elements ?? []).compactMap {
                 $0.integer.flatMap { UInt16(exactly: $0) }
             }
             return bounds.count == 2 && bounds[0] <= bounds[1] ? bounds[0]...bounds[1] : nil
         }
+        // An empty database needs no snapshot, and so no group of its own.
+        for number in plan.numbers("databases").compactMap(UInt8.init(exactly:))
+        where !backup.isEmpty(database: number) {
+            owned.append(DatabaseSlot.of(number)...DatabaseSlot.of(number))
+        }
         var missing: Set<UInt16> = Set(owned.joined())
         let parts: [Part] = backup.snapshots.dropFirst().compactMap { snapshot in
-            let slots: [SlotRange] = snapshot.outline.slots.owners.slots(of: snapshot.group).flatMap
-            { range in
-                owned.filter { $0.overlaps(range) }.map { $0.clamped(to: range) }
-            }
+            let slots: [SlotRange] = snapshot.outline.slots.owners.holdings(of: snapshot.group)
+                .flatMap { range in
+                    owned.filter { $0.overlaps(range) }.map { $0.clamped(to: range) }
+                }
             missing.subtract(slots.joined())
             let token: UInt64 =
                 UInt64(backup.checksum >> 1) << 32 | UInt64(group) << 16 | UInt64(snapshot.group)
@@ -127,11 +134,12 @@ struct GroupRepairCommand {
         }
         guard !owned.isEmpty else {
             throw Complaint(
-                "group \(group) has no slots: use --empty; nothing was changed", .failure)
+                "group \(group) has no slots, and the backup has no keys in its databases: use --empty; nothing was changed",
+                .failure)
         }
         guard missing.isEmpty else {
             throw Complaint(
-                "no data group in \(path) has \(missing.count) of the group's slots: use another backup; nothing was changed",
+                "no data group in \(path) has \(missing.count) of the group's slots and databases: use another backup; nothing was changed",
                 .failure)
         }
         return parts

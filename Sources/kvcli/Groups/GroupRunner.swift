@@ -184,7 +184,8 @@ struct GroupRunner: Sendable {
 
     private static func summary(of change: GroupCommand.Change, hasSteps: Bool) -> String {
         switch change {
-        case .add, .remove, .move, .rebalance: hasSteps ? "Done.\n" : "Nothing to move.\n"
+        case .add, .remove, .move, .moveDatabase, .rebalance:
+            hasSteps ? "Done.\n" : "Nothing to move.\n"
         case .cancel: "The plan is cancelled. What has moved stays where it is.\n"
         case .drain(let node):
             "Node \(node) is drained. To remove it: kvcli member remove \(node)\n"

@@ -13,6 +13,11 @@ struct PlanStatus: Equatable {
         let leads: [Int]
     }
 
+    private struct Database: Equatable {
+        let number: Int
+        let group: Int
+    }
+
     let isSharded: Bool
     /// True if the slots and replicas are where the plan wants them. Leaders may still have to change.
     let isSettled: Bool
@@ -20,6 +25,7 @@ struct PlanStatus: Equatable {
     let nodes: [Node]
     let warnings: [String]
     private let transactions: TransactionStatus
+    private let databases: [Database]
     private let isPaused: Bool
     private let replicas: Int
     private let plannedSlots: Int
@@ -38,6 +44,9 @@ struct PlanStatus: Equatable {
         steps = fields.list("steps").compactMap(\.text)
         warnings = fields.list("warnings").compactMap(\.text)
         transactions = TransactionStatus(fields.list("transactions"))
+        databases = fields.list("databases").map(ReplyFields.init).map {
+            Database(number: $0.number("db") ?? 0, group: $0.number("group") ?? 0)
+        }
         nodes = fields.list("nodes").map(ReplyFields.init).map {
             Node(
                 id: $0.number("id") ?? 0, zone: $0.text("zone"),
@@ -80,9 +89,17 @@ struct PlanStatus: Equatable {
             ]
         }
         let table = Table(header: ["NODE", "ZONE", "DRAINING", "GROUPS", "LEADER OF"], rows: rows)
-        return table.text(isBoxed: format == .table) + "\nReplicas per group: \(replicas)\n"
+        return table.text(isBoxed: format == .table)
+            + "\nReplicas per group: \(replicas)\n\(databaseText)"
             + (isDone ? "No change is in progress.\n" : "\(progress):\n" + Self.text(of: steps))
             + idleText + warningText + transactions.text(isBoxed: format == .table)
+    }
+
+    private var databaseText: String {
+        Set(databases.map(\.group)).sorted().map { group in
+            let numbers: [String] = databases.filter { $0.group == group }.map { "\($0.number)" }
+            return "Databases in group \(group): \(numbers.joined(separator: ", "))\n"
+        }.joined()
     }
 
     /// Names the nodes that a rebalance would give their first replicas.
@@ -108,6 +125,8 @@ struct PlanStatus: Equatable {
             "slotsRemaining": .integer(remainingSlots),
             "steps": .array(steps.map { .string($0) }), "nodes": .array(rows),
             "warnings": .array(warnings.map { .string($0) }), "transactions": transactions.json,
+            "databases": .array(
+                databases.map { ["db": .integer($0.number), "group": .integer($0.group)] }),
         ]
     }
 }

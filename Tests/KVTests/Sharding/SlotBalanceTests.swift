@@ -58,6 +58,75 @@ import Testing
         #expect(try rebalance() == 0)
     }
 
+    /// Puts databases of these sizes in megabytes into group 1, beside 164 MB in the hash slots.
+    private mutating func fillDatabases(_ sizes: Int...) throws {
+        usage.bytes = Array(repeating: 10_000, count: 16_384)
+        for (slot, size) in zip(DatabaseSlot.all, sizes) {
+            usage.databases[Int(DatabaseSlot.database(of: slot))].bytes = size * 1_000_000
+            try map.plan { try $0.move(slot...slot, to: 1) }
+        }
+        try map.moveSlots()
+    }
+
+    @Test mutating func `evens out with hash slots if the databases of a group fit its share`()
+        throws
+    {
+        try fillDatabases(20, 20)
+        _ = try rebalance()
+        let sizes = usage.sizes(under: map.owners)
+        #expect(map.owners.databases(of: 1) == [1, 2])
+        #expect(map.groups.allSatisfy { 46e6...56e6 ~= sizes[$0.id, default: 0] })
+        #expect(try rebalance() == 0)
+    }
+
+    @Test mutating func `parts large databases by moving the smaller, and leaves a tiny one`()
+        throws
+    {
+        try fillDatabases(300, 200, 1)
+        _ = try rebalance()
+        #expect(map.owners.databases(of: 1) == [1, 3] && map.owners.count(of: 1) < 1000)
+        let balancer = try #require(SlotBalancer(usage, among: map.groups.map(\.id)))
+        #expect(balancer.imbalance(of: map.owners) < SlotBalancer.tolerance)
+        #expect(try rebalance() == 0)
+    }
+
+    @Test mutating func `parts busy databases`() throws {
+        try fillDatabases(0, 0)
+        for number in 1...2 { usage.databases[number].requestsPerMinute = 600_000 }
+        _ = try rebalance()
+        #expect(map.owners.databases(of: 1).count == 1)
+    }
+
+    @Test mutating func `gives the databases of a removed group to different groups`() throws {
+        try fillDatabases(300, 200)
+        try map.plan { [usage] in
+            $0.usage = usage
+            try $0.remove(1)
+        }
+        #expect(!map.goal.includes(1))
+        #expect(map.goal[DatabaseSlot.of(1)].group != map.goal[DatabaseSlot.of(2)].group)
+    }
+
+    @Test mutating func `counts a moving database against the room of its new group`() throws {
+        try fillDatabases(30)
+        try map.plan { try $0.move(DatabaseSlot.of(1)...DatabaseSlot.of(1), to: 2) }
+        let replicas: [NodeCapacity.Replica] = [
+            .init(group: 1, bytes: 40, databases: [.init(number: 1, bytes: 30)]),
+            .init(group: 2, bytes: 10),
+        ]
+        let room = NodeRoom([
+            (nodeID(1), NodeCapacity(limit: nil, evicts: false, replicas: replicas))
+        ])
+        #expect(room.expectingMoves(of: map).sizes[2] == 40)
+    }
+
+    @Test mutating func `takes the size of a database from one replica, and its load from all`() {
+        usage.databases[15] = SlotUsage.Database(bytes: 7, requestsPerMinute: 3)
+        var sum = SlotUsage()
+        for _ in 0..<2 { sum.add(usage.encoded) }
+        #expect(sum.databases[15].bytes == 7 && sum.databases[15].requestsPerMinute == 6)
+    }
+
     @Test func `a survey finds the size of each slot`() throws {
         let group = try GroupBench.owningAll()
         try group.run("MSET " + (0..<5000).map { "{a}\($0 + 1000) v" }.joined(separator: " "))

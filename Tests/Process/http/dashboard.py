@@ -11,9 +11,6 @@ changes, and checks what the page has written.
 # needs = ["binaries"]
 # seconds = 30
 # settings = ["io-threads", "sharded"]
-# expected_failure.reason = "A sharded cluster has only database 0, and the page edits database 3"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import re
 import shutil

@@ -71,7 +71,7 @@ def failing_commands():
 
 
 def memory_limits():
-    """Data is refused if it exceeds a memory limit of the cluster or of one group."""
+    """Data is refused if it exceeds a memory limit of the cluster or of one node."""
 
     def values(cluster, keys):
         return aof(cluster, *(["SET", key, "v" * 10_000] for key in keys))
@@ -81,8 +81,9 @@ def memory_limits():
         for keys in (range(103), ["same"] * 200):
             Import(cluster, values(cluster, keys), "--replace").ends(0, "Done.")
     with target(groups=2, max_memory="1mi") as cluster:
-        refuses(cluster, 1, "but group", values(cluster, (f"{{tag}}{n}" for n in range(70))))
-        Import(cluster, values(cluster, range(70))).ends(0, "Done.")
+        refuses(cluster, 1, "but node", values(cluster, range(105)))
+        file = aof(cluster, "SELECT 1", *(["SET", key, "v" * 10_000] for key in range(70)))
+        Import(cluster, file).ends(0, "Done.")
     with target(resident_memory="64mi") as cluster:
         refuses(cluster, 1, "--client-memory", aof(cluster, ["SET", "a", "v" * (4 << 20)]))
         names = (["SET", f"{n:060000}", 1] for n in range(600))
@@ -137,6 +138,15 @@ def script_slots():
         expect("Warning" not in running.text, "a needless warning")
 
 
+def beyond_one_transaction():
+    """Commands that do not fit into one transaction across groups are imported in several."""
+    with target(groups=2) as cluster:
+        commands = [f"SETRANGE {{a}}{n} 3000000 x" for n in range(2)]
+        commands += [f"RENAME {{a}}{n} {{b}}{n}" for n in range(2)]
+        commands += ["RPUSH {b}list 1", "SET {b}w1 1", "SORT {b}list BY {b}w* STORE {b}sorted"]
+        Import(cluster, aof(cluster, *commands)).ends(0, "Copied 5 keys")
+
+
 def export_warning():
     """An export names the stream entries whose lengths Redis 7.0 cannot read."""
     for groups in (1, 2):
@@ -163,7 +173,7 @@ def export(cluster):
 
 def body(options):
     checks = [wide_entry, failing_commands, memory_limits, permissions]
-    checks += [hidden_limits, script_slots, export_warning]
+    checks += [hidden_limits, script_slots, beyond_one_transaction, export_warning]
     run_checks(select_checks(checks, options.names))
 
 

@@ -11,9 +11,6 @@ A damaged file writes nothing and says where it is damaged.
 # seconds = 20
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--short"
-# expected_failure.reason = "A sharded cluster has only database 0, and the files have other databases"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import gzip
 import random

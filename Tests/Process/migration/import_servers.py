@@ -7,9 +7,6 @@
 # needs = ["binaries", "micromamba"]
 # seconds = 20
 # settings = ["io-threads", "cold", "sharded"]
-# expected_failure.reason = "A sharded cluster has only database 0, and the source has other databases"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import itertools
 import signal

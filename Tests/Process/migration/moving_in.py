@@ -11,9 +11,6 @@ Every write command runs on the source during the import. Failures are reported,
 # seconds = 30
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--short"
-# expected_failure.reason = "A sharded cluster has only database 0, and the source has other databases"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import signal
 import threading

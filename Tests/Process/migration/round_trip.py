@@ -8,9 +8,6 @@
 # needs = ["binaries", "micromamba"]
 # seconds = 15
 # settings = ["io-threads", "cold", "sharded"]
-# expected_failure.reason = "A sharded cluster has only database 0, and the data has other databases"
-# expected_failure.output = "a sharded cluster has only database 0"
-# expected_failure.setting = "sharded"
 
 import tempfile
 import threading

@@ -152,8 +152,24 @@ def repaired_group() -> None:
         archive.expect_restore(before, "--to-time", moment)
 
 
+def flush_of_one_database() -> None:
+    """A restore to before the flush of one database keeps the earlier flush of another."""
+    with Archive() as archive, archive.cluster(1, group_count(2)) as cluster:
+        cluster.start()
+        for line in ("1 SET a 1", "1 FLUSHDB", "0 SET b 2", "2 SET c 3", "2 FLUSHDB"):
+            cluster.kvcli("--db", *line.split())
+        archive.catch_up(cluster)
+        last = archive.ask("list", "--command", "FLUSHDB")[-1]["position"]
+        archive.expect_restore({b"b": b"2"}, "--before", last)
+        archive.ask("restore", "--before", last, "--output", archive.folder / "backup")
+        if IS_SHARDED:
+            status = cluster.kvcli("snapshot", "status", archive.folder / "backup")
+            expect("keys 2 " in status, status)
+
+
 def body(options: argparse.Namespace) -> None:
     checks = [emptied_store, leader_with_another_store, failing_snapshots, one_group_behind]
+    checks.append(flush_of_one_database)
     run_checks(select_checks([*checks, racing_copies, old_epochs, repaired_group], options.names))
 
 

@@ -157,18 +157,17 @@ def moved_keys_and_cold_values(groups: int) -> None:
         send(old, ";".join(f"SET same{number} 0" for number in range(20)))
         split(old, new)
         send(old, ";".join(f"SET {key} {value}" for key, value in values.items()))
-        if groups == 1:
-            old.call("MOVE", "same0", 2)
-        else:
-            old.call("DEL", "same0")
+        old.call("MOVE", "same0", 2)
+        if groups > 1:
+            for region in (old, new):
+                region.admin("MOVEDB", 2, 1)
+                region.settle()
             old.admin("ADD", 1)
             old.settle()
         report = Report(old, new, "--merge", "--memory", "1mb")
         report.expect(merge=" ".join(values) + " same0", equal="", differs="")
         expect_values(new, same0=None, **values)
-        expect(
-            groups > 1 or send(new, "SELECT 2; GET same0")[1] == b"0", "the key in another database"
-        )
+        expect_equal(send(new, "SELECT 2; GET same0")[1], b"0", "the key in another database")
 
 
 def interrupted_merge(groups: int) -> None:

@@ -78,6 +78,25 @@ def refusals_and_reads(groups: int) -> None:
             )
 
 
+def databases(groups: int) -> None:
+    """Databases are followed while the primary gets more groups, and serve after a promotion."""
+    with pair(groups, sizes=(1, 1)) as (primary, standby):
+        primary.kvcli("--db", 1, "MSET", "kept", 1, "moved", 2)
+        primary.kvcli("group", "add", 1, "--yes")
+        primary.kvcli("database", "move", 1, "--to", primary.groups()[-1].id)
+        primary.kvcli("--db", 1, "MOVE", "moved", 3)
+        standby.expect_copy_of(primary)
+        expect_equal(
+            standby.kvcli("--db", 1, "--consistency", "stale", "KEYS", "*"), "kept", "keys"
+        )
+        primary.yield_to(standby)
+        expect_equal(standby.kvcli("--db", 3, "INCR", "moved"), "3", "a write")
+        primary.expect_copy_of(standby)
+        expect_equal(
+            primary.kvcli("--db", 3, "--consistency", "stale", "GET", "moved"), "3", "copy"
+        )
+
+
 def killed_leaders(groups: int) -> None:
     with pair(groups, election_timeout=500) as (primary, standby):
         with Transfers(primary) as transfers:
@@ -179,6 +198,7 @@ def wrong_settings(groups: int) -> None:
 
 CHECKS = [
     refusals_and_reads,
+    databases,
     killed_leaders,
     silent_primary,
     long_outage,

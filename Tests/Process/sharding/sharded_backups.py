@@ -12,6 +12,7 @@ One set of data goes from Redis through four clusters, and is compared with Redi
 # settings = ["io-threads", "cold"]
 
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -86,6 +87,10 @@ def wait_settled(node):
     wait_until("the plan is carried out", lambda: group_status(node)[b"settled"], 120, 0.1)
 
 
+def key_count(redis):
+    return sum(map(int, re.findall(rb":keys=(\d+)", redis.call("INFO", "keyspace"))))
+
+
 def restore(cluster, file):
     for node in cluster.members:
         call("kvcli", "snapshot", "restore", file, "--data-dir", node.data)
@@ -93,21 +98,16 @@ def restore(cluster, file):
 
 
 def imports(cluster, redis):
-    do(redis, "SELECT 3; SET elsewhere 1; SELECT 0; SAVE")
-    Import(cluster, redis.dump).ends(3, "database 3: a sharded cluster has only database 0")
-    expect(cluster.leader().call("DBSIZE") == 0, "a refused import wrote keys")
-    Import(cluster, redis.dump, "--skip-unsupported").ends(0, "1 item skipped")
-    do(redis, "SELECT 3; FLUSHDB; SELECT 0")
-    count = compare(cluster, redis, databases=1)
+    do(redis, "SELECT 1; SET one 1 EX 3600; SELECT 3; RPUSH three a b; SELECT 0; SAVE")
+    Import(cluster, redis.dump).ends(0, "Done")
+    count = compare(cluster, redis)
     following = Import(cluster, redis.url, "--replace").says("Following Redis")
-    do(redis, "SET a 1; RENAME a b")
-    following.ends(1, "its keys are in different slots")
-    following = Import(cluster, redis.url, "--replace").says("Following Redis")
+    do(redis, "SET a 1; RENAME a b; MOVE b 2; SWAPDB 3 4; SELECT 5; SET a 1; FLUSHDB; SELECT 0")
     do(redis, "MSET a 1 b 2 c 3; DEL a b; MULTI; INCR c; SET d 4 EX 3600; EXEC; PUBLISH p q")
     do(redis, "SET {t}a 1; RENAME {t}a {t}b")
     following.process.send_signal(signal.SIGINT)
     following.ends(0, "Done")
-    compare(cluster, redis, databases=1)
+    compare(cluster, redis)
     say(f"imported {count} keys from a file, and followed a server")
 
 
@@ -135,7 +135,7 @@ def refusals(node):
 def export(cluster, folder):
     kvcli(cluster.members[0], "export", folder / "export.rdb", "--format", "redis")
     with Server("redis", folder, "--dir", folder, "--dbfilename", "export.rdb") as loaded:
-        say(f"Redis loaded {compare(cluster, loaded, databases=1)} exported keys")
+        say(f"Redis loaded {compare(cluster, loaded)} exported keys")
 
 
 def backup_while_growing(cluster, redis, folder):
@@ -149,7 +149,7 @@ def backup_while_growing(cluster, redis, folder):
     (file,) = (folder / "backups").iterdir()
     status = json.loads(call("kvcli", "snapshot", "status", file, "-w", "json"))
     expect(sum(group["slots"] for group in status["groups"]) == 16384, f"status: {status}")
-    expect(status["keys"] == redis.call("DBSIZE"), f"status: {status}")
+    expect(status["keys"] == key_count(redis), f"status: {status}")
     data = file.read_bytes()
     middle = len(data) // 2
     for damaged in (data[:-1], data[:middle] + bytes([data[middle] ^ 1]) + data[middle + 1 :]):
@@ -163,7 +163,7 @@ def backup_while_growing(cluster, redis, folder):
 
 def check_restored(cluster, redis):
     node = cluster.members[-1]
-    compare(cluster, redis, databases=1)
+    compare(cluster, redis)
     reply = node.call("KV.IDEM", "token-of-the-test", "PX", 600_000, "INCR", "once")
     expect(reply == 1, "a retry was executed again after the restore")
     expect(node.call("AUTH", "reader", "secret") == "OK", "a user was lost")
@@ -173,7 +173,7 @@ def check_restored(cluster, redis):
     cluster.end()
     cluster.start(60)
     wait_settled(node)
-    compare(cluster, redis, databases=1)
+    compare(cluster, redis)
     say(f"restored on {len(cluster.members)} nodes, and restarted")
 
 
@@ -217,11 +217,11 @@ def recover_while_moving(cluster, redis, folder):
     call("kvd", "recover", "--data-dir", node.data, "--yes")
     file = node.data / "recovered.kvd"
     status = json.loads(call("kvcli", "snapshot", "status", file, "-w", "json"))
-    expect(status["keys"] == redis.call("DBSIZE"), f"status: {status}")
+    expect(status["keys"] == key_count(redis), f"status: {status}")
     with new_cluster(folder / "fourth", 1) as restored:
         restore(restored, file)
         wait_settled(restored.members[0])
-        say(f"recovered {compare(restored, redis, databases=1)} keys during a move")
+        say(f"recovered {compare(restored, redis)} keys during a move")
 
 
 def main(_):
@@ -243,7 +243,7 @@ def main(_):
                 merged = recover(cluster, redis, folder, backup)
             with new_cluster(folder / "third", 1) as cluster:
                 restore(cluster, merged)
-                count = compare(cluster, redis, databases=1)
+                count = compare(cluster, redis)
                 say(f"recovered {count} keys from two of four nodes")
                 recover_while_moving(cluster, redis, folder)
     finally:

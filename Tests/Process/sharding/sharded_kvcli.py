@@ -101,6 +101,8 @@ def grow_and_shrink(cluster: Cluster) -> None:
     change(cluster, "group add 2 --yes")
     expect([group["id"] for group in groups(cluster)] == [1, 2, 3], "expected three groups")
     change(cluster, "slots move 0-4000 --to 3")
+    change(cluster, "database move 1 --to 3")
+    expect("Databases in group 3: 1, 3," in kvcli(cluster, "group status"), "no databases")
 
     node = cluster.newcomer(*free_ports(2))
     node.start()

@@ -38,9 +38,11 @@ def old_replicas_return() -> None:
         key, old = lost.key("k"), [cluster.node(2), cluster.node(3)]
         with cluster.proxy() as proxy:
             proxy.call("SET", key, "old")
+            cluster.kvcli("--db", lost.databases[0], "SET", key, "whole")
             cluster.kill(2, 3)
             repair(cluster, lost)
             expect_reply(proxy, f"SET {key} new GET", b"old")
+            expect_equal(cluster.kvcli("--db", lost.databases[0], "GET", key), "whole", key)
         # Without the directory, the two have only their old map, and a majority of the old group.
         others = cluster.alive
         for member in others:
@@ -133,6 +135,30 @@ def from_backup() -> None:
         cluster.kvcli("group", "remove", 6)
         cluster.kvcli("snapshot", "save", cluster.folder / "backup")
         expect_equal(contents(cluster), data, "the keys after a move")
+
+
+def databases_from_backup() -> None:
+    """A group with only databases is repaired from the groups that had them in the backup."""
+    with Sharded(3, 3, replicas=1) as cluster:
+        first, second, third = cluster.start().groups()
+        kept, arriving, leaving = third.databases[0], first.databases[0], third.databases[1]
+
+        def run_in_each(*command: str) -> list[str]:
+            return [cluster.kvcli("--db", number, *command) for number in (kept, arriving, leaving)]
+
+        run_in_each("SET", "key", "old")
+        cluster.kvcli("snapshot", "save", cluster.folder / "backup")
+        cluster.admin("MOVE", *third.slots[0], first.id)
+        cluster.admin("MOVEDB", second.databases[0], third.id)
+        cluster.admin("MOVEDB", leaving, second.id)
+        cluster.kvcli("database", "move", arriving, "--to", third.id)
+        run_in_each("SET", "key", "new")
+        cluster.kill(*third.members)
+        cluster.leader()
+        text = repair(cluster, third, "--from-backup", cluster.folder / "backup")
+        expect("rebuilt as groups 4, 5." in text, text)
+        expect_equal(run_in_each("GET", "key"), ["old", "old", "new"], "the values")
+        expect_equal(sum(group.keys for group in cluster.groups()), 3, "the number of keys")
 
 
 def damage(member: Member, group: Group, text: bytes) -> None:
@@ -262,6 +288,7 @@ def body(options: argparse.Namespace) -> None:
         old_replicas_return,
         old_replicas_meet_stale_node,
         from_backup,
+        databases_from_backup,
         damaged_survivor,
         unloaded_survivors,
         failed_repair,

@@ -87,9 +87,17 @@ def keys(cluster):
             revision = call(member, f"GET /v1/key?key={key}")["revision"]
             call(member, f"PUT /v1/kv/{key}?ttl=9000&if-revision={revision}", 204, key)
             call(member, f"DELETE /v1/kv/{key}?if-revision={revision}", 409)
-    for path in ("kv/a?", "kv?", "keys?", "key?key=a&", "events?"):
-        error = call(cluster.members[0], f"GET /v1/{path}db=1", 400)
-        expect("only database 0" in error["message"], f"{path}db=1: {error}")
+    first, last = cluster.members[0], cluster.members[-1]
+    call(first, "PUT /v1/kv/apart?db=1", 204, "one")
+    call(last, "GET /v1/kv/apart", 404)
+    expect_equal(call(last, "GET /v1/kv/apart?db=1"), "one", "the value in database 1")
+    for route in ("kv", "keys"):
+        page = call(last, f"GET /v1/{route}?db=1")
+        expect_equal([row["key"] for row in page["keys"]], ["apart"], "the keys of database 1")
+    with closing(send(last, "GET /v1/events?db=1")) as stream:
+        events_until(stream, lambda event: "apart" in str(event))
+    revision = call(last, "GET /v1/key?key=apart&db=1")["revision"]
+    call(last, f"DELETE /v1/kv/apart?db=1&if-revision={revision}", 204)
 
 
 def edits(cluster):

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVCLISupport
 import KVStateMachine
+import SwiftRaftSlots
 
-/// Adds up the memory that an import needs in each group, and compares it with the cluster's limits.
+/// Adds up the memory that an import needs on each node, and compares it with the cluster's limits.
 struct CapacityCheck {
     private struct Usage {
         var datasetBytes: Int = 0
@@ -14,7 +16,7 @@ struct CapacityCheck {
     }
 
     private let limits: TargetLimits
-    /// In the order of the groups in `limits`.
+    /// In the order of the nodes in `limits`.
     private var usage: [Usage]
     private var batch: BatchSize = BatchSize()
     private var largestBatch: (bytes: Int, command: String) = (0, "")
@@ -24,7 +26,7 @@ struct CapacityCheck {
 
     init(_ limits: TargetLimits) {
         self.limits = limits
-        usage = limits.groups.map { _ in Usage() }
+        usage = limits.nodes.map { _ in Usage() }
     }
 
     mutating func add(_ command: [[UInt8]], database: Int, growth: ScratchStore.Growth) {
@@ -32,18 +34,33 @@ struct CapacityCheck {
         if batch.queuedBytes > largestBatch.bytes {
             largestBatch = (batch.queuedBytes, command.summary)
         }
-        let use: SlotUse = usage.count > 1 ? SlotUse(command) : .slot(0)
-        if case .slot(let slot) = use {
-            let owner: Int = limits.groups.firstIndex { $0.slots.contains { $0 ~= Int(slot) } } ?? 0
-            Self.add(growth, sentBytes: BatchSize.bytes(of: command), to: &usage[owner])
-        } else if use == .flushes {
-            for index in usage.indices {
+        let use: SlotUse = usage.count > 1 ? SlotUse(command, database: database) : .none
+        for (index, node) in limits.nodes.enumerated() {
+            let share: Double = node.groups.map { Self.share(of: use, in: $0) } ?? 1
+            func part(_ bytes: Int) -> Int { Int(share * Double(bytes)) }
+            Self.add(
+                ScratchStore.Growth(
+                    datasetBytes: part(growth.datasetBytes), keyBytes: part(growth.keyBytes)),
+                sentBytes: part(BatchSize.bytes(of: command)), to: &usage[index])
+            if use == .flushes, command[0].keyword == "FLUSHALL" {
                 (usage[index].datasetBytes, usage[index].keyBytes) = (0, 0)
             }
         }
         guard batch.isFull || ImportLock.isAffected(by: command) else { return }
         batch = BatchSize()
         for index in usage.indices { usage[index].reservedBytes = usage[index].datasetBytes }
+    }
+
+    /// The fraction of a command's data that goes to some groups. Keys in several slots count as spread evenly.
+    private static func share(of use: SlotUse, in groups: [GroupList.Group]) -> Double {
+        guard case .slot(let slot) = use else {
+            return Double(groups.flatMap(\.slots).reduce(0) { $0 + $1.count })
+                / Double(KeySlot.count)
+        }
+        let database: Int = Int(DatabaseSlot.database(of: slot))
+        return groups.contains {
+            $0.databases.contains(database) || $0.slots.contains { $0 ~= Int(slot) }
+        } ? 1 : 0
     }
 
     private static func add(_ growth: ScratchStore.Growth, sentBytes: Int, to usage: inout Usage) {
@@ -59,15 +76,15 @@ struct CapacityCheck {
         func text(_ needed: Int, _ purpose: String, _ holder: String, _ limit: Int) -> String {
             "the import needs \(needed.counting("byte")) \(purpose), but \(holder) allows \(limit.grouped)"
         }
-        for (group, used) in zip(limits.groups, usage) {
-            if used.peakBytes > group.datasetBytes {
+        for (node, used) in zip(limits.nodes, usage) {
+            if used.peakBytes > node.datasetBytes {
                 return (
-                    text(used.peakBytes, "for data", group.name, group.datasetBytes), "--max-memory"
+                    text(used.peakBytes, "for data", node.name, node.datasetBytes), "--max-memory"
                 )
             }
-            if used.peakKeyBytes > group.keyBytes {
+            if used.peakKeyBytes > node.keyBytes {
                 return (
-                    text(used.peakKeyBytes, "for keys", group.name, group.keyBytes),
+                    text(used.peakKeyBytes, "for keys", node.name, node.keyBytes),
                     "--resident-memory"
                 )
             }

@@ -45,7 +45,8 @@ final class ScratchStore {
         try makeSpace(before: words, id)
         if hasOverflowed, !id.isScripting || id.isScript { return Growth() }
         let before: Growth = size
-        try apply(routed(command, SlotUse(words)))
+        if id.name == "flushall" { try flushOtherDatabases() }
+        try apply(routed(command, SlotUse(words, database: database)))
         return Growth(
             datasetBytes: size.datasetBytes - before.datasetBytes,
             keyBytes: size.keyBytes - before.keyBytes)
@@ -60,7 +61,18 @@ final class ScratchStore {
         let mayDrop: Bool = isIndependent && !keepsAllKeys
         guard size.datasetBytes > (mayDrop ? capacity / 32 : capacity) else { return }
         if !mayDrop { hasOverflowed = true }
+        try flushOtherDatabases()
         try apply(routed(KVCommand("FLUSHALL"), .flushes))
+    }
+
+    /// `FLUSHALL` empties only database 0 of a sharded store.
+    private func flushOtherDatabases() throws(KVError) {
+        for figures in store.keyspace where figures.database != 0 && store.isSharded {
+            let number: UInt8 = UInt8(figures.database)
+            try apply(
+                routed(
+                    KVCommand(["FLUSHDB".word], database: number), .slot(DatabaseSlot.of(number))))
+        }
     }
 
     private func routed(_ command: KVCommand, _ use: @autoclosure () -> SlotUse) throws(KVError)
@@ -74,7 +86,10 @@ final class ScratchStore {
         case .readsAll, .flushes:
             return command.routed(
                 SlotRoute(slot: SlotRoute.wholeGroup, epoch: slots.owners.digest(of: slots.group)))
-        case .severalDatabases: throw .onlyDatabase0
+        case .severalDatabases where version < StoreFeature.shardedDatabases.version:
+            throw .onlyDatabase0
+        case .severalDatabases, .refused(.crossSlot):
+            return command.routed(SlotRoute(slot: 0, epoch: slots.owners[0].epoch).spanning)
         case .refused(let error): throw error
         }
     }
@@ -87,5 +102,22 @@ final class ScratchStore {
         )
         size = Growth(datasetBytes: store.datasetBytes, keyBytes: store.keyBytes)
         if case .error(let error) = reply { throw error }
+    }
+}
+
+extension SlotUse {
+    init(_ command: [[UInt8]], database: Int) {
+        guard var id = CommandID(named: command[0]) else {
+            self = .none
+            return
+        }
+        id.database = UInt8(clamping: database)
+        var ends: [Int] = []
+        for word in command { ends.append((ends.last ?? 0) + word.count) }
+        self = Array(command.joined()).withUnsafeBytes { bytes in
+            SlotUse(of: id, count: command.count) {
+                UnsafeRawBufferPointer(rebasing: bytes[ends[$0 - 1]..<ends[$0]])
+            }
+        }
     }
 }

@@ -6,17 +6,18 @@ import Raft
 
 /// The settings of a cluster that decide what it can import. `Int.max` means no limit.
 struct TargetLimits {
-    /// A data group, or the whole of an unsharded cluster.
-    struct Group {
+    /// A node of a sharded cluster, or the whole of an unsharded one.
+    struct Node {
         /// What messages call it.
         var name: String = "the cluster"
-        var slots: [ClosedRange<Int>] = []
+        /// The groups that it has replicas of; nil if it has all data.
+        var groups: [GroupList.Group]?
         var datasetBytes: Int = .max
         var keyBytes: Int = .max
     }
 
     /// Never empty.
-    var groups: [Group] = [Group()]
+    var nodes: [Node] = [Node()]
     /// The limit on the queued commands of a transaction.
     var queuedBytes: Int = .max
     var version: MachineVersion = KVStore.machineVersions.upperBound
@@ -44,8 +45,8 @@ extension TargetLimits {
         queuedBytes = Self.least("maxmemory-clients", of: members) / 4
         let active: Int = Self.least("raft_machine_version", of: Array(members.prefix(1)))
         version = min(version, MachineVersion(UInt32(clamping: active)))
-        groups[0].datasetBytes = Self.least("maxmemory", of: members)
-        groups[0].keyBytes = Self.least("resident_key_limit", of: members)
+        nodes[0].datasetBytes = Self.least("maxmemory", of: members)
+        nodes[0].keyBytes = Self.least("resident_key_limit", of: members)
         for (field, what, command) in [
             (target.isSharded ? "maxmemory_member" : "maxmemory", "--max-memory", "INFO"),
             ("raft_machine_version", "--resident-memory and machine version", "INFO"),
@@ -54,31 +55,26 @@ extension TargetLimits {
             gaps.append("\(what) (needs \(command))")
         }
         guard target.isSharded else { return }
-        guard let list = GroupList(try target.ask([["KV.GROUP", "LIST"]])[0]), !list.groups.isEmpty
+        guard let list = GroupList(try target.ask([["KV.GROUP", "LIST"]])[0]),
+            list.groups.contains(where: { !$0.members.isEmpty })
         else {
-            groups = [Group()]
-            gaps.append("memory limits for each group (needs KV.GROUP LIST)")
+            nodes = [Node()]
+            gaps.append("memory limits for each node (needs KV.GROUP LIST)")
             return
         }
-        groups = list.groups.map { Self.share(of: $0, in: list, members) }
+        nodes = Set(list.groups.flatMap(\.members)).sorted().map {
+            Self.node($0, in: list, members)
+        }
     }
 
-    /// The data fits for certain if each group stays within an equal share of each of its nodes' limits.
-    private static func share(of group: GroupList.Group, in list: GroupList, _ members: [Settings])
-        -> Group
-    {
-        var share: Group = Group(name: "group \(group.id)", slots: group.slots)
-        for id in group.members {
-            // A node that is down still counts. It probably has the settings of the others.
-            let node: [Settings] =
-                members.first { $0["raft_id"] == "\(id)" }.map { [$0] } ?? members
-            let replicas: Int = list.groups.count { $0.members.contains(id) }
-            share.datasetBytes = min(
-                share.datasetBytes, least("maxmemory_member", of: node) / replicas)
-            share.keyBytes = min(
-                share.keyBytes, least("resident_memory_limit", of: node) / 2 / replicas)
-        }
-        return share
+    private static func node(_ id: Int, in list: GroupList, _ members: [Settings]) -> Node {
+        // A node that is down still counts. It probably has the settings of the others.
+        let own: [Settings] = members.first { $0["raft_id"] == "\(id)" }.map { [$0] } ?? members
+        let held: [GroupList.Group] = list.groups.filter { $0.members.contains(id) }
+        return Node(
+            name: "node \(id)", groups: held.count == list.groups.count ? nil : held,
+            datasetBytes: least("maxmemory_member", of: own),
+            keyBytes: least("resident_memory_limit", of: own) / 2)
     }
 
     private static func least(_ name: String, of members: [Settings]) -> Int {

@@ -13,7 +13,7 @@ final class RedisFollower {
     private let deadlines: HeldDeadlines
     private let report: any ImportReport
     private let translator: CommandTranslator
-    private let splitter: SlotSplitter
+    private let filter: DatabaseFilter
     /// The offset at which the open transaction started.
     private var transactionStart: Int = 0
     private var isAskedForOffset: Bool = false
@@ -29,7 +29,7 @@ final class RedisFollower {
         (self.source, self.shard, self.target) = (source, shard, target)
         (self.deadlines, self.report) = (deadlines, report)
         translator = CommandTranslator(database: database)
-        splitter = SlotSplitter(isSharded: target.isSharded)
+        filter = DatabaseFilter(target.databases)
         source.applied = source.offset
     }
 
@@ -102,7 +102,7 @@ final class RedisFollower {
             throw Complaint("Redis ran a transaction larger than kvd's limit of 63 MiB", .failure)
         }
         do {
-            try translator.take(command) { [self] in try splitter.split($0, into: apply) }
+            try translator.take(command) { [self] in try filter.pass($0, into: apply) }
         } catch let error as RDBError {
             throw Complaint("cannot read a command from Redis: \(error.reason)", .failure)
         }

@@ -198,12 +198,13 @@ struct InfoReport {
     private func keyspaceLines(_ store: borrowing KVStore, _ view: ClientView)
         -> KeyspaceSurvey.Lines
     {
-        guard let led = member.groups?.statistics(ofLeadersOnly: true) else {
+        guard let led = member.groups?.ledDatabases else {
             return GroupKeyspace(of: store).infoLines
         }
         let own: KeyspaceSurvey.Lines =
-            led.keys == 0
-            ? [] : [("db0", "keys=\(led.keys),expires=\(led.keysWithDeadline),avg_ttl=0")]
+            led.map {
+                ("db\($0.database)", "keys=\($0.keys),expires=\($0.keysWithDeadline),avg_ttl=0")
+            }
         return view.seesAllKeys ? own + KeyspaceSurvey.incomplete : own
     }
 

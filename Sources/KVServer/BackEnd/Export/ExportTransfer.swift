@@ -10,7 +10,10 @@ final class ExportTransfer {
     private let ticket: Ticket
     private let member: MemberState
     /// nil once the transfer has ended.
-    private var export: RDBExport?
+    private var export: RDBExport? {
+        // That ends the pause of moves.
+        didSet { if export == nil { snapshot = .ready(.zero) } }
+    }
     private var snapshot: Snapshot = .ready(.zero)
     private var isReading: Bool = false
     /// True once the length has been sent. From then on, the client would take an error reply for a part of the file.
@@ -22,6 +25,8 @@ final class ExportTransfer {
         /// A snapshot must cover this entry. So many have been requested, the last one at this time in milliseconds.
         case awaited(LogIndex, attempts: Int, requestedAt: UInt64)
         case ready(LogIndex)
+        /// One for each group of a sharded cluster.
+        case cluster(ClusterSnapshot)
     }
 
     /// A member gives a snapshot up if too much changes while it is written.
@@ -45,6 +50,22 @@ final class ExportTransfer {
         guard needsSnapshot else { return advance() }
         snapshot = .awaited(member.appliedIndex, attempts: 0, requestedAt: 0)
         member.node.status { [self] in observe($0) }
+    }
+
+    func start(withGroupsOf admin: GroupAdmin, in format: RDBExport.Format) {
+        isReading = true
+        snapshot = .cluster(
+            ClusterSnapshot(admin) { [weak self] result in
+                guard let self, !hasEnded else { return }
+                switch result {
+                case .failure(let error): fail(error.message)
+                case .success(let count):
+                    (export, isReading) = (
+                        RDBExport(ofSnapshotIn: format, snapshotCount: count), false
+                    )
+                    advance()
+                }
+            })
     }
 
     func observe(_ status: NodeStatus) {
@@ -72,13 +93,13 @@ final class ExportTransfer {
 
     /// Continues until the snapshot has to be read or the client has to read.
     func advance() {
-        guard case .ready(let index) = snapshot else { return }
+        if case .awaited = snapshot { return }
         while let export, !isReading {
             guard client.outputBytes < Self.maximumUnsentBytes else { return client.awaitOutput() }
             let step: RDBExport.Step
             do throws(KVError) { step = try export.next() } catch { return fail(error.message) }
             switch step {
-            case .read(let range): read(range, ofSnapshot: index)
+            case .read(let range): read(range, ofSnapshot: export.currentSnapshot)
             case .announce(let byteCount):
                 hasAnnounced = true
                 send(Array("$\(byteCount)\r\n".utf8))
@@ -97,19 +118,28 @@ final class ExportTransfer {
         if hasAnnounced { client.evict() } else { ticket.refuse(text) }
     }
 
-    private func read(_ range: Range<Int>, ofSnapshot index: LogIndex) {
+    private func read(_ range: Range<Int>, ofSnapshot position: Int) {
         isReading = true
-        member.node.readSnapshot(at: index, from: range.lowerBound, count: range.count) {
-            [self] bytes in
-            isReading = false
-            guard let export else { return }
-            guard let bytes else {
-                return fail(
-                    "NOSNAPSHOT the snapshot for the export was replaced or is damaged; try again")
+        switch snapshot {
+        case .awaited: break
+        case .ready(let index):
+            member.node.readSnapshot(at: index, from: range.lowerBound, count: range.count) {
+                [self] in receive($0)
             }
-            export.receive(bytes)
-            advance()
+        case .cluster(let groups):
+            groups.read(range, ofSnapshot: position) { [weak self] in self?.receive($0) }
         }
+    }
+
+    private func receive(_ bytes: [UInt8]?) {
+        isReading = false
+        guard let export else { return }
+        guard let bytes else {
+            return fail(
+                "NOSNAPSHOT the snapshot for the export was replaced or is damaged; try again")
+        }
+        export.receive(bytes)
+        advance()
     }
 
     private func send(_ bytes: [UInt8]) {

@@ -9,6 +9,8 @@ struct ExportOptions {
     var wantsOnlyFile: Bool = false
     var wantsOnlyFunctions: Bool = false
     var format: RDBExport.Format = .redis
+    /// True in a sharded cluster, unless the connection has selected one group.
+    var coversAllGroups: Bool = false
 }
 
 /// Owns the RDB downloads that are in progress on this member.
@@ -39,7 +41,11 @@ final class Exports {
                 ? RDBExport(functionsOf: store) : RDBExport(ofSnapshotIn: options.format)
             let transfer: ExportTransfer = ExportTransfer(export, ticket, member)
             transfers.append(transfer)
-            transfer.start(needsSnapshot: !options.wantsOnlyFunctions)
+            if options.coversAllGroups, !options.wantsOnlyFunctions, let admin = member.groups {
+                transfer.start(withGroupsOf: admin, in: options.format)
+            } else {
+                transfer.start(needsSnapshot: !options.wantsOnlyFunctions)
+            }
         }
     }
 

@@ -8,16 +8,32 @@ internal import Raft
 /// Each group logs a barrier, and withholds its replies from there on. The barriers are lifted when all snapshots have
 /// begun. So no client has seen a write that a snapshot lacks before it sent a write that another snapshot has.
 final class BackupCoordinator {
+    /// A snapshot that has begun.
+    struct Snapshot {
+        let group: GroupNumber
+        let node: MemberID
+        let index: LogIndex
+
+        var reply: KVReply {
+            .array([.number(group), .number(node.rawValue), .number(index.rawValue)])
+        }
+    }
+
+    typealias Completion = (Result<[Snapshot], KVError>) -> Void
+
     private let member: MemberState
     private let calls: GroupCalls
     private let barrier: BackupBarrier
-    /// nil once it has been answered.
-    private var ticket: Ticket?
+    /// nil once it has been called.
+    private var completion: Completion?
     /// The replica that takes each group's snapshot, and the snapshot's index once it has begun.
     private var sources: [(group: GroupNumber, node: MemberID?, index: Int64?)] = []
 
-    init(_ member: MemberState, _ calls: GroupCalls, _ milliseconds: UInt16, _ ticket: Ticket) {
-        (self.member, self.calls, self.ticket) = (member, calls, ticket)
+    init(
+        _ member: MemberState, _ calls: GroupCalls, _ milliseconds: UInt16,
+        completion: @escaping Completion
+    ) {
+        (self.member, self.calls, self.completion) = (member, calls, completion)
         barrier = BackupBarrier(id: calls.uniqueNumber(), milliseconds: milliseconds)
     }
 
@@ -52,16 +68,16 @@ final class BackupCoordinator {
     }
 
     private func refuse(_ group: GroupNumber, isBusy: Bool) {
-        ticket.take()?.refuse(
+        let text: String =
             isBusy
-                ? "BUSY the replicas of group \(group) are writing snapshots: retry; not executed"
-                : "CLUSTERDOWN group \(group) has no leader, or no replica on the named nodes; not executed"
-        )
+            ? "BUSY the replicas of group \(group) are writing snapshots: retry; not executed"
+            : "CLUSTERDOWN group \(group) has no leader, or no replica on the named nodes; not executed"
+        completion.take()?(.failure(KVError(text)))
     }
 
     /// Lets the open transactions across groups end. A group that has a lock at its barrier fails the backup.
     private func drain() {
-        guard ticket != nil else { return }
+        guard completion != nil else { return }
         let all: Countdown = Countdown { [self] in hold() }
         for (group, _, _) in sources {
             guard let leader = calls.table?[group]?.leader else { continue }
@@ -82,30 +98,29 @@ final class BackupCoordinator {
             calls.ask(.snapshot(barrier), of: group, on: node, timeout: timeout) { [self] reply in
                 guard case .integer(let entry) = reply, member.now < deadline else {
                     return finish(
-                        .error(
+                        .failure(
                             KVError(
                                 "TRYAGAIN group \(group) has not begun its snapshot in time: retry")
                         ))
                 }
                 sources[index].index = entry
                 guard sources.allSatisfy({ $0.index != nil }) else { return }
-                finish(
-                    .array(
-                        sources.map {
-                            .array([
-                                .number($0.group), .number($0.node?.rawValue ?? 0),
-                                .number($0.index ?? 0),
-                            ])
-                        }))
+                let begun: [Snapshot] = sources.compactMap { group, node, index in
+                    node.map {
+                        Snapshot(
+                            group: group, node: $0, index: LogIndex(UInt64(clamping: index ?? 0)))
+                    }
+                }
+                finish(.success(begun))
             }
         }
     }
 
-    private func finish(_ reply: KVReply) {
-        guard let ticket = ticket.take() else { return }
+    private func finish(_ result: Result<[Snapshot], KVError>) {
+        guard let completion = completion.take() else { return }
         for (group, node, _) in sources {
             calls.call(group, on: node, KVCommand(MoveStep.resume(barrier: barrier.id))) { _ in }
         }
-        ticket.send(.output(reply))
+        completion(result)
     }
 }

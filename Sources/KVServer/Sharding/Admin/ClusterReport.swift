@@ -25,9 +25,7 @@ struct ClusterReport {
                     $0.replicas.filter { $0.state != .planned }.map(\.node)
                 )
             }
-        if owners.count(of: .directory) > 0
-            || calls.table?.supportsDatabases == true && owners.includes(.directory)
-        {
+        if owners.count(of: .directory) > 0 || calls.table?.mayHaveKeys(.directory) == true {
             groups.insert((.directory, member.status?.leader, nodes), at: 0)
         }
         var rows: [KVReply?] = Array(repeating: nil, count: groups.count)
@@ -56,6 +54,7 @@ struct ClusterReport {
                 "id": .number($0.id), "first": .number($0.slots.lowerBound),
                 "last": .number($0.slots.upperBound),
                 "source": .number($0.source), "target": .number($0.target),
+                "database": .number($0.slots.database),
             ])
         }
         let nodes: [KVReply] = (map?.nodes ?? []).map { node in
@@ -70,6 +69,8 @@ struct ClusterReport {
                 "leads": .array(led.map { .number($0.id) }),
             ])
         }
+        let databases: [SlotOwners.Run] =
+            calls.table?.supportsDatabases == true ? map?.owners.databaseRuns ?? [] : []
         var steps: [String] = map.map { ClusterPlan(of: $0).steps(from: $0) } ?? []
         if let count = map?.initialGroupCount, count > 0 { steps = ["plan \(count) groups"] }
         if steps.isEmpty {
@@ -86,6 +87,10 @@ struct ClusterReport {
             "moves": .array(moves),
             "nodes": .array(nodes), "steps": .array(steps.map(KVReply.text)),
             "warnings": .array(warnings.map(KVReply.text)), "transactions": .array(transactions),
+            "databases": .array(
+                databases.map {
+                    .map(["db": .number($0.slots.database), "group": .number($0.group)])
+                }),
         ])
     }
 

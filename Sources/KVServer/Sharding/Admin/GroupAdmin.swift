@@ -77,7 +77,13 @@ final class GroupAdmin {
             definitions.publish(to: scope, answering: reply, ticket)
         case .snapshot(let milliseconds, let nodes):
             withMap(for: "snapshot", ticket) {
-                BackupCoordinator($0.member, $0.calls, milliseconds, ticket).start($1, on: nodes)
+                BackupCoordinator($0.member, $0.calls, milliseconds) { result in
+                    switch result {
+                    case .success(let snapshots):
+                        ticket.send(.output(.array(snapshots.map(\.reply))))
+                    case .failure(let error): ticket.refuse(error.text)
+                    }
+                }.start($1, on: nodes)
             }
         case .repair(let request):
             let advice: String =
@@ -193,7 +199,7 @@ final class GroupAdmin {
             case .drain(let node, let isDraining): try planner.drain(node, isDraining)
             case .cancel: planner.cancel()
             }
-            if hasDatabases { planner.placeDatabases() }
+            if hasDatabases, !member.isStandby { planner.placeDatabases() }
             let excess: MemoryExcess = MemoryExcess(
                 of: planner.plan, in: map, measured.room, measured.usage)
             let steps: KVReply = .array(
@@ -314,6 +320,12 @@ final class GroupAdmin {
             sum.evicted += report.statistics.evicted
         }
         return sum
+    }
+
+    /// The keys of the groups that this node leads; nil unless the cluster is sharded.
+    var ledDatabases: [DatabaseFigures]? {
+        map == nil
+            ? nil : reports.filter { $0.leader == switchboard.node }.flatMap(\.databases).totals
     }
 
     var counters: ReplicaCounters { switchboard.counters }

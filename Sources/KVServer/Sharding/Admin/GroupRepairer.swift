@@ -117,6 +117,7 @@ struct GroupRepairer {
                 map.owners.slots(of: group.id).map {
                     .array([.number($0.lowerBound), .number($0.upperBound)])
                 }),
+            "databases": .array(map.owners.databases(of: group.id).map { .number($0) }),
             "cluster": .text(admin.member.status?.cluster?.description ?? ""),
             "notes": .array(notes.map(KVReply.text)),
             "roomier_node": admin.calls.table?.place(of: placement.roomierNode).map {
@@ -179,7 +180,7 @@ struct GroupRepairer {
                 notes.append("if its files are damaged, all writes after the damage are lost")
             }
         case .upload:
-            notes.append("all writes to the slots of group \(group.id) since the backup are lost")
+            notes.append("all writes to the keys of group \(group.id) since the backup are lost")
         case .nothing: notes.append("all keys of group \(group.id) are lost")
         }
         if !request.parts.isEmpty, let best { notes.append("\(best), is not used") }

@@ -48,13 +48,16 @@ struct RepairPlacement {
         }
     }
 
-    /// No replica can report the size, so this assumes the average size of the other slots.
+    /// No replica can report the size, so this assumes the average size of the other slots and databases.
     private static func estimatedSize(of group: GroupNumber, in map: ClusterMap, _ room: NodeRoom)
         -> Double
     {
         let known: [GroupNumber] = map.groups.map(\.id).filter { room.sizes[$0] != nil }
-        let bytes: Double = known.reduce(0) { $0 + room.sizes[$1, default: 0] }
+        let bytes: Double = known.reduce(0) { $0 + (room.slotBytes(of: $1, by: map.owners) ?? 0) }
         let slots: Int = known.reduce(0) { $0 + map.owners.count(of: $1) }
-        return bytes / Double(max(1, slots)) * Double(map.owners.count(of: group))
+        let databases: [Double] = known.flatMap(map.owners.databases).map(room.size(ofDatabase:))
+        let average: Double = databases.reduce(0, +) / Double(max(1, databases.count))
+        return bytes / Double(max(1, slots)) * Double(map.owners.count(of: group)) + average
+            * Double(map.owners.databases(of: group).count)
     }
 }

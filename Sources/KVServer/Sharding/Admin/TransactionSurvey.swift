@@ -15,7 +15,7 @@ enum TransactionSurvey {
             return completion([])
         }
         let groups: [RoutingTable.Group] = table.groups.filter {
-            $0.id != .directory || table.map.owners.count(of: .directory) > 0
+            $0.id != .directory || table.mayHaveKeys(.directory)
         }
         var answers: [[TransactionStatistics]] = groups.map { _ in [] }
         let countdown: Countdown = Countdown {

@@ -22,7 +22,8 @@ package struct GroupReport: Sendable {
     package var moves: MoveStatistics = MoveStatistics()
     package var transactions: TransactionStatistics = TransactionStatistics()
     /// The keys that clients can read. ``statistics`` also counts those that a move has staged.
-    package var keyCount: Int = 0
+    package var keyCount: Int { databases.reduce(0) { $0 + $1.keys } }
+    package var databases: [DatabaseFigures] = []
     /// The size in bytes to which `--max-memory` lets the group grow now; nil if there is no limit.
     package var datasetLimit: Int?
     package var writeTimes: DurationHistogram = DurationHistogram()

@@ -101,22 +101,34 @@ enum RecoveryCommands {
         return .repair(request)
     }
 
-    /// Parses ascending ranges, such as `0-99,200-200`.
+    /// Parses ascending ranges and then databases, such as `0-99,200-200,db3`.
     private static func slots(_ text: String) throws(KVError) -> [SlotRange] {
         var ranges: [SlotRange] = []
         for part in text.split(separator: ",") {
-            let bounds: [UInt16?] = part.split(separator: "-", omittingEmptySubsequences: false).map
-            { UInt16($0) }
-            guard bounds.count == 2, let first = bounds[0], let last = bounds[1], first <= last,
-                last < KeySlot.count,
-                ranges.last.map({ $0.upperBound < first }) ?? true
+            guard let range = range(part),
+                ranges.last.map({ $0.upperBound < range.lowerBound }) ?? true
             else {
                 throw KVError(
-                    "ERR invalid slots: expected ascending ranges within 0-16383, such as 0-99,200-299"
+                    "ERR invalid slots: expected ascending ranges within 0-16383 and then databases, such as 0-99,200-299,db3"
                 )
             }
-            ranges.append(first...last)
+            ranges.append(range)
         }
         return ranges
+    }
+
+    private static func range(_ text: Substring) -> SlotRange? {
+        if text.hasPrefix("db") {
+            guard let number = UInt8(text.dropFirst(2)), 1..<KVStore.databaseCount ~= Int(number)
+            else { return nil }
+            return DatabaseSlot.of(number)...DatabaseSlot.of(number)
+        }
+        let bounds: [UInt16?] = text.split(separator: "-", omittingEmptySubsequences: false).map {
+            UInt16($0)
+        }
+        guard bounds.count == 2, let first = bounds[0], let last = bounds[1], first <= last,
+            last < KeySlot.count
+        else { return nil }
+        return first...last
     }
 }

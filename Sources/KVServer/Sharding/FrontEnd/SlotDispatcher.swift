@@ -149,7 +149,15 @@ private struct Command {
             return table.places.contains { $0.sentinelAddress != nil }
                 ? nil : reject(ErrorText.noSentinelPort)
         case .sync where router.selectedGroup == nil:
-            return reject(ErrorText.notWhenSharded("SYNC") + "; use kvcli export")
+            // A cluster client would expect only this node's keys. A snapshot of all groups needs their majorities.
+            guard router.forwards, table.supportsDatabases, !table.isStandby,
+                connection.consistency == .linearizable
+            else {
+                return reject(
+                    ErrorText.notWhenSharded("SYNC")
+                        + " on this connection; use kvcli export, or the proxy port of a primary")
+            }
+            return nil
         // The directory's snapshot alone must not pass for a backup.
         case .snapshot where router.selectedGroup == nil && arguments.count > 1:
             return reject(ErrorText.snapshotOfOneGroup)

@@ -142,10 +142,14 @@ final class GroupResponder {
                 }
                 return true
             }
-            var usage: SlotUsage = SlotUsage(
-                bytes: survey.bytes, requestsPerMinute: load.requestsPerMinute(at: member.now))
+            var usage: SlotUsage = load.usage(at: member.now)
+            usage.bytes = survey.bytes
+            for figures in store.keyspace where figures.database != 0 && sizes != .none {
+                usage.databases[figures.database].bytes = figures.datasetBytes
+            }
             if sizes == .total, let owners = store.slots?.owners {
-                let average: Int = store.datasetBytes / max(1, owners.count(of: group))
+                let inSlots: Int = usage.databases.reduce(store.datasetBytes) { $0 - $1.bytes }
+                let average: Int = max(0, inSlots) / max(1, owners.count(of: group))
                 for slot in owners.slots(of: group).joined() { usage.bytes[Int(slot)] = average }
             }
             answer(.bytes(usage.encoded))

@@ -324,7 +324,7 @@ final class GroupService {
         (report.leader, report.isServing, report.status) = (leader, backEnd.isServing, status)
         report.statistics = backEnd.member.node.inspect { $0.statistics }
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
-        report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.totalCount : 0 }
+        report.databases = backEnd.member.node.inspect { $0.isSharded ? $0.keyspace : [] }
         report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion, $0.era) }
         report.transactions = resolver.statistics
         memory.publish()

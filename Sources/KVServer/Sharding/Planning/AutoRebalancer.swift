@@ -59,7 +59,12 @@ final class AutoRebalancer {
         let balancer: SlotBalancer? = usage.flatMap {
             SlotBalancer($0, among: map.groups.map(\.id))
         }
-        unevenCount = balancer?.imbalance(of: map.owners) ?? 0 > Self.trigger ? unevenCount + 1 : 0
+        let isUneven: Bool =
+            balancer.map {
+                $0.imbalance(of: map.owners) > Self.trigger
+                    || $0.databases.balanced(map.owners) != map.owners
+            } ?? false
+        unevenCount = isUneven ? unevenCount + 1 : 0
         guard unevenCount >= 3 else { return }
         if member.now > restsUntil + 2 * rest { rest = Self.rests.lowerBound }
         (unevenCount, restsUntil, rest) = (

@@ -8,6 +8,13 @@ struct NodeCapacity: Codable, Sendable {
     struct Replica: Codable, Sendable {
         let group: GroupNumber
         let bytes: Int
+        /// The parts of `bytes` that are in the databases 1 to 15; nil if there are none.
+        var databases: [Database]?
+    }
+
+    struct Database: Codable, Sendable {
+        let number: UInt8
+        let bytes: Int
     }
 
     let limit: Int?
@@ -28,7 +35,12 @@ extension NodeCapacity {
         }
         // A replica that has yet to load its data does not know its size.
         replicas = reports.filter { $0.isServing || $0.statistics.keys > 0 }.map {
-            Replica(group: $0.group, bytes: $0.statistics.datasetBytes)
+            let databases: [Database] = $0.databases.filter { $0.database != 0 }.map {
+                Database(number: UInt8($0.database), bytes: $0.datasetBytes)
+            }
+            return Replica(
+                group: $0.group, bytes: $0.statistics.datasetBytes,
+                databases: databases.isEmpty ? nil : databases)
         }
     }
 }

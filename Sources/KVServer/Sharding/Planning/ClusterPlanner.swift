@@ -344,19 +344,26 @@ package struct ClusterPlanner {
     ///
     /// The load counts only if the nodes have room for the sizes that follow from it. Call this before replicas are placed.
     private mutating func balanceSlots() {
+        let old: SlotOwners = plan.goal
         balanceSlots(by: usage)
         guard let usage else { return }
-        if overfillsNode(usage) { balanceSlots(by: usage.withoutLoad) }
+        if overfillsNode(usage) {
+            plan.goal = old
+            balanceSlots(by: usage.withoutLoad)
+        }
         let sizes: [GroupNumber: Double] = usage.sizes(under: plan.goal)
         for group in stayingGroups { room.plan(sizes[group] ?? 0, in: group) }
     }
 
     private mutating func balanceSlots(by usage: SlotUsage?) {
         equalizeSlotCounts()
-        guard let balancer = usage.flatMap({ SlotBalancer($0, among: stayingGroups) }),
-            balancer.imbalance(of: plan.goal) > SlotBalancer.tolerance
+        guard let balancer = usage.flatMap({ SlotBalancer($0, among: stayingGroups) }) else {
+            return
+        }
+        plan.goal = balancer.databases.balanced(plan.goal)
+        guard balancer.imbalance(of: plan.goal) > SlotBalancer.tolerance
         else { return }
-        plan.goal = balancer.balanced(map.owners)
+        plan.goal = balancer.balanced(map.owners, beside: plan.goal)
     }
 
     /// Evens out sizes and loads, or else only sizes. It moves nothing if both would overfill a node.
@@ -364,7 +371,7 @@ package struct ClusterPlanner {
         let old: SlotOwners = plan.goal
         for weights in [usage, usage.withoutLoad] {
             guard let balancer = SlotBalancer(weights, among: stayingGroups) else { break }
-            plan.goal = balancer.balanced(map.owners)
+            plan.goal = balancer.balanced(map.owners, beside: balancer.databases.balanced(old))
             if !overfillsNode(usage) { return }
         }
         plan.goal = old

@@ -14,7 +14,7 @@ struct MemoryExcess {
     init(of plan: ClusterPlan, in map: ClusterMap, _ room: NodeRoom, _ usage: SlotUsage?) {
         guard room.hasLimits else { return }
         var usage: SlotUsage = usage ?? SlotUsage(unmeasured: [.directory] + map.groups.map(\.id))
-        usage.spread(room.sizes, over: map.owners)
+        usage.spread(room, over: map.owners)
         let old: [GroupNumber: Double] = usage.sizes(under: map.owners)
         let new: [GroupNumber: Double] = usage.sizes(under: plan.goal)
         let largestLimit: Int? = map.nodes.compactMap { room.capacity(of: $0.id) }

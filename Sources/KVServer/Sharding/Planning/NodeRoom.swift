@@ -12,6 +12,8 @@ struct NodeRoom {
     private var nodes: [MemberID: NodeCapacity]?
     /// The largest size that each group has on them, in bytes. Only looked up.
     private(set) var sizes: [GroupNumber: Double] = [:]
+    /// The same for the databases 1 to 15. Only looked up.
+    private var databaseSizes: [UInt8: Double] = [:]
     /// The sizes once the plan's slots have moved, where they are known. Only looked up.
     private var plannedSizes: [GroupNumber: Double] = [:]
     /// The nodes that are known to have room for a group. Only looked up.
@@ -28,6 +30,10 @@ struct NodeRoom {
         nodes = Dictionary(answers) { first, _ in first }
         for replica in answers.flatMap(\.capacity.replicas) {
             expect(Double(replica.bytes), in: replica.group)
+            for database in replica.databases ?? [] {
+                databaseSizes[database.number] = max(
+                    size(ofDatabase: database.number), Double(min(database.bytes, 1 << 48)))
+            }
         }
         averageSize = sizes.values.sorted().reduce(0, +) / Double(max(1, sizes.count))
     }
@@ -36,6 +42,15 @@ struct NodeRoom {
 
     /// nil if the node has not answered.
     func capacity(of node: MemberID) -> NodeCapacity? { nodes?[node] }
+
+    func size(ofDatabase number: UInt8) -> Double { databaseSizes[number] ?? 0 }
+
+    /// The size of a group's hash slots; nil if it is unknown.
+    func slotBytes(of group: GroupNumber, by owners: SlotOwners) -> Double? {
+        sizes[group].map {
+            max(0, $0 - owners.databases(of: group).map(size(ofDatabase:)).reduce(0, +))
+        }
+    }
 
     /// Records the size that a group has once the plan's slots have moved.
     mutating func plan(_ bytes: Double, in group: GroupNumber) {
@@ -53,17 +68,18 @@ struct NodeRoom {
         (reserved[new], plannedSizes[new]) = (nodes, sizes[old])
     }
 
-    /// Counts each group with the slots that have yet to move to it, each of the average size in its source.
+    /// Counts each group with the databases and slots that have yet to move to it. A slot has the average size in its source.
     func expectingMoves(of map: ClusterMap) -> NodeRoom {
         var (room, counts): (NodeRoom, [GroupNumber: Int]) = (self, [:])
         for run in map.owners.runs { counts[run.group, default: 0] += run.slots.count }
         for (slots, source, target) in map.owners.differences(from: map.goal) {
-            guard slots.database == 0, let size = sizes[source], let count = counts[source] else {
-                continue
-            }
+            guard let bytes = slotBytes(of: source, by: map.owners) else { continue }
             // The size of a group that is still loading its slots stays unknown.
-            guard sizes[target] != nil || counts[target] == nil else { continue }
-            room.sizes[target, default: 0] += size * Double(slots.count) / Double(count)
+            guard sizes[target] != nil || !map.owners.includes(target) else { continue }
+            room.sizes[target, default: 0] +=
+                slots.database == 0
+                ? bytes * Double(slots.count) / Double(counts[source] ?? 1)
+                : size(ofDatabase: slots.database)
         }
         return room
     }

@@ -3,13 +3,13 @@
 internal import KVStateMachine
 internal import SwiftRaftSlots
 
-/// Divides the slots among the groups so that their sizes and their loads are even. It owns nothing.
+/// Divides the hash slots among the groups so that their sizes and loads, with their databases, are even. It owns nothing.
 ///
 /// Every move lowers the sum of the groups' squared deviations from a fair share. So while the usage stays the same, no
 /// sequence of plans can return to an earlier layout.
 struct SlotBalancer {
     /// A size and a load, as multiples of one group's fair share.
-    private typealias Weight = SIMD2<Double>
+    typealias Weight = SIMD2<Double>
 
     private struct Piece {
         let slots: SlotRange
@@ -18,9 +18,11 @@ struct SlotBalancer {
         var owner: Int?
     }
 
+    let databases: DatabaseBalancer
     private let groups: [GroupNumber]
     private let weights: [Weight]
-    private let fairShare: Weight
+    /// The sum of `weights`.
+    private let slotWeight: Weight
 
     /// The ``imbalance(of:)`` that is not worth a move.
     static var tolerance: Double { 0.08 }
@@ -34,7 +36,10 @@ struct SlotBalancer {
         let found: [Weight] = zip(usage.bytes, usage.requestsPerMinute).map {
             Weight(Double($0), Double($1))
         }
-        let total: Weight = found.reduce(.zero, +)
+        let whole: [Weight] = usage.databases.map {
+            Weight(Double($0.bytes), Double($0.requestsPerMinute))
+        }
+        let total: Weight = (found + whole).reduce(.zero, +)
         let (hasData, hasLoad): (Bool, Bool) = (
             total.x >= Self.leastBytes, total.y >= Self.leastRequestsPerMinute
         )
@@ -44,22 +49,37 @@ struct SlotBalancer {
         let base: Weight = Weight((hasData ? 0.01 : 1) / Double(KeySlot.count), 0)
         let count: Double = Double(groups.count)
         weights = found.map { (weight: Weight) -> Weight in (weight * scale + base) * count }
-        (self.groups, fairShare) = (groups, Weight(1, hasLoad ? 1 : 0))
+        databases = DatabaseBalancer(
+            groups: groups,
+            weights: whole.map { (weight: Weight) -> Weight in weight * scale * count })
+        (self.groups, slotWeight) = (groups, weights.reduce(.zero, +))
     }
 
     /// How far the size or the load of a group is from a fair share at most, as a fraction of that share.
+    ///
+    /// It leaves out what no move of hash slots can change.
     func imbalance(of owners: SlotOwners) -> Double {
-        excesses(pieces(of: owners)).map { max(abs($0.x), abs($0.y)) }.max() ?? 0
+        excesses(pieces(of: owners), shares(beside: owners)).map { max(abs($0.x), abs($0.y)) }.max()
+            ?? 0
     }
 
     /// Returns better owners, or the same ones if moves would gain little.
-    func balanced(_ owners: SlotOwners) -> SlotOwners {
+    /// - Parameter planned: Gives the groups of the databases.
+    func balanced(_ current: SlotOwners, beside planned: SlotOwners) -> SlotOwners {
+        var owners: SlotOwners = current
+        for run in planned.databaseRuns where run != current[run.slots.lowerBound] {
+            owners.assign(run.slots, to: run.group)
+        }
+        let shares: [Weight] = shares(beside: owners)
         let original: [Piece] = pieces(of: owners)
-        var (pieces, excess): ([Piece], [Weight]) = (original, excesses(original))
+        var (pieces, excess): ([Piece], [Weight]) = (original, excesses(original, shares))
         let before: Double = Self.cost(excess)
         for pass in 0..<6 { improve(&pieces, &excess, isDirect: pass < 2) }
         let mustMove: Bool =
-            original.contains { $0.owner == nil } || groups.contains { owners.count(of: $0) == 0 }
+            original.contains { $0.owner == nil }
+            || zip(groups, shares).contains {
+                owners.count(of: $0) == 0 && ($1.x > Self.tolerance || !owners.includes($0))
+            }
         let gain: Double = before - Self.cost(excess)
         // What noise seems to gain grows with an imbalance that cannot be removed, such as a hot slot.
         let isWorthIt: Bool =
@@ -116,8 +136,22 @@ struct SlotBalancer {
         return pieces
     }
 
-    private func excesses(_ pieces: [Piece]) -> [Weight] {
-        var excess: [Weight] = Array(repeating: -fairShare, count: groups.count)
+    /// The weight of hash slots that fills each group up to one level. A group whose databases exceed that level gets none.
+    private func shares(beside owners: SlotOwners) -> [Weight] {
+        let sums: [Weight] = databases.sums(under: owners)
+        var level: Weight = Weight(repeating: .infinity)
+        for dimension in level.indices {
+            var filled: Double = slotWeight[dimension]
+            for (index, sum) in sums.map({ $0[dimension] }).sorted().enumerated() {
+                filled += sum
+                level[dimension] = min(level[dimension], filled / Double(index + 1))
+            }
+        }
+        return sums.map { pointwiseMax(level - $0, Weight.zero) }
+    }
+
+    private func excesses(_ pieces: [Piece], _ shares: [Weight]) -> [Weight] {
+        var excess: [Weight] = shares.map { -$0 }
         for piece in pieces { if let owner = piece.owner { excess[owner] += piece.weight } }
         return excess
     }

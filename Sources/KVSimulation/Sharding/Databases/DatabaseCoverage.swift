@@ -17,7 +17,7 @@ final class DatabaseCoverage {
 
     func observe(_ store: borrowing KVStore, of group: GroupNumber) {
         guard let slots = store.slots, !store.isStandby else { return }
-        let used: [(database: Int, keys: Int, keysWithDeadline: Int)] = store.keyspace.filter {
+        let used: [DatabaseFigures] = store.keyspace.filter {
             $0.database != 0
         }
         if !exchange(&isSharded, with: true), !used.isEmpty {
