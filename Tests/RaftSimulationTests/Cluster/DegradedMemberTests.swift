@@ -2,6 +2,7 @@
 
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Testing
 
 @testable import Raft
@@ -38,7 +39,7 @@ struct DegradedMemberTests {
         #expect(cluster.group.leader !== leader)
     }
 
-    @Test(arguments: [true, false])
+    @Test(.slow, arguments: [true, false])
     func `only a member that the simulator leaves broken may stay degraded`(isLeftBroken: Bool)
         throws
     {

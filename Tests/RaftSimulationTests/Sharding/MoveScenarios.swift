@@ -75,7 +75,7 @@ struct MoveScenarios {
         script.call("SET moved{a} x PX 2000", "SET kept{a} x PX 60000")
         try script.move()
         script.call("SET new{a} x PX 10")
-        script.run(milliseconds: 5000)
+        script.run(milliseconds: 2100)
         #expect(
             script.call("EXISTS moved{a}", "EXISTS new{a}", "EXISTS kept{a}") == ["0", "0", "1"])
         try script.settle()

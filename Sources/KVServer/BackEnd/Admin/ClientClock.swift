@@ -27,13 +27,14 @@ final class ClientClock {
     func learn(from store: borrowing KVStore) {
         let lead: Int64 = store.clockLead
         if lead != member.view.clockLead { member.changeView { $0.clockLead = lead } }
+        catchUp(with: store.clusterTime)
     }
 
     func reconcile(_ status: NodeStatus) {
         let lead: Int64 = member.clockLead
         member.node.setClockLead(milliseconds: lead)
         if member.node.inspect({ $0.isSharded }) { member.node.stopCorrectingClock() }
-        catchUpWithStore(status)
+        catchUp(with: member.node.inspect { $0.clusterTime })
         let isConfirmed: Bool =
             status.agreedClockOffset.map { $0 + lead >= -Self.tolerance } ?? false
         outvotedSince = isConfirmed && member.isWallClockBehind ? outvotedSince ?? member.now : nil
@@ -57,11 +58,12 @@ final class ClientClock {
     }
 
     /// A move or a repair can give the store a later time than its log has. No key would expire until the log got there.
-    private func catchUpWithStore(_ status: NodeStatus) {
+    @inline(__always)
+    private func catchUp(with storeTime: ClusterTime) {
         // A standby's store follows the time of the primary.
-        guard status.role == .leader, !member.isStandby else { return }
-        let time: ClusterTime = member.node.inspect { $0.clusterTime }
-        if time > status.clusterTime { member.node.advanceClock(to: time) }
+        guard storeTime.milliseconds > member.clusterTime, member.view.isLeader, !member.isStandby
+        else { return }
+        member.node.advanceClock(to: storeTime)
     }
 
     /// Answers `KV.CLOCK STATUS`.
