@@ -60,7 +60,7 @@ struct LoggedCommand {
         return switch inner.flatMap({ TransactionStep($0) }) {
         case .prepare(let step): step.id
         case .decide(let step): step.id
-        case .commit, .abort, .finish, nil: nil
+        case .commit, .abort, .finish, .lock, nil: nil
         }
     }
 
