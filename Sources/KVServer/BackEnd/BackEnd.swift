@@ -318,7 +318,6 @@ package final class BackEnd {
 
     /// Disconnects the clients of a link, and forgets it.
     func closeLink(_ index: Int) {
-        memory.loans.copyAll(lentTo: index)
         for slot in clients.slots(of: index) { notices.receive(.disconnected, index, slot) }
         clients.closeLink(index)
     }

@@ -35,12 +35,12 @@ final class ValueLoans {
 
     /// Gives the front end of a link its own copies, because the link ends.
     func copyAll(lentTo frontEnd: Int) {
-        var copies: [ObjectIdentifier: [UInt8]] = [:]
-        // unordered: each loan is changed by itself
-        for loan in loans.values where loan.client.outbox.frontEnd == frontEnd {
+        var copies: [UnsafeRawPointer?: [UInt8]] = unsafe [:]
+        for (_, loan) in loans.sorted(by: { $0.key < $1.key })
+        where loan.client.outbox.frontEnd == frontEnd {
             let copy: [UInt8] =
-                unsafe copies[ObjectIdentifier(loan.value)] ?? Array(loan.value.bytes)
-            copies[ObjectIdentifier(loan.value)] = copy
+                unsafe copies[loan.value.bytes.baseAddress] ?? Array(loan.value.bytes)
+            unsafe copies[loan.value.bytes.baseAddress] = copy
             loan.bytes.replace(by: copy)
         }
     }

@@ -226,7 +226,10 @@ final class GroupService {
     }
 
     private func closeLinks(where isClosed: (LinkID) -> Bool) {
-        for link in links where isClosed(link.id) { backEnd.closeLink(link.index) }
+        for link in links where isClosed(link.id) {
+            backEnd.memory.loans.copyAll(lentTo: link.index)
+            backEnd.closeLink(link.index)
+        }
         links.removeAll { isClosed($0.id) }
     }
 
