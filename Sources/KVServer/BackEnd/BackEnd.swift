@@ -342,11 +342,9 @@ package final class BackEnd {
     func resumeClients() {
         if member.now >= nextStatusAt {
             nextStatusAt = member.now + Self.statusMilliseconds
-            // A data group's follower watches no other member, and an election refreshes its status at once.
-            let isPassive: Bool =
-                service != nil && agent == nil && !view.isLeader && member.status?.leader != nil
-                && !member.restrictsWrites && !member.isHalted && !member.isStandby
-            if statusBackoff.isDue(isIdle: isPassive) { refreshStatus() }
+            if statusBackoff.isDue(isIdle: service != nil && agent == nil && member.isPassive) {
+                refreshStatus()
+            }
         }
         pubSub.releaseHeldMessages()
         tracking.resume()

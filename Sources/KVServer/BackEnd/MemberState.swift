@@ -64,6 +64,10 @@ final class MemberState {
     var now: UInt64 { time.nanoseconds / 1_000_000 }
 
     var isHalted: Bool { view.haltError != nil }
+    /// True for a healthy follower. It watches no other member of its group, and an election refreshes its status at once.
+    var isPassive: Bool {
+        !view.isLeader && status?.leader != nil && !restrictsWrites && !isHalted && !isStandby
+    }
 
     var isDegraded: Bool {
         status?.health.degradedMembers.contains { $0.member == status?.member } ?? false

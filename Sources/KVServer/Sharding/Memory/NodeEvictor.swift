@@ -31,7 +31,10 @@ final class NodeEvictor {
     /// Since when most of the data has been in groups that offer nothing, in milliseconds.
     private var blindSince: UInt64?
 
-    private static var timeoutMilliseconds: UInt64 { 1000 }
+    /// A slow group is waited for. Lost nodes and groups without a majority fail sooner by themselves.
+    static var timeoutMilliseconds: UInt64 { 10_000 }
+    /// The time for an offer, if another replica could make it.
+    private static var offerMilliseconds: UInt64 { 1000 }
     private static var avoidMilliseconds: UInt64 { 3000 }
     /// How long a round waits for such groups, because the others may have only keys that are in use.
     private static var blindMilliseconds: UInt64 { 2500 }
@@ -79,7 +82,7 @@ final class NodeEvictor {
         min(level.shortage(for: bytes), bytes + level.margin + max(0, -level.free) / 4 + 1)
     }
 
-    private func collectOffers(at level: MemoryLevel, for bytes: Int) {
+    private func collectOffers(at level: MemoryLevel, for bytes: Int, attempts: Int = 3) {
         isRunning = true
         failures.removeAll { [now] in $0.until <= now }
         let policy: EvictionPolicy = backEnd.dataLimit.policy
@@ -91,21 +94,31 @@ final class NodeEvictor {
         )
         var offers: [(source: Source, offer: VictimOffer)] = []
         var covered: Int = 0
+        var needsRetry: Bool = false
         let all: Countdown = Countdown { [self] in
+            if needsRetry, attempts > 1 {
+                return collectOffers(at: level, for: bytes, attempts: attempts - 1)
+            }
             blindSince = 2 * covered < total ? blindSince ?? now : nil
             if let blindSince, now < blindSince + Self.blindMilliseconds {
                 // Without another replica to turn to, one that has failed gets a new chance.
-                let lost: [GroupNumber] = groups.map(\.group).filter { source(of: $0) == nil }
+                let lost: [GroupNumber] = groups.map(\.group).filter { sources(of: $0).isEmpty }
                 failures.removeAll { lost.contains($0.source.group) }
                 return finish(level, hasProgressed: false)
             }
             evict(offers, at: level, for: bytes)
         }
         for (group, size) in groups {
-            guard let source = source(of: group) else { continue }
+            let sources: [Source] = sources(of: group)
+            guard let source = sources.first else { continue }
+            let mayRetry: Bool = sources.count > 1
             let share: Int = max(
                 taken[group] ?? 0, Int(Double(size) / Double(total) * Double(goal)))
-            ask(.offer(policy, level.kind, bytes: min(goal, 2 * share)), of: source, all) { reply in
+            ask(
+                .offer(policy, level.kind, bytes: min(goal, 2 * share)), of: source,
+                isBrief: mayRetry, all
+            ) { reply in
+                if reply == nil, mayRetry { needsRetry = true }
                 guard let offer = VictimOffer(reply), !offer.ranks.isEmpty || !offer.hasMore else {
                     return
                 }
@@ -148,10 +161,10 @@ final class NodeEvictor {
         }
     }
 
-    /// The best replica that is reachable and has not failed recently.
-    private func source(of group: GroupNumber) -> Source? {
+    /// The replicas that are reachable and have not failed recently, the best first.
+    private func sources(of group: GroupNumber) -> [Source] {
         switchboard.memory.read { $0.choosers(of: group) }.map { Source(group: group, node: $0) }
-            .first { source in
+            .filter { source in
                 !failures.contains { $0.source == source }
                     && (source.node == switchboard.node
                         || calls.table?.place(of: source.node)?.isDown != true)
@@ -159,13 +172,13 @@ final class NodeEvictor {
     }
 
     private func ask(
-        _ question: EvictionQuestion, of source: Source, _ all: Countdown,
+        _ question: EvictionQuestion, of source: Source, isBrief: Bool = false, _ all: Countdown,
         _ body: @escaping (KVReply?) -> Void
     ) {
         all.enter()
         calls.ask(
             .eviction(question), of: source.group, on: source.node,
-            timeout: Self.timeoutMilliseconds
+            timeout: isBrief ? Self.offerMilliseconds : Self.timeoutMilliseconds
         ) { [self] reply in
             if reply == nil { failures.append((source, now + Self.avoidMilliseconds)) }
             body(reply)

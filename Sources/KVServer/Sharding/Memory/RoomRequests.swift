@@ -14,6 +14,7 @@ final class RoomRequests {
     /// Since when requests have freed nothing, and until when the latest answer counts as recent, in milliseconds.
     private var failingSince: UInt64?
     private var recentUntil: UInt64 = 0
+    private var hasGivenUp: Bool = false
 
     /// Longer than an election in the group that has the victims.
     private static var timeoutMilliseconds: UInt64 { 3000 }
@@ -45,19 +46,22 @@ final class RoomRequests {
                 calls.after(milliseconds: 1) { [inFlight] in inFlight.release(0) }
                 return true
             }
-            if !isBusy { failingSince = nil }
+            if !isBusy { (failingSince, hasGivenUp) = (nil, false) }
             send(.room(group, level.kind, bytes: bytes))
         }
-        return member.now < (failingSince ?? member.now) + Self.timeoutMilliseconds
+        return !hasGivenUp
     }
 
     private func send(_ question: EvictionQuestion) {
         isAsking = true
-        failingSince = failingSince ?? member.now
-        calls.ask(.eviction(question), of: .directory, on: switchboard.node) { [weak self] reply in
+        calls.ask(
+            .eviction(question), of: .directory, on: switchboard.node,
+            timeout: NodeEvictor.timeoutMilliseconds
+        ) { [weak self] reply in
             guard let self else { return }
             (isAsking, recentUntil) = (false, member.now + Self.recentMilliseconds)
-            if reply != nil { failingSince = nil }
+            failingSince = reply == nil ? failingSince ?? member.now : nil
+            hasGivenUp = member.now >= (failingSince ?? member.now) + Self.timeoutMilliseconds
             inFlight.release(0)
         }
     }
