@@ -35,7 +35,7 @@ package struct WriteTimes {
         guard let incoming = store.sharding?.slots.incoming else { return }
         if incoming.stage == .owned, incoming.id == openMove, let owners = store.slots?.owners {
             let epochs: Set<UInt32> = Set((owners.runs + owners.databaseRuns).map(\.epoch))
-            arrivals = arrivals.filter { epochs.contains($0.key) }  // unordered: the result is a dictionary
+            arrivals = arrivals.filter { epochs.contains($0.key) }  // unordered: a filter
             arrivals[incoming.id] = time
         }
         openMove = incoming.isOpen ? incoming.id : nil

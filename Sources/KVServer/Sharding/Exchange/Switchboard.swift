@@ -83,7 +83,9 @@ final class Switchboard: Sendable {
     }
 
     /// The highest version of the users in ``reports``, without the cost of copying them.
-    var newestUsersVersion: UInt64 { usersVersions.withLock { $0.values.max() ?? 0 } }  // unordered: a maximum
+    var newestUsersVersion: UInt64 {
+        usersVersions.withLock { $0.values.max() ?? 0 }  // unordered: a maximum
+    }
 
     func publish(_ report: GroupReport) {
         usersVersions.withLock { $0[report.group] = report.users.version }

@@ -18,7 +18,8 @@ enum SlotDispatcher {
         // Cluster clients know only where database 0 is.
         router.next = (.directory, router.forwards || id.database != 0)
         guard let table = connection.context.view.routing else { return nil }
-        let command: Command = Command(id: id, connection: connection, router: router, table: table)
+        let command: RoutedCommand = RoutedCommand(
+            id: id, connection: connection, router: router, table: table)
         switch id.kind {
         case .read, .write:
             if id.isScript, let step = command.registerScript(arguments) { return step }
@@ -52,14 +53,15 @@ enum SlotDispatcher {
             arguments.count == 3 || arguments.unsigned(at: 3) != nil
         else { return connection.refuse("ERR Invalid slot or number of keys") }
         router.next.isForwarded = true
-        let command: Command = Command(id: id, connection: connection, router: router, table: table)
+        let command: RoutedCommand = RoutedCommand(
+            id: id, connection: connection, router: router, table: table)
         let count: [UInt8] = arguments.count == 3 ? Array("COUNT".utf8) : arguments.bytes(at: 3)
         return command.route(to: UInt16(slot)) ?? command.send([[], arguments.bytes(at: 2), count])
     }
 }
 
 /// A command that is being routed.
-private struct Command {
+struct RoutedCommand {
     let id: CommandID
     let connection: Connection
     let router: ConnectionRouter
@@ -119,11 +121,12 @@ private struct Command {
             let slot: UInt16 = unsafe databaseSlot ?? KeySlot.of(arguments[1])
             return isQueuing ? join(slot) : route(to: slot)
         case .ssubscribe where !isQueuing:
-            if case .slot(let slot) = slots(of: arguments) { return subscribe(in: slot) }
+            let subscriber: ShardSubscriber = ShardSubscriber(command: self)
+            if case .slot(let slot) = slots(of: arguments) { return subscriber.subscribe(in: slot) }
             guard router.forwards, arguments.count <= 1025, arguments.extent <= 256 << 10 else {
                 return reject(KVError.crossSlot.message)
             }
-            return subscribeToNext(of: arguments)
+            return subscriber.subscribeToNext(of: arguments)
         case .select where arguments.integer(at: 1) != 0 && !table.supportsDatabases:
             return rejectDatabases()
         case .client
@@ -235,32 +238,6 @@ private struct Command {
         }
         router.next.target = .definitions(.groups)
         return routeToDirectory()
-    }
-
-    private func subscribe(in slot: UInt16) -> Step? {
-        guard table.map.owners[slot].group == .directory else { return route(to: slot) }
-        router.subscriptions.add(slot, .directory, nil)
-        return nil
-    }
-
-    /// Subscribes to shard channels of several slots one by one. The command waits and is started again for each.
-    private func subscribeToNext(of arguments: RequestArguments) -> Step {
-        guard connection.replies.isSettled else { return .wait }
-        let refusals: Int = connection.info.refusalCount
-        let index: Int =
-            router.subscriptions.nextChannel.flatMap {
-                $0.refusals == refusals && $0.index < arguments.count ? $0.index : nil
-            } ?? 1
-        let channel: [UInt8] = arguments.bytes(at: index)
-        let step: Step =
-            subscribe(in: KeySlot.of(channel))
-            ?? RequestArguments.with([arguments.bytes(at: 0), channel]) {
-                PubSubCommands.subscribe(to: .shardChannel, $0, on: connection)
-            }
-        guard step == .done, connection.info.refusalCount == refusals else { return step }
-        let isLast: Bool = index + 1 == arguments.count
-        router.subscriptions.nextChannel = isLast ? nil : (index + 1, refusals)
-        return isLast ? .done : .wait
     }
 
     /// nil unless the command changes functions, scripts or indexes.

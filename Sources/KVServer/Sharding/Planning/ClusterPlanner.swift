@@ -2,7 +2,6 @@
 
 package import KVStateMachine
 package import Raft
-internal import SwiftRaftSlots
 
 /// Changes a cluster's plan, moving as little as it can.
 package struct ClusterPlanner {
@@ -356,7 +355,7 @@ package struct ClusterPlanner {
     }
 
     private mutating func balanceSlots(by usage: SlotUsage?) {
-        equalizeSlotCounts()
+        plan.goal = EqualSlots.assigned(from: map.owners, to: stayingGroups, in: plan.goal)
         guard let balancer = usage.flatMap({ SlotBalancer($0, among: stayingGroups) }) else {
             return
         }
@@ -381,35 +380,5 @@ package struct ClusterPlanner {
         room.isOverfilled(
             from: usage.sizes(under: map.owners), to: usage.sizes(under: plan.goal),
             in: plan.placements)
-    }
-
-    /// Each group keeps its first slots up to its share, and the rest go to the groups that have too few.
-    private mutating func equalizeSlotCounts() {
-        let counts: [(group: GroupNumber, count: Int)] = stayingGroups.map {
-            ($0, map.owners.count(of: $0))
-        }
-        var lacking: [GroupNumber: Int] = [:]
-        // The groups with the most slots get the remainder.
-        for (rank, entry) in counts.sorted(by: { ($1.count, $0.group) < ($0.count, $1.group) })
-            .enumerated()
-        {
-            lacking[entry.group] =
-                KeySlot.count / counts.count + (rank < KeySlot.count % counts.count ? 1 : 0)
-        }
-        func give(_ slots: inout Slice<SlotRange>, to group: GroupNumber) {
-            let count: Int = min(slots.count, lacking[group] ?? 0)
-            guard let first = slots.first, count > 0 else { return }
-            plan.goal.assign(first...first + UInt16(count - 1), to: group)
-            lacking[group]? -= count
-            slots = slots.dropFirst(count)
-        }
-        let surplus: [Slice<SlotRange>] = map.owners.runs.map { run in
-            var slots: Slice<SlotRange> = run.slots[...]
-            give(&slots, to: run.group)
-            return slots
-        }
-        for var slots in surplus where !slots.isEmpty {
-            for entry in counts { give(&slots, to: entry.group) }
-        }
     }
 }
