@@ -168,7 +168,7 @@ extension ClientScene {
 
     @Test func `every connection selects the client's database before it takes a call`() {
         var scene = ClientScene(requestsForwarding: true) { $0.database = 3 }
-        scene.submit("GET a")
+        scene.submit("GET", "a")
         for _ in 0..<2 {
             #expect(scene.sentNext() == ["KV.FORWARD", "SELECT 3"])
             scene.reply(":1", "+OK")

@@ -34,7 +34,8 @@ extension StoreBench {
         // These need a sharded store. `GroupBench` applies them both whole and in slices.
         // Only database 0 has indexes. `Every query` does the same for their commands.
         let exempt: [String] =
-            (ShardCommands.all + OrderStamp.all + SearchCommands.all + CrossGroupCommands.all)
+            (ShardCommands.all + OrderStamp.all + SearchCommands.all + CrossGroupCommands.all
+            + GuestCommands.all)
             .map(\.name.description)
         #expect(commands.map(\.name).filter { !covered.contains($0) } == exempt)
         #expect(CommandScenarios.all.filter { CommandScenarios.command(of: $0) == nil } == [])

@@ -26,7 +26,9 @@ struct PipelineLockTests {
     }
 
     private func unlock(_ number: UInt64) throws {
-        try bench["b"].require(KVCommand(TransactionStep.abort(id(number), slot: "b".slot)))
+        let reply = try bench["b"].apply(
+            KVCommand(TransactionStep.abort(id(number), slot: "b".slot)))
+        try #require(reply == StepOutcome.aborted.reply)
     }
 
     @Test func `a pipeline's commands run only while it has its lock, and others only afterwards`()

@@ -179,8 +179,8 @@ private final class Twins {
         for index in 0...1 { try late.abort(index) }
         #expect(try late.commits.isEmpty && twins.bench.one("DEL {b}s").isLocked)
         try attempt.decide()
-        let popped = try #require(attempt.complete().elements.last?.text)
-        #expect(try twins.bench.one("SISMEMBER {b}s \(popped)") == .integer(0))
+        let popped = try #require(attempt.complete().elements.last)
+        #expect(try !twins.bench.one("SMEMBERS {b}s").elements.contains(popped))
         #expect(try twins.bench.one("SCARD {b}s") == .integer(201))
         twins.bench.check()
     }

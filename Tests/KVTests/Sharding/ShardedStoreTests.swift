@@ -65,7 +65,9 @@ import Testing
     private static let internalNames: [String] = ShardCommands.all.map(\.name.description)
 
     @Test(arguments: internalNames + ["kv.group", "kv.forward"])
-    func `are unknown to scripts before machine version 12, and refused from then on`(name: String)
+    func `are unknown to scripts before their machine version, and refused from then on`(
+        name: String
+    )
         throws
     {
         func replies(to name: String, in version: MachineVersion) throws -> [KVReply] {
@@ -78,10 +80,12 @@ import Testing
                 return bench.apply(try KVCommand(["EVAL".bytes, script.bytes, "0".bytes] + words))
             }
         }
-        for version: MachineVersion in [4, 8, 11] {
+        let first: MachineVersion = name == "kv.endsession" ? 16 : 12
+        for version: MachineVersion in [4, 8, 11, 15] where version < first {
             #expect(try replies(to: name, in: version) == replies(to: "nosuch", in: version))
         }
-        #expect(try replies(to: name, in: 12)[0].text?.contains("not allowed from script") == true)
+        #expect(
+            try replies(to: name, in: first)[0].text?.contains("not allowed from script") == true)
     }
 
     @Test(arguments: internalNames)

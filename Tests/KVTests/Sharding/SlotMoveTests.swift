@@ -286,7 +286,8 @@ import Testing
         #expect(seen.sorted() == keys.sorted())
     }
 
-    @Test func `a script scans all keys of its group, across the slots of others`() throws {
+    @Test func `a script scans its group before machine version 16, and is then refused`() throws {
+        for group in [source, target] { (group.leader.version, group.follower.version) = (15, 15) }
         for number in 0..<30 { try source.run("SET k\(number) 1") }
         try MoveBench(0...3000, from: source, to: target).finish()
         try MoveBench(8000...12_000, from: source, to: target, id: 4).finish()
@@ -300,6 +301,9 @@ import Testing
             """
         let count: Int64 = Int64(source.contents().count)
         #expect(try source.run("EVAL", script.bytes, "1".bytes, "a".bytes) == .integer(count))
+        (source.leader.version, source.follower.version) = (16, 16)
+        let refusal: String? = try source.run("EVAL", script.bytes, "1".bytes, "a".bytes).text
+        #expect(refusal?.contains("use one of the databases 1 to 15") == true)
     }
 
     @Test func `a move takes as many slots as fit its limits, and at least one`() throws {
