@@ -191,14 +191,14 @@ def saves(cluster: Sharded) -> None:
     with cluster.proxy(member) as proxy:
         for command in ("SAVE", "BGSAVE", "BGREWRITEAOF"):
             pipeline(proxy, [["PUBLISH", "c", 1], *(["INCR", k] for k in spread(cluster, "v"))])
-            before = set(member.data.rglob("*snap*"))
+            before = set(member.data.rglob("*.state"))
             proxy.call(command)
             wait_until(
                 "the save has ended",
                 lambda: member.info("persistence", 15)["rdb_bgsave_in_progress"] == "0",
                 TIMEOUT,
             )
-            folders = {path.parent for path in set(member.data.rglob("*snap*")) - before}
+            folders = {path.parent for path in set(member.data.rglob("*.state")) - before}
             expect_equal(len(folders), replicas, f"the snapshots of {command}")
 
 

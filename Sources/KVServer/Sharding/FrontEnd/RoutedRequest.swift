@@ -108,6 +108,8 @@ final class RoutedRequest {
         case .other:
             if case .other(.blocking(_, _, _, isStale: true)) = details {
                 .stale
+            } else if case .other(.revisions(_, _, let consistency)) = details {
+                consistency
             } else {
                 .linearizable
             }
