@@ -162,7 +162,9 @@ final class RequestRunner {
         _ ticket: Ticket
     ) -> Step {
         guard mayRead(ticket.client) else { return .wait }
-        unsafe reads.add(command, arguments, consistency, ticket)
+        // A stale state may not have the lock of the read's pipeline yet.
+        let needed: ReadConsistency = ticket.client.chain.isLocked ? .linearizable : consistency
+        unsafe reads.add(command, arguments, needed, ticket)
         return .done
     }
 

@@ -119,6 +119,16 @@ def order(cluster: Sharded) -> None:
             expect_equal(seen, sorted(seen), "the counters, from the last to the first")
 
 
+def stale_reads(cluster: Sharded) -> None:
+    """A connection that accepts stale reads can mix them with writes."""
+    keys = key_per_group(cluster, "stale")
+    commands: list[list[object]] = [[name, key] for name in ("GET", "INCR") * 2 for key in keys]
+    with cluster.proxy() as proxy:
+        proxy.call("READONLY")
+        for number in range(1, 51):
+            expect_equal(pipeline(proxy, commands)[-4:], [2 * number] * 4, "the counters")
+
+
 def closed_connection(cluster: Sharded) -> None:
     """The writes of a client that does not wait for its replies take effect."""
     keys = [f"closed{number}" for number in range(20)]
@@ -156,7 +166,8 @@ def key_order(_: Sharded) -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    checks = [own_errors, long_replies, order, closed_connection, shared_entries, key_order]
+    checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
+    checks += [key_order]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 
