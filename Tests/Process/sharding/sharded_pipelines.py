@@ -150,6 +150,24 @@ def closed_connection(cluster: Sharded) -> None:
         check(database)
 
 
+def divided_by_move(cluster: Sharded) -> None:
+    """A move that divides the commands in flight among two groups fails none of them."""
+    group = cluster.groups()[0]
+    lines = [f"INCR {group.key('moving')}", f"INCR {group.key('staying')}"] * 2000
+    with cluster.proxy(timeout=TIMEOUT) as proxy:
+
+        def step() -> None:
+            before = log_entries(cluster)
+            errors = [it for it in exchange(proxy, lines) if isinstance(it, wire.ReplyError)]
+            expect_equal(errors[:1], [], "the errors")
+            expect(log_entries(cluster) - before < 1000, "the commands have run one by one")
+
+        with Repeater(step) as writer:
+            for target in (cluster.groups()[1], group) * 4:
+                writer.wait_steps(1)
+                cluster.move(group.key("moving"), target)
+
+
 def key_order(_: Sharded) -> None:
     """With --proxy-order key, a command does not wait for a group that hangs."""
     with Sharded(3, 3, replicas=1) as cluster:
@@ -167,7 +185,7 @@ def key_order(_: Sharded) -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
-    checks += [key_order]
+    checks += [divided_by_move, key_order]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 

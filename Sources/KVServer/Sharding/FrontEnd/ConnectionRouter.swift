@@ -372,7 +372,7 @@ final class ConnectionRouter {
         let requests: [RoutedRequest] = redirected.sorted { last &- $0.reply > last &- $1.reply }
         redirected = []
         // The ``LockQueue`` decides when a wait for locks has failed.
-        if requests.contains(where: \.goesToLeader) {
+        if requests.contains(where: \.goesToLeader) || placer.areDivided(requests) {
             for request in requests { request.deadline = .max }
         }
         // The request of a ``GroupFence`` must not wait for its own operation.

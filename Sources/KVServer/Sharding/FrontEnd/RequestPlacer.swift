@@ -57,6 +57,16 @@ struct RequestPlacer {
         }
     }
 
+    /// True if requests that were in flight together now take several rounds, because the move that redirected them has ended.
+    func areDivided(_ requests: [RoutedRequest]) -> Bool {
+        guard let owners = router.connection.context.view.routing?.map.owners else { return false }
+        let first: GroupNumber? = requests.first?.group(by: owners)
+        return requests.contains {
+            let group: GroupNumber? = $0.group(by: owners)
+            return group == nil ? !$0.slots.isEmpty : router.keepsOrder && group != first
+        }
+    }
+
     /// Sends a request by the current table, or answers it with an error.
     func place(_ request: RoutedRequest) {
         guard let table = router.connection.context.view.routing else { return }
