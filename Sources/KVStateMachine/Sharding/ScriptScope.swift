@@ -29,7 +29,13 @@ struct ScriptScope {
             return
         }
         if let declared = state.scriptSlots, use != .severalDatabases {
-            return try check(command, within: declared, semantics)
+            do throws(KVError) { return try check(command, within: declared, semantics) } catch {
+                // The request may get another result alone, also if its script catches the error.
+                if let workspace = state.workspace, workspace.isBatch {
+                    workspace.fail(with: error)
+                }
+                throw error
+            }
         }
         switch use {
         case .none: break

@@ -39,7 +39,7 @@ struct DecisionWork: StoreWork {
         let hasScripts: Bool = step.part.commands.hasScriptItems
         workspace =
             hasScripts || !imports.isEmpty
-            ? Workspace(state, hasRounds: step.round != nil, in: &store) : nil
+            ? Workspace(state, for: step, in: &store) : nil
         (state.workspace, state.scriptSlots) = (
             workspace, hasScripts ? Set(CommandKeys(of: step.part.commands).slots) : nil
         )

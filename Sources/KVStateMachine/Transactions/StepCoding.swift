@@ -15,7 +15,10 @@ extension TransactionID: WireCodable {
 extension TransactionStep: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         // In a `prepare` or `decide`, the top bit of the case says that a round precedes the other properties.
-        let tag: UInt8 = try reader.read()
+        // In a `decide`, the next bit says that it is a batch.
+        var tag: UInt8 = try reader.read()
+        let isBatch: Bool = tag & 0x7F == 0x42
+        if isBatch { tag ^= 0x40 }
         let round: CallRound? = tag == 0x81 || tag == 0x82 ? try CallRound(from: &reader) : nil
         switch round == nil ? tag : tag & 0x7F {
         case 1:
@@ -30,7 +33,7 @@ extension TransactionStep: WireCodable {
                     id: reader.field(), waits: reader.field(), part: reader.field(),
                     participants: reader.field(), layout: reader.field(),
                     identity: reader.field(), digest: reader.read(), refusal: reader.field(),
-                    round: round))
+                    round: round, isBatch: isBatch))
         case 3: self = .commit(try reader.field())
         case 4: self = try .abort(reader.field(), slot: reader.read())
         case 5: self = try .finish(reader.field(), replies: reader.field())
@@ -48,7 +51,7 @@ extension TransactionStep: WireCodable {
                 fields: step.id, step.waits, step.part, step.homeSlot, step.exports,
                 step.wholeKeys, step.optionalBytes)
         case .decide(let step):
-            writer.write(UInt8(step.round == nil ? 2 : 0x82))
+            writer.write(UInt8(step.round == nil ? 2 : 0x82) | UInt8(step.isBatch ? 0x40 : 0))
             step.round?.write(to: &writer)
             writer.write(
                 fields: step.id, step.waits, step.part, step.participants, step.layout,

@@ -22,6 +22,8 @@ package struct TransactionPlan {
         package var hasRemoteCalls: Bool = false
         /// True if a retry record has to keep the reply, which must then come from the log.
         package var isRecorded: Bool = false
+        /// True if the front end has made the `MULTI` block of separate requests.
+        package var isBatch: Bool = false
 
         package init() {}
     }
@@ -164,7 +166,8 @@ package struct TransactionPlan {
                 id: id, waits: waits, part: parts[0].logged, participants: participants,
                 layout: needsLayout ? layout : ReplyLayout(isBlock: false), identity: identity,
                 digest: digest(for: identity), refusal: nil,
-                round: round.map { CallRound(number: $0.number, time: $0.time) }))
+                round: round.map { CallRound(number: $0.number, time: $0.time) },
+                isBatch: hints.isBatch && hasScripts))
     }
 
     /// Asks the home whether an earlier attempt has succeeded, and so caused a participant's refusal.

@@ -68,6 +68,8 @@ package enum TransactionStep: Sendable {
         let refusal: KVReply?
         /// As in the `prepare` steps, without the questions.
         var round: CallRound?
+        /// True if it has scripts, and its commands were not sent as one transaction.
+        var isBatch: Bool = false
     }
 
     /// A group that has prepared.

@@ -10,6 +10,8 @@ import SwiftRaftSlots
 final class Workspace {
     /// Why the commands have to stop, and their results be discarded.
     private(set) var failure: StepOutcome?
+    /// See ``TransactionStep/Decide/isBatch``. Each script then has only the slots of its own keys.
+    let isBatch: Bool
     private let state: ShardState
     /// The records of changes of the keyspaces in use.
     private var news: [(database: UInt8, record: News)] = []
@@ -37,10 +39,9 @@ final class Workspace {
     /// Once the changes that later ones have overwritten take so many bytes, watchers get only a key's last change.
     private static var maximumOverwrittenBytes: Int { 1 << 20 }
 
-    init(_ state: ShardState, hasRounds: Bool, in store: inout KVStore) {
-        (self.state, time, recorder) = (state, store.clock.time, hasRounds ? CallRecorder() : nil)
-        semantics = store.semantics
-
+    init(_ state: ShardState, for step: TransactionStep.Decide, in store: inout KVStore) {
+        (self.state, time, semantics) = (state, store.clock.time, store.semantics)
+        (recorder, isBatch) = (step.round == nil ? nil : CallRecorder(), step.isBatch)
     }
 
     var keyCount: Int { order.count }
@@ -174,7 +175,10 @@ final class Workspace {
         _ call: inout CommandCall, isStarting: Bool, ignoresReply: Bool = false,
         in store: inout KVStore
     ) -> Bool {
-        guard !call.command.isScript else { return failure == nil }
+        guard !call.command.isScript else {
+            if isBatch, isStarting { state.scriptSlots = Set(CommandKeys(of: call).slots) }
+            return failure == nil
+        }
         if isStarting, recorder?.isRunning != true {
             prepare(call, ignoresReply: ignoresReply, in: &store)
         }

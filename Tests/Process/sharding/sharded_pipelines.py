@@ -90,6 +90,18 @@ def own_errors(cluster: Sharded) -> None:
             expect_equal(replies[2::3], [2] * 8, f"the counters after {failing}")
 
 
+def own_slots(cluster: Sharded) -> None:
+    """A script cannot use the keys that only another script declares. A MULTI block shares them."""
+    a, b, c, d = key_per_group(cluster, "slots")
+    plain, stray = f"EVAL return(1) 2 {a} {b}", f"EVAL return(redis.pcall('TYPE','{a}')) 2 {c} {d}"
+    with cluster.proxy() as proxy:
+        alone = [str(exchange(proxy, [line])[0]) for line in (plain, stray)]
+        expect("outside the slots" in alone[1], f"the replies: {alone}")
+        expect_equal(list(map(str, exchange(proxy, [plain, stray] * 4))), alone * 4, "the replies")
+        replies = exchange(proxy, [plain, plain, "MULTI", plain, stray, "EXEC"])
+        expect_equal(replies[-1], [1, "none"], "the replies of a block")
+
+
 def long_replies(cluster: Sharded) -> None:
     """Replies have no common limit, and a client that does not read them holds no lock."""
     keys, value = key_per_group(cluster, "long"), b"v" * 700_000
@@ -185,7 +197,7 @@ def key_order(_: Sharded) -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
-    checks += [divided_by_move, key_order]
+    checks += [own_slots, divided_by_move, key_order]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 

@@ -53,6 +53,7 @@ struct MergedPipeline {
             pipeline.end(after: count)
         }
         (coordinator.isOptional, coordinator.consistency) = (true, requests[0].consistency)
+        coordinator.hints.isBatch = true
         coordinator.start()
     }
 

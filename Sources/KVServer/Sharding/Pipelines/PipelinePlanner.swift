@@ -79,7 +79,8 @@ struct PipelinePlanner {
                 MergedPipeline.accepts(
                     request, isAcrossGroups: group == nil, hasScripts: hasScripts),
                 extent.add(request, to: group),
-                table.supportsDatabases || extent.longestWrite == 0 || extent.longReplies == 0
+                table.supportsDatabases || extent.longestWrite == 0 || extent.longReplies == 0,
+                table.supportsDatabases || !request.keys.hasScripts
             else { break }
             if group == nil || !table.supportsDatabases { count = extent.count }
         }

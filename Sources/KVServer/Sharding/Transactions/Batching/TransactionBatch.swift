@@ -42,9 +42,10 @@ final class TransactionBatch {
                 end(Outcomes(results: [$0], hasTimedOut: $0.reply.isTimeout))
             }
         }
-        TransactionCoordinator(
-            KVCommand(atomically: members.flatMap(\.items)), in: operation, completion: finish
-        ).start()
+        let coordinator: TransactionCoordinator = TransactionCoordinator(
+            KVCommand(atomically: members.flatMap(\.items)), in: operation, completion: finish)
+        coordinator.hints.isBatch = true
+        coordinator.start()
     }
 
     private func finish(_ result: TransactionCoordinator.Result) {
