@@ -258,8 +258,9 @@ struct ReplyRouter {
             }
         case .closeAll: for connection in connections.all { connection.beginClosing() }
         case .survey(let number, let survey):
-            let matches = ClientAdminCommands.run(survey, on: connections.all)
-            context.outbox.send(.surveyed(number: number, matches))
+            ClientAdminCommands.run(survey, on: connections.all) { [unowned context] in
+                context.outbox.send(.surveyed(number: number, $0))
+            }
         }
     }
 }

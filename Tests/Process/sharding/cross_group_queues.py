@@ -195,6 +195,21 @@ def withdrawals(queues: Queues) -> None:
                 expect_reply(worker, f"RPOP {keys[0]}", b"job")
 
 
+def late_unblock(queues: Queues) -> None:
+    """CLIENT UNBLOCK replies 1 only if the client gets no job."""
+    for keys in (queues.keys, queues.keys[:1]):
+        with queues.clients(1) as [worker]:
+            identifier = worker.call("CLIENT", "ID")
+            for number in range(40):
+                queues.admin.call("LPUSH", keys[-1], "job")
+                worker.send("BRPOP", *keys, 0)
+                for _ in range(number):
+                    queues.admin.call("PING")
+                is_unblocked = queues.admin.call("CLIENT", "UNBLOCK", identifier)
+                expect_equal(is_unblocked, int(worker.receive() is None), "CLIENT UNBLOCK")
+                expect_reply(queues.admin, f"DEL {keys[-1]}", is_unblocked)
+
+
 def flushes(queues: Queues) -> None:
     """Flushes, transactions and writes wait for each other and for moves without an error."""
     a, b, c = queues.keys
@@ -210,7 +225,8 @@ def flushes(queues: Queues) -> None:
         flusher.wait_steps(5)
 
 
-CHECKS = [waiting_workers, backlog, enqueues, scripts, conditions, withdrawals, flushes]
+CHECKS = [waiting_workers, backlog, enqueues, scripts, conditions]
+CHECKS += [withdrawals, late_unblock, flushes]
 
 
 def body(options: argparse.Namespace) -> None:

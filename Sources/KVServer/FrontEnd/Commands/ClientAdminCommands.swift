@@ -37,16 +37,21 @@ enum ClientAdminCommands {
     }
 
     /// Runs a survey on the connections of one front end.
-    static func run(_ survey: ClientSurvey, on connections: [Connection]) -> [SurveyedClient] {
+    static func run(
+        _ survey: ClientSurvey, on connections: [Connection],
+        completion: @escaping ([SurveyedClient]) -> Void
+    ) {
         let matches = connections.filter {
             !$0.socket.isEvicted && survey.filter.matches($0, caller: survey.caller)
         }
-        return matches.compactMap { connection in
-            let id = connection.info.id
-            if case .unblock(let withError) = survey.action {
-                return Unblocking.unblock(connection, withError: withError)
-                    ? SurveyedClient(id: id, line: "") : nil
+        if case .unblock(let withError) = survey.action, let connection = matches.first {
+            let client: SurveyedClient = SurveyedClient(id: connection.info.id, line: "")
+            return Unblocking.start(on: connection, withError: withError) {
+                completion($0 ? [client] : [])
             }
+        }
+        let clients: [SurveyedClient] = matches.map { connection in
+            let id = connection.info.id
             guard survey.action != .list else {
                 return SurveyedClient(
                     id: id, line: ClientCommands.description(of: connection) + "\n")
@@ -55,6 +60,7 @@ enum ClientAdminCommands {
             if id == survey.caller { connection.beginClosing() } else { connection.kill() }
             return SurveyedClient(id: id, line: "")
         }
+        completion(clients)
     }
 
     private static func survey(

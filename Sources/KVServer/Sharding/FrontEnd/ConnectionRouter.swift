@@ -22,6 +22,7 @@ final class ConnectionRouter {
     /// True if the script of the waiting command has been sent to the directory.
     var hasRegisteredScript: Bool = false
     var watch: MergedWatch?
+    var unblocking: Unblocking?
     /// nil while `CLIENT TRACKING` is off.
     var tracking: GroupTracking?
     var subscriptions: ShardSubscriptions = ShardSubscriptions()
@@ -384,8 +385,9 @@ final class ConnectionRouter {
     }
 
     func complete(_ number: UInt32, with reply: Reply) {
+        var reply: Reply = reply
+        if unblocking?.reply == number { reply = unblocking.take()?.finish(with: reply) ?? reply }
         unsafe links.replyRouter.complete(
             number, with: reply, UnsafeRawBufferPointer(start: nil, count: 0), on: connection.id)
     }
-
 }

@@ -25,8 +25,6 @@ final class RoutedRequest {
     var tracked: TrackedRequest?
     /// False once its user has lost a permission that it needs. It is then not sent again.
     private(set) var isPermitted: Bool = true
-    /// Set by `CLIENT UNBLOCK`.
-    var unblockReply: Reply?
     var link: GroupLink?
     /// When it is given up, in milliseconds; set when it is first redirected.
     var deadline: UInt64 = .max

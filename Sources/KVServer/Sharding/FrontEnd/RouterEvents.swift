@@ -26,6 +26,7 @@ struct RouterEvents {
         case .disconnected:
             router.operation?.onDisconnect?()
             router.operation?.discard()
+            router.unblocking.take()?.completion(false)
         case .connected, .forwards, .backlog, .wantsMemory, .loanReturned, .subscribed,
             .unsubscribed, .tracking, .denied, .audit, .monitored, .stoppedMonitoring, .chain,
             .lockedChain, .breakChain, .operationEnded:

@@ -152,9 +152,7 @@ final class BlockingCoordinator {
         }
     }
 
-    private func end(with reply: Reply) {
-        CrossGroupDispatcher.end(operation, with: Unblocking.reply(to: request, for: reply))
-    }
+    private func end(with reply: Reply) { CrossGroupDispatcher.end(operation, with: reply) }
 }
 
 /// Asks a group to say when it is a blocked client's turn at one of the command's keys.

@@ -3,29 +3,35 @@
 import KVStateMachine
 import Raft
 
-/// Runs `CLIENT UNBLOCK` for a command that waits in the groups of a sharded cluster. It owns nothing.
+/// A `CLIENT UNBLOCK` for a command that waits in the groups of a sharded cluster, until that command is answered.
 ///
 /// The command is withdrawn as if it had lost its permission, and gets another reply in place of that error.
-enum Unblocking {
-    /// - Returns: False if the connection is not waiting.
-    static func unblock(_ connection: Connection, withError: Bool) -> Bool {
+struct Unblocking {
+    /// The number of the command's reply.
+    let reply: UInt32
+    let withError: Bool
+    /// Takes false if the connection was not waiting, or has got an element.
+    let completion: (Bool) -> Void
+
+    static func start(
+        on connection: Connection, withError: Bool, completion: @escaping (Bool) -> Void
+    ) {
         guard let router = connection.router, let request = router.blockingRequest,
             request.isPermitted
-        else { return false }
-        request.unblockReply =
-            withError ? .refused(Array(ErrorText.unblocked.utf8)) : .output(.noArray)
-        request.completion = { [unowned router, unowned request] in
-            router.complete(request.reply, with: reply(to: request, for: $0))
-        }
+        else { return completion(false) }
+        let reply: UInt32 = request.reply
+        router.unblocking = Unblocking(reply: reply, withError: withError, completion: completion)
+        request.completion = { [unowned router] in router.complete(reply, with: $0) }
         router.events.repeatToGroups(.permissionsChanged(nil))
-        return true
     }
 
-    /// The reply for a blocking command that may have been unblocked. An element that it has already taken stays its reply.
-    static func reply(to request: RoutedRequest, for reply: Reply) -> Reply {
-        guard let unblocked = request.unblockReply else { return reply }
-        if case .refused(Array(ErrorText.permissionsChanged.utf8)) = reply { return unblocked }
-        return reply.isTurnedAway || reply.success?.isNull == true ? unblocked : reply
+    /// - Returns: The reply for the command. An element that it has already taken stays its reply.
+    func finish(with reply: Reply) -> Reply {
+        var isUnblocked: Bool = reply.isTurnedAway || reply.success?.isNull == true
+        if case .refused(Array(ErrorText.permissionsChanged.utf8)) = reply { isUnblocked = true }
+        completion(isUnblocked)
+        guard isUnblocked else { return reply }
+        return withError ? .refused(Array(ErrorText.unblocked.utf8)) : .output(.noArray)
     }
 }
 
