@@ -13,7 +13,7 @@ struct CommitWork: StoreWork {
     private let repeatable: RepeatableRun
 
     /// The longest reply that a resolver's `commit` keeps for a coordinator that is only slow.
-    private static var recoveredReplyBytes: Int { 2 << 20 }
+    static var recoveredReplyBytes: Int { 2 << 20 }
 
     init(_ step: TransactionStep.Commit, _ lock: TransactionLock, _ table: TransactionTable) {
         (self.step, self.lock, self.table, results) = (step, lock, table, step.results[...])

@@ -40,6 +40,12 @@ package struct KeyChoice {
 
     package var isPop: Bool { !id.spec.keys.areInStreams }
 
+    /// How many elements a pop may take: its `COUNT`, which follows the direction.
+    var popCount: Int {
+        guard id.spec.keys.areCounted, arguments.count == range.upperBound + 3 else { return 1 }
+        return max(1, Int(String(decoding: arguments[range.upperBound + 2], as: UTF8.self)) ?? 1)
+    }
+
     var database: UInt8 { id.database }
     package var isOfLists: Bool { id.spec.group == .list }
 

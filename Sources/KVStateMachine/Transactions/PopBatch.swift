@@ -17,7 +17,7 @@ package struct PopBatch {
 
     /// The transaction that runs the pops.
     package struct Assignment {
-        /// One for each pop; nil if no element is left for it.
+        /// One for each of the first pops; nil if no element is left for it. The other pops need another batch.
         package fileprivate(set) var commands: [KVCommand?] = []
         package fileprivate(set) var hints: TransactionPlan.Hints = TransactionPlan.Hints()
         /// For each key, whether it has more elements than pops.
@@ -30,6 +30,9 @@ package struct PopBatch {
     private let isOfLists: Bool
     /// For each pop, the indexes of its keys.
     private var indexes: [[Int]] = []
+
+    /// Well below the reply that a participant keeps if the resolver commits before the coordinator. A longer one would be lost.
+    private static var maximumReplyBytes: Int { CommitWork.recoveredReplyBytes / 4 }
 
     /// - Parameter pops: All for lists, or all for sorted sets, in database 0.
     package init(_ pops: [Pop]) {
@@ -44,9 +47,17 @@ package struct PopBatch {
         }
     }
 
-    /// A read of the length of each key.
+    /// A read of the length of each key, and for several pops then of the size of each key.
     package var survey: KVCommand {
-        KVCommand(atomically: keys.map { KVCommand(own: isOfLists ? "llen" : "zcard", $0.name) })
+        let measured: [DatabaseKey] = pops.count > 1 ? keys : []
+        return KVCommand(
+            atomically: keys.map { KVCommand(own: isOfLists ? "llen" : "zcard", $0.name) }
+                + measured.map { KVCommand(own: "memory", Array("usage".utf8), $0.name) })
+    }
+
+    /// True if the survey has found no element.
+    package func isEmpty(by survey: [KVReply]) -> Bool {
+        survey.prefix(keys.count).allSatisfy { $0 == .integer(0) }
     }
 
     /// - Parameter slack: How many further pops each skipped key gets, for the elements that arrive after the survey.
@@ -59,12 +70,19 @@ package struct PopBatch {
         var counts: [Int] = keys.map { _ in 0 }
         var isSkipped: [Bool] = keys.map { _ in false }
         var assignment: Assignment = Assignment()
+        var replyBytes: Int = 0
         for (pop, own) in zip(pops, indexes) {
             guard pop.isFinal || own.contains(where: { counts[$0] < lengths[$0] }) else {
                 assignment.commands.append(nil)
                 continue
             }
             let chosen: Int? = own.firstIndex { counts[$0] < lengths[$0] + slack }
+            if let key = chosen.map({ own[$0] }), lengths[key] > 0,
+                case .integer(let size) = survey.dropFirst(keys.count + key).first
+            {
+                replyBytes += Int(size) / lengths[key] * min(lengths[key], pop.choice.popCount)
+                if replyBytes > Self.maximumReplyBytes, counts.contains(where: { $0 > 0 }) { break }
+            }
             for index in own.prefix(chosen ?? own.count) { isSkipped[index] = true }
             if let chosen { counts[own[chosen]] += 1 }
             assignment.commands.append(chosen.map(pop.choice.command))

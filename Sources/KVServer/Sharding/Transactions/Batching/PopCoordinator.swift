@@ -9,7 +9,7 @@ final class PopCoordinator {
     private let count: Int
     private let hasFinalPop: Bool
     private let operation: GroupOperation
-    /// Takes the result of the transaction, and for each pop whether it was a part of it.
+    /// Takes the result of the transaction, and for each of the first pops whether it was a part of it. The others have to run again.
     private let completion: (TransactionCoordinator.Result, [Bool]) -> Void
     private var slack: Int = 0
     private var readConflicts: Int = 0
@@ -36,7 +36,7 @@ final class PopCoordinator {
         }
         // After too many conflicts, a transaction confirms that the keys are empty.
         let mayEnd: Bool = !hasFinalPop || readConflicts < TransactionCoordinator.optimisticReads
-        let isEmpty: (KVReply) -> Bool = { mayEnd && $0.elements.allSatisfy { $0 == .integer(0) } }
+        let isEmpty: (KVReply) -> Bool = { [batch] in mayEnd && batch.isEmpty(by: $0.elements) }
         var survey: StampedRead = StampedRead(
             plan: plan, owners: owners, consistency: .linearizable, operation: operation)
         survey.toLeaders = readConflicts > 0

@@ -65,8 +65,9 @@ final class TransactionBatch {
             return fail(with: result, hasRun: hasRun)
         }
         var rest: ArraySlice<KVReply> = replies[...]
-        let results: [TransactionCoordinator.Result?] = hasRun.map { hasRun in
-            guard hasRun else { return .refused(.output(.noArray)) }
+        let results: [TransactionCoordinator.Result?] = members.indices.map { index in
+            guard index < hasRun.count else { return nil }
+            guard hasRun[index] else { return .refused(.output(.noArray)) }
             let reply: KVReply = rest.popFirst() ?? .error(.transactionReplyLost)
             // Another client was faster, but a later key may have an element.
             return reply.isNull ? nil : .done(.output(reply))
@@ -74,11 +75,13 @@ final class TransactionBatch {
         end(Outcomes(results: results))
     }
 
-    /// - Parameter hasRun: For each member, whether it was a part of the transaction; nil if all were.
+    /// - Parameter hasRun: For each of the first members, whether it was a part of the transaction; nil if all were.
     private func fail(with result: TransactionCoordinator.Result, hasRun: [Bool]? = nil) {
         var results: [TransactionCoordinator.Result?] = members.map { _ in nil }
         if case .done = result {
-            results = members.indices.map { hasRun?[$0] == false ? nil : result }
+            results = members.indices.map {
+                hasRun == nil || hasRun?.dropFirst($0).first == true ? result : nil
+            }
         } else if !members.contains(where: \.isWithdrawn) {
             if members.count == 1 { results = [result] }
             for member in members { member.runsAlone = true }
