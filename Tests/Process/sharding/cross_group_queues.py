@@ -148,14 +148,15 @@ def scripts(queues: Queues) -> None:
         return [result(client) for client in clients]
 
     with queues.clients(200) as clients:
-        queues.admin.call("RPUSH", queue, *range(300))
+        queues.admin.call("RPUSH", queue, *range(500))
         with queues.fewer_entries_than(100):
             jobs = reserve(clients, None)
-        jobs += reserve(clients[:20], clients[9])
+        with queues.fewer_entries_than(110):
+            jobs += reserve(clients, clients[9])
         if queues.database == 0:
             expect_equal(jobs.pop(209), "ERR", "the script with an undeclared key")
         expect_equal(sorted(map(int, jobs)), list(range(len(jobs))), "the jobs")
-        expect_reply(queues.admin, f"LLEN {queue}", 300 - len(jobs))
+        expect_reply(queues.admin, f"LLEN {queue}", 500 - len(jobs))
         expect_reply(queues.admin, f"ZCARD {reserved}", len(jobs))
 
 

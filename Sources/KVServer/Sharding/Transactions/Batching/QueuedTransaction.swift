@@ -33,8 +33,8 @@ final class QueuedTransaction {
     /// False for a blocking command that goes on waiting if it finds nothing.
     let isFinal: Bool
     let completion: (TransactionCoordinator.Result) -> Void
-    /// True once a batch with it has been refused.
-    var runsAlone: Bool = false
+    /// The most members of a batch that begins with it: half as many as in the last one that was refused.
+    var batchLimit: Int = .max
     /// The keys under which it has listed its lane.
     var listedKeys: [DatabaseKey] = []
 

@@ -84,7 +84,7 @@ final class TransactionBatch {
             }
         } else if !members.contains(where: \.isWithdrawn) {
             if members.count == 1 { results = [result] }
-            for member in members { member.runsAlone = true }
+            for member in members { member.batchLimit = members.count / 2 }
         }
         end(Outcomes(results: results, hasTimedOut: result.reply.isTimeout))
     }

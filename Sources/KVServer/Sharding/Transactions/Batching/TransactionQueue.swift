@@ -94,7 +94,8 @@ final class TransactionQueue {
             }
             byteCount += next.request.bytes.count
             if let first = members.first,
-                first.runsAlone || first.shape.kind == .single || byteCount > Self.maximumBytes
+                members.count >= first.batchLimit || first.shape.kind == .single
+                    || byteCount > Self.maximumBytes
             {
                 break
             }
