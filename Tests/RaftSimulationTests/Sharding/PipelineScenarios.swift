@@ -78,6 +78,7 @@ struct PipelineScenarios {
         ).map(\.outline)
         #expect(
             replies == (0..<12).flatMap { _ in ["OK", "CLUSTERDOWN", "OK", "1", "CLUSTERDOWN"] })
+        #expect(script.call("FLUSHALL", on: script.connect(to: coordinator)) == ["CLUSTERDOWN"])
         #expect(script.cluster.scheduler.now - start < .seconds(1))
     }
 }

@@ -72,6 +72,9 @@ final class TransactionCoordinator {
             guard !isOptional || !plan.isPlainRead else { return refuse([]) }
             // A lock would wait for a group that is known to be down.
             if let down = plan.parts.first(where: { !operation.isServing($0.group) }) {
+                guard table.availability(of: down.group) != .down else {
+                    return completion(.refused(operation.refusal(by: down.group)))
+                }
                 return retry(after: .unavailable, from: down.group)
             }
             attempt(plan, by: owners).start(inOrder: locksInOrder)
