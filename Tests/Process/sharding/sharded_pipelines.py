@@ -195,9 +195,22 @@ def key_order(_: Sharded) -> None:
             expect_equal([proxy.receive() for _ in range(6)], [1, 1, 2, 2, 3, 3], "the replies")
 
 
+def hanging_group(_: Sharded) -> None:
+    """A pipeline does not wait for a hanging group on other nodes once for each command."""
+    with Sharded(3, 3, replicas=1) as cluster:
+        healthy, hanging, _other = cluster.start().groups()
+        with cluster.proxy(cluster.node(healthy.leader), TIMEOUT) as proxy:
+            cluster.node(hanging.leader).pause()
+            replies = exchange(proxy, [f"INCR {it.key('k')}" for it in (hanging, healthy)] * 12)
+            cluster.node(hanging.leader).resume()
+        expect_equal(replies[1::2], list(range(1, 13)), "the replies of the healthy group")
+        unsent = [it for it in replies if str(it).endswith("not executed")]
+        expect(len(unsent) >= 8, f"too many commands were sent to the hanging group: {replies}")
+
+
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
-    checks += [own_slots, divided_by_move, key_order]
+    checks += [own_slots, divided_by_move, key_order, hanging_group]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 

@@ -38,8 +38,6 @@ final class ConnectionRouter {
     var pipeline: (any PipelineReceiver)?
     /// True if the routes have changed since the requests in flight were sent.
     var isOutdated: Bool = false
-    /// The group on other nodes in which the latest request has timed out.
-    var silentGroup: GroupNumber?
     private(set) var backlog: RequestBacklog = RequestBacklog()
     private(set) var operation: GroupOperation?
     private var operationBytes: Int = 0
@@ -171,7 +169,7 @@ final class ConnectionRouter {
             let mayBegin: Bool =
                 traffic.inFlight.isEmpty
                 && connection.replies.outputBytes < connection.context.options.maximumOutputBytes
-            if mayBegin, keepsOrder, let (method, count) = planner.plan(backlog, by: table) {
+            if mayBegin, keepsOrder, let (method, count) = planner.plan(for: self, by: table) {
                 Pipeline.start(backlog.removeFirst(count), method, on: self, table)
                 continue
             }

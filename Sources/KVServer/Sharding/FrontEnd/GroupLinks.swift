@@ -45,6 +45,8 @@ final class GroupLinks {
     private var refusals: [GroupNumber: Int] = [:]
     /// The groups whose leaders have refused a link since then. Only looked up.
     private var refusingLeaders: Set<GroupNumber> = []
+    /// For each group, the other node that has failed to answer, until the group sends another reply. Only looked up.
+    private var silentNodes: [GroupNumber: MemberID] = [:]
     /// The connections that have requests to send again, and when to look at them, in milliseconds.
     private var waiting: [ConnectionID] = []
     private(set) var nextRetry: UInt64 = .max
@@ -86,6 +88,17 @@ final class GroupLinks {
             !refusingLeaders.contains(group.id)
         else { return link(to: group) }
         return link(to: group.id, on: leader)
+    }
+
+    /// True if the latest request for a group has timed out on the node that would get the next one too.
+    func isSilent(_ group: GroupNumber) -> Bool {
+        guard !silentNodes.isEmpty, let silent = silentNodes[group] else { return false }
+        return context.view.routing?[group].flatMap(node) == silent
+    }
+
+    /// The routing table already says whether a local replica has a leader.
+    func noteSilence(on link: GroupLink) {
+        if link.node != switchboard.node { silentNodes[link.group] = link.node }
     }
 
     func newTransactionID() -> TransactionID {
@@ -180,7 +193,12 @@ final class GroupLinks {
                     close(link, wasRefused: wasRefused)
                 }
             case .nodeLost(let node):
-                for link in links where link.node == node { close(link, wasRefused: false) }
+                for link in links where link.node == node {
+                    // The first loss may be a crash, after which another node takes over.
+                    let hangs: Bool = isSilent(link.group)
+                    noteSilence(on: link)
+                    close(link, wasRefused: false, hasTimedOut: hangs)
+                }
             }
         }
         for id in exchange(&advancing, with: []) { connections[id]?.router?.advance() }
@@ -209,6 +227,7 @@ final class GroupLinks {
             return close(link, wasRefused: false)
         }
         link.outbox.receive(batch.header)
+        if !silentNodes.isEmpty, !batch.entries.isEmpty { silentNodes[link.group] = nil }
         let replies: ReplyRouter = replyRouter
         unsafe batch.payload.withUnsafeBytes { payload in
             var next: Int = 0
@@ -248,7 +267,7 @@ final class GroupLinks {
         }
     }
 
-    private func close(_ link: GroupLink, wasRefused: Bool) {
+    private func close(_ link: GroupLink, wasRefused: Bool, hasTimedOut: Bool = false) {
         links.removeAll { $0 === link }
         if recent[Int(link.group)] === link { recent[Int(link.group)] = nil }
         if wasRefused, context.view.routing?[link.group]?.leader == link.node {
@@ -264,7 +283,8 @@ final class GroupLinks {
             switchboard.send(.close(link.id, link.group), to: link.node)
         }
         for slot in link.connections.sorted() {
-            connections[slot: slot]?.router?.events.closed(link, wasRefused: wasRefused)
+            connections[slot: slot]?.router?.events.closed(
+                link, wasRefused: wasRefused, hasTimedOut: hasTimedOut)
         }
     }
 }

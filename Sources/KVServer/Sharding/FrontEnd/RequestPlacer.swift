@@ -48,13 +48,19 @@ struct RequestPlacer {
             request.target == .allGroups
             ? table.groupsWithKeys(isForwarded: request.isForwarded).map(\.id)
             : request.groups(by: table.map.owners)
-        return groups.first { group in
-            switch table.availability(of: group) {
-            case .down: true
-            case .electing: request.isOverdue
-            case .serving: request.isOverdue && group == router.silentGroup
-            }
+        return groups.first { availability(of: $0, for: request, table) == .down }
+    }
+
+    /// A silent group counts as electing, and an overdue request waits for no election.
+    @inline(__always)
+    func availability(of group: GroupNumber, for request: RoutedRequest, _ table: RoutingTable)
+        -> RoutingTable.Availability
+    {
+        let known: RoutingTable.Availability = table.availability(of: group)
+        guard known == .electing || known == .serving && router.links.isSilent(group) else {
+            return known
         }
+        return request.isOverdue && request.consistency == .linearizable ? .down : .electing
     }
 
     /// True if requests that were in flight together now take several rounds, because the move that redirected them has ended.

@@ -51,13 +51,14 @@ struct RouterEvents {
     }
 
     /// - Parameter wasRefused: True if none of the link's requests was executed.
-    func closed(_ link: GroupLink, wasRefused: Bool) {
+    func closed(_ link: GroupLink, wasRefused: Bool, hasTimedOut: Bool) {
         router.traffic.inFlight.closeShortcut()
         router.attachments.remove(link)
         if !wasRefused { messagesLost(on: link) }
         router.watch?.closed(link)
         router.tracking?.closed(link, wasRefused: wasRefused)
         for (number, request) in router.traffic.inFlight.suffix() where request.link === link {
+            if hasTimedOut { markOverdue() }
             unsafe router.receive(
                 wasRefused ? .redirected([]) : .failed(.outcomeUnknown),
                 UnsafeRawBufferPointer(start: nil, count: 0), number: number)
@@ -71,14 +72,19 @@ struct RouterEvents {
         var reply: Reply = reply
         if case .lent(let value) = reply {
             reply = router.traffic.borrow(value, from: link, isNext: router.isNextReply(number))
-        } else if reply.isLeaderTimeout,
-            (router.backlog.last ?? router.operation?.requests.last)?.isOverdue == false
-        {
-            // Without sharding, they would have timed out together with it.
-            for request in router.unsent { request.isOverdue = true }
-            router.silentGroup = link.node == router.links.switchboard.node ? nil : link.group
+        } else if reply.isLeaderTimeout {
+            router.links.noteSilence(on: link)
+            markOverdue()
         }
         unsafe router.receive(reply, payload, number: number)
+    }
+
+    /// Without sharding, the waiting requests would have timed out together with the one in flight.
+    private func markOverdue() {
+        guard (router.backlog.last ?? router.operation?.requests.last)?.isOverdue == false else {
+            return
+        }
+        for request in router.unsent { request.isOverdue = true }
     }
 }
 

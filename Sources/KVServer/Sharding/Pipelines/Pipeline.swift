@@ -30,8 +30,9 @@ struct Pipeline {
         _ requests: [RoutedRequest], _ method: PipelinePlanner.Method, on router: ConnectionRouter,
         _ table: RoutingTable
     ) {
+        let mayRefuse: Bool = table.hasOutage || requests.contains(where: \.isOverdue)
         let live: [RoutedRequest] =
-            table.hasOutage ? requests.filter { !router.placer.refuseIfDown($0, table) } : requests
+            mayRefuse ? requests.filter { !router.placer.refuseIfDown($0, table) } : requests
         let pipeline: Pipeline = Pipeline(router.openOperation(for: live), table.map.owners)
         guard !pipeline.parts.isEmpty else { return pipeline.end(after: 0) }
         switch method {

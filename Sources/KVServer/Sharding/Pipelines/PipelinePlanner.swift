@@ -32,18 +32,19 @@ struct PipelinePlanner {
     mutating func shorten(to count: Int) { limit = min(Self.longest, max(8, count)) }
 
     /// - Returns: nil if the first request runs alone.
-    func plan(_ backlog: RequestBacklog, by table: RoutingTable) -> (method: Method, count: Int)? {
-        guard backlog.count > 1, let first = backlog.first, !first.isMessage,
+    func plan(for router: ConnectionRouter, by table: RoutingTable) -> (method: Method, count: Int)?
+    {
+        guard router.backlog.count > 1, let first = router.backlog.first, !first.isMessage,
             table.supportsTransactions
         else { return nil }
-        let requests: ArraySlice<RoutedRequest> = backlog.prefix(limit)
+        let requests: ArraySlice<RoutedRequest> = router.backlog.prefix(limit)
         return table.supportsDatabases && first.group(by: table.map.owners) != nil
-            ? Self.planIndependent(requests, table)
-            : Self.planMerged(requests.prefix(Self.longestMerged), table)
+            ? Self.planIndependent(requests, router.placer, table)
+            : Self.planMerged(requests.prefix(Self.longestMerged), router.placer, table)
     }
 
     private static func planIndependent(
-        _ requests: ArraySlice<RoutedRequest>, _ table: RoutingTable
+        _ requests: ArraySlice<RoutedRequest>, _ placer: RequestPlacer, _ table: RoutingTable
     ) -> (Method, Int)? {
         var (extent, onlyReads): (Extent, Bool) = (Extent(), true)
         let (owners, consistency): (SlotOwners, ReadConsistency?) = (
@@ -51,7 +52,8 @@ struct PipelinePlanner {
         )
         for request in requests {
             guard request.mayJoinPipeline, let group = request.group(by: owners) else { break }
-            let state: RoutingTable.Availability = table.availability(of: group)
+            let state: RoutingTable.Availability = placer.availability(
+                of: group, for: request, table)
             guard state != .electing, extent.add(request, to: state == .down ? extent.group : group)
             else { break }
             onlyReads =
@@ -62,9 +64,9 @@ struct PipelinePlanner {
     }
 
     /// Before ``StoreFeature/pipelineLocks``, independent commands are merged too.
-    private static func planMerged(_ requests: ArraySlice<RoutedRequest>, _ table: RoutingTable)
-        -> (Method, Int)?
-    {
+    private static func planMerged(
+        _ requests: ArraySlice<RoutedRequest>, _ placer: RequestPlacer, _ table: RoutingTable
+    ) -> (Method, Int)? {
         var (extent, count): (Extent, Int) = (Extent(), 0)
         let hasScripts: Bool =
             table.supportsDatabases && requests.first?.body.commandID?.isScript == true
@@ -74,7 +76,7 @@ struct PipelinePlanner {
                 request.version == requests.first?.version,
                 request.consistency == requests.first?.consistency,
                 request.groups(by: table.map.owners).allSatisfy({
-                    table.availability(of: $0) == .serving
+                    placer.availability(of: $0, for: request, table) == .serving
                 }),
                 MergedPipeline.accepts(
                     request, isAcrossGroups: group == nil, hasScripts: hasScripts),
