@@ -11,6 +11,7 @@ import argparse
 import socket
 import struct
 from collections.abc import Callable
+from contextlib import ExitStack
 from typing import Any
 
 import _harness  # noqa: F401
@@ -76,6 +77,22 @@ def shared_entries(cluster: Sharded) -> None:
                 expect_equal(wrong[:3], [], f"wrong replies to {name}")
         say(f"log entries in database {database}: {counts}")
         expect(max(counts.values()) < 100, "a pipeline takes 100 log entries or more")
+
+
+def common_keys(cluster: Sharded) -> None:
+    """Short pipelines of many clients share log entries, also if they use the same keys."""
+    lines = [f"INCR {key}" for key in key_per_group(cluster, "common")] * 2
+    with ExitStack() as stack:
+        clients = [stack.enter_context(connect(cluster, 0)) for _ in range(100)]
+        before = log_entries(cluster)
+        for _ in range(3):
+            for client in clients:
+                send(client, lines)
+            counts = [[client.receive() for _ in lines][-1] for client in clients]
+        count = log_entries(cluster) - before
+    say(f"{count} log entries")
+    expect_equal(max(counts), 600, "the last counter")
+    expect(count < 1500, "the pipelines have taken their locks one after the other")
 
 
 def own_errors(cluster: Sharded) -> None:
@@ -210,7 +227,7 @@ def hanging_group(_: Sharded) -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
-    checks += [own_slots, divided_by_move, key_order, hanging_group]
+    checks += [common_keys, own_slots, divided_by_move, key_order, hanging_group]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 

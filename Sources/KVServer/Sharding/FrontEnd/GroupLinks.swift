@@ -31,6 +31,7 @@ final class GroupLinks {
     private unowned let connections: ConnectionTable
     let switchboard: Switchboard
     let transactions: TransactionQueue = TransactionQueue()
+    var contention: PipelineContention = PipelineContention()
     /// What requests carry to show by which users they were authorized.
     private(set) var stamp: DefinitionsStamp = .none
     private let frontEnd: UInt16

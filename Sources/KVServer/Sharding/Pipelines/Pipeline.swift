@@ -103,6 +103,7 @@ struct Pipeline {
     func end(resuming unanswered: [RoutedRequest]) {
         operation.discard()
         operation.releaseHolders()
+        router.links.contention.noteEnd(of: router.connection.id)
         router.attachments.breakAllChains()
         router.endOperation(resuming: unanswered)
     }

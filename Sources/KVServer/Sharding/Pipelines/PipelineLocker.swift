@@ -35,7 +35,10 @@ final class PipelineLocker {
 
     /// Calls `body` when all locks are held, or gives the pipeline up.
     func start(then body: @escaping () -> Void) {
-        operation.onDisconnect = { [self] in release(from: 0) }
+        operation.onDisconnect = { [self] in
+            release(from: 0)
+            pipeline.router.links.contention.noteEnd(of: pipeline.router.connection.id)
+        }
         operation.pause(checkDeadline)
         deadline = operation.now + Self.timeout
         lock(locks.indices, waits: false, then: body)
@@ -79,6 +82,11 @@ final class PipelineLocker {
                 return lock(indexes.upperBound..<locks.count, waits: false, then: body)
             }
             guard case .locked = answer, !operation.isOverdue else { return fail(at: index) }
+            guard !pipeline.router.planner.bypassesLocks(afterConflictOf: pipeline) else {
+                release(from: 0)
+                for request in pipeline.requests { request.runsAlone = true }
+                return pipeline.end(resuming: pipeline.requests)
+            }
             release(from: index)
             lock(index..<index + 1, waits: true, then: body)
         }

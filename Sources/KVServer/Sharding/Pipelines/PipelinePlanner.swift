@@ -19,6 +19,7 @@ struct PipelinePlanner {
     }
 
     private var limit: Int = Self.longest
+    private var bypass: PipelineContention.Bypass = PipelineContention.Bypass()
 
     private static var longest: Int { 4096 }
     private static var longestMerged: Int { 512 }
@@ -31,6 +32,13 @@ struct PipelinePlanner {
 
     mutating func shorten(to count: Int) { limit = min(Self.longest, max(8, count)) }
 
+    /// - Returns: True if the requests of the pipeline, and for a while those of similar ones, are to run alone.
+    mutating func bypassesLocks(afterConflictOf pipeline: Pipeline) -> Bool {
+        let (router, now): (ConnectionRouter, UInt64) = (pipeline.router, pipeline.operation.now)
+        bypass = router.links.contention.noteConflict(of: router.connection.id, at: now)
+        return bypass.covers(pipeline.requests.count, at: now)
+    }
+
     /// - Returns: nil if the first request runs alone.
     func plan(for router: ConnectionRouter, by table: RoutingTable) -> (method: Method, count: Int)?
     {
@@ -38,9 +46,13 @@ struct PipelinePlanner {
             table.supportsTransactions
         else { return nil }
         let requests: ArraySlice<RoutedRequest> = router.backlog.prefix(limit)
-        return table.supportsDatabases && first.group(by: table.map.owners) != nil
-            ? Self.planIndependent(requests, router.placer, table)
-            : Self.planMerged(requests.prefix(Self.longestMerged), router.placer, table)
+        guard table.supportsDatabases, first.group(by: table.map.owners) != nil else {
+            return Self.planMerged(requests.prefix(Self.longestMerged), router.placer, table)
+        }
+        guard !bypass.covers(router.backlog.count, at: router.connection.context.now) else {
+            return nil
+        }
+        return Self.planIndependent(requests, router.placer, table)
     }
 
     private static func planIndependent(
