@@ -6,7 +6,8 @@ final class ChangedKeys: WriteObserver {
     private(set) var wereAllReplaced: Bool = false
     /// Where the first pass continues; nil once it has ended. Later keys have not been sent yet.
     var unsent: SlotExport.Location? = SlotExport.Location(slot: 0, position: 0)
-    private var locations: Set<SlotExport.Location> = []
+    /// Kept in order, because sorting millions of them at once would stall the group.
+    private var locations: SlotIndex = SlotIndex()
     private let database: UInt8
     private let secret: PlaceSecret
 
@@ -14,14 +15,16 @@ final class ChangedKeys: WriteObserver {
         (self.database, self.secret) = (database, secret)
     }
 
-    /// Returns the locations in order, and forgets them.
-    func take() -> [SlotExport.Location] { exchange(&locations, with: []).sorted() }
+    /// Returns the locations, and forgets them.
+    func take() -> SlotIndex { exchange(&locations, with: SlotIndex()) }
 
     func willChange(_ key: ByteView, from _: Entry?, in database: UInt8, _: WriteCause) -> Bool {
         guard database == self.database else { return false }
         let location: SlotExport.Location = SlotExport.Location(
             slot: key.slot, position: secret.place(of: Key(key)).position)
-        if unsent.map({ location < $0 }) ?? true { locations.insert(location) }
+        if unsent.map({ location < $0 }) ?? true {
+            locations.include(location.position, in: location.slot)
+        }
         return false
     }
 

@@ -46,8 +46,8 @@ package final class SlotExport {
     private let slots: SlotRange
     /// Set for a whole database, which is too large to be compared in every pass.
     private let changes: ChangedKeys?
-    /// The changed keys that this pass has yet to send; nil if it looks at all keys.
-    private var changed: ArraySlice<Location>?
+    /// The changed keys that this pass sends; nil if it looks at all keys.
+    private var changed: SlotIndex?
     private let hook: WriteHook
     /// The digests that the previous pass has sent and this one has not reached, in order.
     private var previous: ArraySlice<(location: Location, digest: UInt64)> = []
@@ -106,7 +106,7 @@ package final class SlotExport {
         self.isFinal = isFinal
         (previous, current) = (current[...], [])
         current.reserveCapacity(previous.count)
-        changed = changes?.take()[...]
+        changed = changes?.take()
         next = Location(slot: hashSlots.lowerBound, position: 0)
         passBytes = 0
     }
@@ -172,8 +172,7 @@ package final class SlotExport {
     /// Visits the locations that the pass has yet to look at, until `body` returns false.
     /// - Returns: False if `body` did.
     private func visitRest(of index: SlotIndex?, _ body: (Location) -> Bool) -> Bool {
-        if let changed { return changed.allSatisfy(body) }
-        guard let start = next, let index else { return true }
+        guard let start = next, let index = changed ?? index else { return true }
         return (start.slot...hashSlots.upperBound).allSatisfy { slot in
             index.visit(slot, from: slot == start.slot ? start.position : 0) {
                 body(Location(slot: slot, position: $0))
@@ -195,7 +194,6 @@ package final class SlotExport {
             compare(location, in: keyspace, byteCount)
             return true
         }
-        changed = changed?.dropFirst(count)
         guard isComplete else { return }
         guard !isWithinKey else {
             return next = Location(slot: hashSlots.upperBound, position: .max)

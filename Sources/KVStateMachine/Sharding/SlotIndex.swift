@@ -29,6 +29,16 @@ final class SlotIndex {
         Self.insert(place.position, into: &slots[Int(key.slot)])
     }
 
+    /// Adds a position, unless the slot has it.
+    func include(_ position: UInt64, in slot: UInt16) {
+        var next: UInt64?
+        _ = visit(slot, from: position) {
+            next = $0
+            return false
+        }
+        if next != position { Self.insert(position, into: &slots[Int(slot)]) }
+    }
+
     func remove(_ key: ByteView, at place: KeyPlace) {
         Self.remove(place.position, from: &slots[Int(key.slot)])
         removals[place.removalClass] = clock.index.rawValue

@@ -31,6 +31,7 @@ final class SlotCopy {
     private let onProgress: () -> Void
     private var export: SlotExport?
     private var passCount: Int = 1
+    private var previousPassBytes: Int = .max
     private var isFinal: Bool = false
     private var isVerifying: Bool = false
     private var hasFailed: Bool = false
@@ -39,10 +40,14 @@ final class SlotCopy {
     /// When the target last answered, in milliseconds; nil if it has since the last ``advance(in:isFrozen:at:)``.
     private var lastProgress: UInt64?
 
-    private static var window: Int { 4 }
+    /// The later passes over a database have to outrun its writers.
+    private var chunksPerIteration: Int {
+        slots.database != 0 && (passCount > 1 || isFinal) ? 8 : 1
+    }
+    private var window: Int { 4 * chunksPerIteration }
     /// Under steady writes the passes do not get shorter.
     private var maximumPasses: Int { slots.database == 0 ? 4 : 16 }
-    private static var keysPerIteration: Int { 4096 }
+    private static var keysPerChunk: Int { 4096 }
     /// How long frozen slots wait for a target that does not answer.
     private static var frozenTimeout: UInt64 { 1000 }
 
@@ -58,7 +63,7 @@ final class SlotCopy {
         self.onProgress = onProgress
     }
 
-    /// Sends at most one chunk.
+    /// Sends the chunks of one iteration.
     func advance(in store: borrowing KVStore, isFrozen: Bool, at now: UInt64) -> Need {
         let export: SlotExport = export ?? SlotExport(slots, from: store)
         self.export = export
@@ -69,13 +74,15 @@ final class SlotCopy {
         if unansweredCount == 0 || lastProgress == nil { lastProgress = now }
         let deadline: UInt64 = isFrozen ? (lastProgress ?? now) + Self.frozenTimeout : .max
         guard !hasFailed, now < deadline else { return .abort }
-        guard unansweredCount < Self.window else { return .wait(until: deadline) }
+        guard unansweredCount < window else { return .wait(until: deadline) }
         if !export.isPassComplete {
-            let chunk: [UInt8] = export.nextChunk(
-                from: store, byteCount: limits.chunkBytes, keyCount: Self.keysPerIteration)
-            guard !store.hasFailed, !export.hasFailed else { return .abort }
-            // The first chunk opens the move in the target.
-            if !chunk.isEmpty || sentChunks == 0 {
+            for _ in 0..<min(chunksPerIteration, window - unansweredCount)
+            where !export.isPassComplete {
+                let chunk: [UInt8] = export.nextChunk(
+                    from: store, byteCount: limits.chunkBytes, keyCount: Self.keysPerChunk)
+                guard !store.hasFailed, !export.hasFailed else { return .abort }
+                // The first chunk opens the move in the target.
+                guard !chunk.isEmpty || sentChunks == 0 else { break }
                 send(.copy(id: id, chunk: sentChunks), chunk)
                 sentChunks += 1
             }
@@ -87,10 +94,12 @@ final class SlotCopy {
         }
         guard unansweredCount == 0 else { return .wait(until: deadline) }
         guard !isFinal else { return .release }
-        guard export.passBytes > limits.chunkBytes, passCount < maximumPasses else {
-            return .freeze
-        }
-        passCount += 1
+        // If the writers are faster than the copy, each further pass would only lengthen the pause.
+        let isFallingBehind: Bool =
+            slots.database != 0 && passCount > 2 && export.passBytes >= previousPassBytes
+        guard export.passBytes > limits.chunkBytes, passCount < maximumPasses, !isFallingBehind
+        else { return .freeze }
+        (passCount, previousPassBytes) = (passCount + 1, export.passBytes)
         export.beginPass(isFinal: false)
         return .wait(until: now)
     }
