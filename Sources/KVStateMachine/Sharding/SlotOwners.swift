@@ -65,6 +65,9 @@ package struct SlotOwners: Codable, Equatable, Sendable {
     /// One run for each of the databases 1 to 15; nil while the directory has them all.
     private var databases: [Run]?
 
+    /// True once a database has been given to a group, even to the directory.
+    package var hasAssignedDatabases: Bool { databases != nil }
+
     /// One run for each of the databases 1 to 15.
     package var databaseRuns: [Run] { DatabaseSlot.all.map { self[$0] } }
 

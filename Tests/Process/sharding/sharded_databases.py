@@ -11,6 +11,8 @@
 import argparse
 import random
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import _harness  # noqa: F401
 import environment
@@ -25,6 +27,7 @@ from sharded import (
     expect_equal,
     expect_error,
     expect_reply,
+    fields,
     pipeline,
     run_checks,
     select_checks,
@@ -157,7 +160,35 @@ def removal(cluster):
     expect(len(cluster.groups()) == 3, f"the group remains: {cluster.groups()}")
 
 
+@contextmanager
+def while_being_sharded() -> Iterator[Sharded]:
+    """One node whose slots have left the directory, while database 1 is leaving it."""
+    script = "for i = 1, 30000 do redis.call('SET', i, string.rep('x', 2000)) end"
+
+    def is_moving():
+        return any(fields(move)["database"] == 1 for move in cluster.progress()["moves"])
+
+    with Sharded(1, 1) as cluster:
+        with connect(cluster.start(), 1) as one:
+            one.call("EVAL", script, 0)
+        cluster.admin("ADD", 1, "CONFIRM")
+        wait_until("the move of database 1", is_moving, TIMEOUT, 0.001)
+        yield cluster
+
+
+def cancelled(_):
+    """Databases stay in the directory after a cancel, until the next rebalance."""
+    with while_being_sharded() as cluster:
+        cluster.admin("CANCEL")
+        cluster.settle()
+        expect_equal(cluster.database_owner(15).id, 0, "the owner of database 15")
+        cluster.admin("REBALANCE")
+        cluster.settle()
+        expect_equal([group.id for group in cluster.groups()], [1, 2], "the groups with keys")
+
+
 CHECKS = [url, scripts, large_values, flush_once, moving, like_unsharded, removal]
+CHECKS += [cancelled]
 
 
 def body(options: argparse.Namespace) -> None:

@@ -199,7 +199,11 @@ final class GroupAdmin {
             case .drain(let node, let isDraining): try planner.drain(node, isDraining)
             case .cancel: planner.cancel()
             }
-            if hasDatabases, !member.isStandby { planner.placeDatabases() }
+            if hasDatabases, !member.isStandby,
+                change.balancesSlots || !map.goal.hasAssignedDatabases
+            {
+                planner.placeDatabases()
+            }
             let excess: MemoryExcess = MemoryExcess(
                 of: planner.plan, in: map, measured.room, measured.usage)
             let steps: KVReply = .array(

@@ -18,10 +18,13 @@ enum GroupRequest {
 
         /// Whether the plan needs the sizes of the slots. A move needs them only to check the nodes' limits.
         func needsUsage(hasLimits: Bool) -> Bool {
+            if case .move = self { hasLimits } else { balancesSlots }
+        }
+
+        var balancesSlots: Bool {
             switch self {
             case .add, .remove, .rebalance: true
-            case .move: hasLimits
-            case .drain, .cancel: false
+            case .move, .drain, .cancel: false
             }
         }
     }

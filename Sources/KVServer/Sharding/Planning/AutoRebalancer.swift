@@ -29,7 +29,7 @@ final class AutoRebalancer {
 
     /// - Parameter failing: Nodes that get no replicas, because healing would take them away again.
     func review(_ map: ClusterMap, absent: Set<MemberID>, failing: Set<MemberID>) {
-        guard map.isSettled, map.owners.count(of: .directory) == 0,
+        guard map.isSettled, calls.table?.mayHaveKeys(.directory) == false,
             member.clusterTime >= map.pausedUntil,
             !map.groups.contains(where: { $0.placement.nodes.contains(where: absent.contains) })
         else { return (nextCheck, unevenCount) = (member.now + Self.interval, 0) }

@@ -69,7 +69,8 @@ struct MapCoordinator {
         guard !member.isStandby else { return heal(map, status) }
         var planner: ClusterPlanner = ClusterPlanner(map)
         planner.acceptFinishedMoves()
-        if hasDatabases { planner.placeDatabases() }
+        // Later, the directory keeps a database only if the operator has cancelled its move.
+        if hasDatabases, !map.goal.hasAssignedDatabases { planner.placeDatabases() }
         if planner.hasChanges { changes.propose(.plan(planner.plan)) }
         heal(map, status)
         rebalancer?.review(map, absent: health.absent, failing: healer.failingNodes)
