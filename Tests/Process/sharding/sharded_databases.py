@@ -182,6 +182,13 @@ def cancelled(_):
         cluster.admin("CANCEL")
         cluster.settle()
         expect_equal(cluster.database_owner(15).id, 0, "the owner of database 15")
+        with connect(cluster, 0) as zero, connect(cluster, 0) as watcher:
+            zero.call("SET", "a", 1)
+            watcher.call("KV.WATCH", "SINCE", "NOW")
+            watcher.receive()
+            zero.call("MOVE", "a", 15)
+            event = watcher.receive()
+            expect(b"deleted" in event, f"the event of a move to the directory: {event}")
         cluster.admin("REBALANCE")
         cluster.settle()
         expect_equal([group.id for group in cluster.groups()], [1, 2], "the groups with keys")

@@ -29,7 +29,9 @@ struct WatchBuffer {
         guard marker.groups.contains(group),
             zip(marker.groups, marker.starts).allSatisfy({ $1 > starts[$0] ?? 0 })
         else { return }
-        missing[marker.id] = missing[marker.id] ?? marker.groups
+        // A directory that has only the databases 1 to 15 has no stream.
+        missing[marker.id] =
+            missing[marker.id] ?? marker.groups.filter { $0 != .directory || starts[$0] != nil }
         current[group] = marker.id
     }
 
