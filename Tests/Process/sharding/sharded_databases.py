@@ -176,6 +176,17 @@ def while_being_sharded() -> Iterator[Sharded]:
         yield cluster
 
 
+def one_group(_):
+    """The client port of a cluster with one group flushes all databases."""
+    with Sharded(1, 2) as cluster:
+        cluster.start().admin("REMOVE", 1)
+        cluster.settle()
+        with connect(cluster, 1) as one, cluster.node(1).connect(TIMEOUT) as plain:
+            one.call("SET", "a", 1)
+            plain.call("FLUSHALL")
+            expect_reply(one, "DBSIZE", 0)
+
+
 def cancelled(_):
     """Databases stay in the directory after a cancel, until the next rebalance."""
     with while_being_sharded() as cluster:
@@ -195,7 +206,7 @@ def cancelled(_):
 
 
 CHECKS = [url, scripts, large_values, flush_once, moving, like_unsharded, removal]
-CHECKS += [cancelled]
+CHECKS += [one_group, cancelled]
 
 
 def body(options: argparse.Namespace) -> None:

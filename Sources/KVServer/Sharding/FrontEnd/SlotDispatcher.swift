@@ -102,7 +102,9 @@ struct RoutedCommand {
             if connection.transaction.isQueuing {
                 return mayLock ? joinSeveralSlots() : reject(ErrorText.notInShardedTransaction(id))
             }
-            if mayLock, use == .flushes { return routeByKeys() }
+            if use == .flushes, mayLock || table.supportsDatabases && !asksEachMaster {
+                return routeByKeys()
+            }
             return id.name == "scan" ? scan(arguments) : routeToAllGroups(isRead: use == .readsAll)
         }
     }
