@@ -143,6 +143,23 @@ extension NodeRoom {
         #expect(try excess(movingTo: 1).steps == [])
     }
 
+    @Test(arguments: [(500, true), (700, false)])
+    func `count a database twice while it moves within a node`(limit: Int, isTooMuch: Bool) throws {
+        var map = try ClusterMap(runningOn: 3)
+        let slots = [1, 2].map { DatabaseSlot.of($0)...DatabaseSlot.of($0) }
+        try map.plan { for range in slots { try $0.move(range, to: 1) } }
+        try map.moveSlots()
+        var usage = SlotUsage()
+        for number in 1...2 { usage.databases[number].bytes = 200_000_000 }
+        let room = NodeRoom(limits: [limit, limit, limit], sizes: [400, 0], evicts: true)
+        var (manual, automatic) = (ClusterPlanner(map), ClusterPlanner(map))
+        try manual.move(slots[0], to: 2)
+        #expect(MemoryExcess(of: manual.plan, in: map, room, usage).needsConfirmation == isTooMuch)
+        automatic.room = room
+        automatic.balanceSlotsWithinRoom(usage)
+        #expect(automatic.plan.goal.databases(of: 2).isEmpty == isTooMuch)
+    }
+
     @Test func `use the sizes of measured slots although another group has not answered`() throws {
         var map = ClusterMap(nodes: 3, replicas: 1)
         try map.plan { try $0.addGroups(3) }

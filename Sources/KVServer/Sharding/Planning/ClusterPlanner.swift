@@ -370,7 +370,9 @@ package struct ClusterPlanner {
         let old: SlotOwners = plan.goal
         for weights in [usage, usage.withoutLoad] {
             guard let balancer = SlotBalancer(weights, among: stayingGroups) else { break }
-            plan.goal = balancer.balanced(map.owners, beside: balancer.databases.balanced(old))
+            plan.goal = balancer.databases.balanced(old)
+            if MemoryExcess(of: plan, in: map, room, usage).holdsDatabaseTwice { plan.goal = old }
+            plan.goal = balancer.balanced(map.owners, beside: plan.goal)
             if !overfillsNode(usage) { return }
         }
         plan.goal = old
