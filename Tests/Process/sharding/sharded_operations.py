@@ -206,7 +206,8 @@ def refusals() -> None:
         with cluster.proxy() as proxy:
             for database in (1, 15):
                 pipeline(proxy, [["SELECT", database], ["SET", "key", 1]])
-            expect_error(proxy, "KV.GROUP ADD 1", "CONFIRM sharding cannot be undone")
+            for text in ("CONFIRM sharding cannot be undone", "twice its memory", "4 MiB"):
+                expect_error(proxy, "KV.GROUP ADD 1", text)
             expect_error(proxy, "KV.GROUP ADD 1 REPLICAS 5 CONFIRM", "need 5 nodes")
             expect_equal(cluster.progress()["sharded"], 0, "sharded")
             session = proxy.call("KV.SESSION", "NEW")

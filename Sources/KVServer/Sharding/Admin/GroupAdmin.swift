@@ -264,7 +264,7 @@ final class GroupAdmin {
             .text("move all slots to them"),
         ])
         guard !options.isDryRun else { return ticket.send(.output(steps)) }
-        guard options.isConfirmed else { throw KVError(Self.confirmation) }
+        guard options.isConfirmed else { throw KVError(confirmation) }
         let cluster: UInt64? = member.status?.cluster?.high
         propose(
             .enable(groups: count + 1, replicas: replicas, cluster: cluster), answering: steps,
@@ -274,18 +274,28 @@ final class GroupAdmin {
         }
     }
 
-    private static let confirmation: String =
-        "CONFIRM sharding cannot be undone, and closes all client connections once."
-        + " Clients then have to use Redis Cluster mode, or the proxy port."
-        + " These stop working: in Redis Cluster mode, commands, transactions and scripts"
-        + " with keys in different slots (they work on the proxy port, in kvcli and in KVClient);"
-        + " access to keys from scripts that declare none;"
-        + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
-        + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
-        + " searches inside MULTI and scripts;"
-        + " SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
-        + " backups over HTTP."
-        + " Repeat the command with CONFIRM to proceed"
+    private var confirmation: String {
+        let limits: String =
+            hasDatabases
+            ? " in database 0, scripts that list keys or declare none, and SCAN inside MULTI;"
+                + " scripts that use several databases;"
+                + " MOVE, SWAPDB and COPY of more than 4 MiB between groups;"
+                + " changes of functions and indexes in a MULTI with keys;"
+                + " SENTINEL without --sentinel-address;"
+            : " access to keys from scripts that declare none;"
+                + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
+                + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
+                + " SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
+        let memory: String =
+            member.node.inspect { $0.keyspace.contains { $0.database != 0 } }
+            ? " Each of the databases 1 to 15 takes twice its memory while it moves." : ""
+        return "CONFIRM sharding cannot be undone, and closes all client connections once."
+            + " Clients then have to use Redis Cluster mode, or the proxy port.\(memory)"
+            + " These stop working: in Redis Cluster mode, commands, transactions and scripts"
+            + " with keys in different slots (they work on the proxy port, in kvcli and in KVClient);"
+            + "\(limits) searches inside MULTI and scripts; backups over HTTP."
+            + " Repeat the command with CONFIRM to proceed"
+    }
 
     /// - Parameter whenOutdated: Called if another change came first.
     func propose(
