@@ -74,14 +74,20 @@ package struct ShardedBackup: Sendable {
     package func contents(of snapshot: GroupSnapshot) -> (slotCount: Int, keyCount: UInt64) {
         let outline: SnapshotOutline = snapshot.outline
         let slotCount: Int = outline.slots.owners.count(of: snapshot.group)
+        guard let slots = arrivingSlots(of: snapshot) else { return (slotCount, outline.keyCount) }
+        let arriving: Int = slots.database == 0 ? slots.count : 0
+        return (slotCount + arriving, outline.keyCount + outline.stagedKeyCount)
+    }
+
+    /// The slots that were released to a group, and whose keys are only among its staged keys.
+    package func arrivingSlots(of snapshot: GroupSnapshot) -> SlotRange? {
         guard let move = map.move(involving: snapshot.group), move.target == snapshot.group,
             let outgoing = snapshots.first(where: { $0.group == move.source })?.outline.slots
                 .outgoing,
             outgoing.id == move.id, case .released = outgoing.stage,
-            outline.slots.incoming?.stage == .ready
-        else { return (slotCount, outline.keyCount) }
-        let arriving: Int = outgoing.slots.database == 0 ? outgoing.slots.count : 0
-        return (slotCount + arriving, outline.keyCount + outline.stagedKeyCount)
+            snapshot.outline.slots.incoming?.stage == .ready
+        else { return nil }
+        return outgoing.slots
     }
 
     /// True if one of the databases 1 to 15 has no keys in the snapshot that owns it.

@@ -41,12 +41,18 @@ final class DirectoryLink {
     }
 
     /// Keeps new moves from starting, and waits for the active ones to end.
+    ///
+    /// A large database can take longer than anyone would wait, so its move goes on during the download.
     func pauseMoves() throws {
         wasPausedBefore = try status("paused")?.integer == 1
         try pause()
-        let end: ContinuousClock.Instant = .now + max(arguments.timeout, .seconds(60))
-        while try status("moves")?.elements?.isEmpty == false {
-            guard .now < end else {
+        let start: ContinuousClock.Instant = .now
+        while let moves = try status("moves")?.elements, !moves.isEmpty {
+            let areDatabases: Bool = moves.allSatisfy {
+                ReplyFields($0).number("database") ?? 0 != 0
+            }
+            if areDatabases, .now - start > .seconds(2) { return }
+            guard .now - start < max(arguments.timeout, .seconds(60)) else {
                 throw Complaint(
                     "a move of slots has not ended, so the groups cannot be copied. Check that all groups"
                         + " have a leader: kvcli group list", .noLeader)

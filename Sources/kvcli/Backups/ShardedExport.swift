@@ -19,7 +19,7 @@ struct ShardedExport {
         let backup: ShardedBackup = try GroupDownloader.download(
             to: temporary, from: endpoint, arguments)
         // The keys of a released slot may be only among the staged keys, which are not exported.
-        guard backup.map.moves.isEmpty else {
+        guard backup.snapshots.allSatisfy({ backup.arrivingSlots(of: $0) == nil }) else {
             throw Complaint(
                 "cannot export while slots are moving. Try again, without --consistency stale",
                 .failure)

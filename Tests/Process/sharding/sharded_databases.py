@@ -35,6 +35,7 @@ from sharded import (
 
 environment.require_tools("redis-cli")
 DATABASES = (0, 1, 2, 5)
+FILL = "for i = 1, 30000 do redis.call('SET', i, string.rep('x', 2000)) end"
 
 
 def connect(cluster, database, node=1):
@@ -163,17 +164,34 @@ def removal(cluster):
 @contextmanager
 def while_being_sharded() -> Iterator[Sharded]:
     """One node whose slots have left the directory, while database 1 is leaving it."""
-    script = "for i = 1, 30000 do redis.call('SET', i, string.rep('x', 2000)) end"
 
     def is_moving():
         return any(fields(move)["database"] == 1 for move in cluster.progress()["moves"])
 
     with Sharded(1, 1) as cluster:
         with connect(cluster.start(), 1) as one:
-            one.call("EVAL", script, 0)
+            one.call("EVAL", FILL, 0)
         cluster.admin("ADD", 1, "CONFIRM")
         wait_until("the move of database 1", is_moving, TIMEOUT, 0.001)
         yield cluster
+
+
+def backup_while_moving(_):
+    """A backup and an export do not wait for a database whose copy busy clients slow down."""
+    with Sharded(1, 2) as cluster, connect(cluster.start(), 1) as one:
+        one.call("EVAL", FILL, 0)
+        file, cluster_of_backup = cluster.folder / "backup.kvd", Sharded(1, 1)
+        with Repeater(lambda: pipeline(one, [["EVAL", "for i = 1, 1e6 do end", 0]] * 4)):
+            cluster.admin("MOVEDB", 1, 2)
+            wait_until("the move", lambda: cluster.progress()["moves"], TIMEOUT)
+            cluster.kvcli("snapshot", "save", file)
+            cluster.kvcli("export", cluster.folder / "export.rdb", "--format", "redis")
+            expect_equal(cluster.database_owner(1).id, 1, "the owner after the backup")
+        with cluster_of_backup as restored:
+            cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.node(1).data)
+            restored.start().settle()
+            with connect(restored, 1) as copy:
+                expect_reply(copy, "DBSIZE", 30000)
 
 
 def one_group(_):
@@ -206,7 +224,7 @@ def cancelled(_):
 
 
 CHECKS = [url, scripts, large_values, flush_once, moving, like_unsharded, removal]
-CHECKS += [one_group, cancelled]
+CHECKS += [backup_while_moving, one_group, cancelled]
 
 
 def body(options: argparse.Namespace) -> None:
