@@ -9,18 +9,18 @@
 # settings = ["io-threads", "cold"]
 
 import argparse
+import itertools
 import random
 import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 import _harness  # noqa: F401
 import environment
 import wire
-from across_groups import Repeater
+from across_groups import Repeater, mset
 from cluster import Cluster, expect, wait_until
 from script import run
 from sharded import (
+    SLOTS,
     TIMEOUT,
     Sharded,
     add_check_names,
@@ -35,7 +35,7 @@ from sharded import (
 
 environment.require_tools("redis-cli")
 DATABASES = (0, 1, 2, 5)
-FILL = "for i = 1, 30000 do redis.call('SET', i, string.rep('x', 2000)) end"
+FILL = "for i = 1, 300 do redis.call('SETRANGE', i, 200000, 'x') end"
 
 
 def connect(cluster, database, node=1):
@@ -161,19 +161,25 @@ def removal(cluster):
     expect(len(cluster.groups()) == 3, f"the group remains: {cluster.groups()}")
 
 
-@contextmanager
-def while_being_sharded() -> Iterator[Sharded]:
-    """One node whose slots have left the directory, while database 1 is leaving it."""
+def busy_writers(_):
+    """A database moves although a client changes thousands of keys in each iteration."""
+    with Sharded(1, 2) as cluster, connect(cluster.start(), 1) as one:
+        pipeline(one, [["SETRANGE", number, 100_000, "x"] for number in range(30)])
 
-    def is_moving():
-        return any(fields(move)["database"] == 1 for move in cluster.progress()["moves"])
+        def send(number):
+            keys = [f"{number}:{key}" for key in range(8000)]
+            block = [["MULTI"], mset(keys, 1), ["DEL", *keys], ["EXEC"]]
+            one.send_bytes(b"".join(wire.encode(*command) for command in block))
 
-    with Sharded(1, 1) as cluster:
-        with connect(cluster.start(), 1) as one:
-            one.call("EVAL", FILL, 0)
-        cluster.admin("ADD", 1, "CONFIRM")
-        wait_until("the move of database 1", is_moving, TIMEOUT, 0.001)
-        yield cluster
+        for number in range(3):
+            send(number)
+        cluster.admin("MOVEDB", 1, 2)
+        for number in itertools.count(3):
+            send(number)
+            expect_equal([one.receive() for _ in range(4)][-1], ["OK", 8000], "the transaction")
+            if number % 5 == 0 and cluster.database_owner(1).id == 2:
+                break
+            expect(number < 300, "the copy does not catch up")
 
 
 def backup_while_moving(_):
@@ -191,7 +197,7 @@ def backup_while_moving(_):
             cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.node(1).data)
             restored.start().settle()
             with connect(restored, 1) as copy:
-                expect_reply(copy, "DBSIZE", 30000)
+                expect_reply(copy, "DBSIZE", 300)
 
 
 def one_group(_):
@@ -207,8 +213,17 @@ def one_group(_):
 
 def cancelled(_):
     """Databases stay in the directory after a cancel, until the next rebalance."""
-    with while_being_sharded() as cluster:
+
+    def is_moving():
+        return any(fields(move)["database"] == 15 for move in cluster.progress()["moves"])
+
+    with Sharded(1, 1) as cluster:
+        with connect(cluster.start(), 15) as last:
+            last.call("EVAL", FILL, 0)
+        cluster.admin("ADD", 1, "CONFIRM")
+        wait_until("the move of database 15", is_moving, TIMEOUT, 0.001)
         cluster.admin("CANCEL")
+        cluster.admin("MOVE", 0, SLOTS - 1, 1)
         cluster.settle()
         expect_equal(cluster.database_owner(15).id, 0, "the owner of database 15")
         with connect(cluster, 0) as zero, connect(cluster, 0) as watcher:
@@ -224,7 +239,7 @@ def cancelled(_):
 
 
 CHECKS = [url, scripts, large_values, flush_once, moving, like_unsharded, removal]
-CHECKS += [backup_while_moving, one_group, cancelled]
+CHECKS += [busy_writers, backup_while_moving, one_group, cancelled]
 
 
 def body(options: argparse.Namespace) -> None:
