@@ -37,6 +37,8 @@ final class CollectionCopy {
 
     deinit { removedNodes.add(tree.takeAll()) }
 
+    var byteCount: Int { tree.root.extent.bytes }
+
     var isSent: Bool { removals.isEmpty && insertions.isEmpty }
 
     /// Writes the key with its first element only, as in a snapshot. The others follow as edits.

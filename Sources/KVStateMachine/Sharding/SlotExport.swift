@@ -128,21 +128,31 @@ package final class SlotExport {
             }
             guard isLoaded else { return [] }
             defer { lease = nil }
-            // The elements of a collection that the scan finds have not been loaded yet.
-            let canEdit: Bool = edited != nil || !store.isTiered
-            if !isWithinKey {
-                store.databases.read(slots.database) {
-                    scan($0, store.sharding, byteCount, loadedCount)
-                }
-                if changed == nil { changes?.unsent = next }
-            }
-            if !longValues.isEmpty { writeLongValue(byteCount) }
-            if canEdit { writeEdits(byteCount * 7 / 8) }
+            fillOutput(from: store, byteCount, loadedCount)
         }
         let end: Int = min(output.bytes.count, sentBytes + byteCount)
         defer { sentBytes = end }
         passBytes += end - sentBytes
         return Array(output.bytes[sentBytes..<end])
+    }
+
+    /// Continues a key, or else adds further keys until the chunk is full.
+    private func fillOutput(from store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) {
+        // Of a collection that the scan finds and that exceeds a chunk, only the start has been loaded.
+        let editableBytes: Int = edited != nil || !store.isTiered ? .max : byteCount
+        var keysLeft: Int = isWithinKey ? 0 : keyCount
+        repeat {
+            if keysLeft > 0 {
+                let limit: Int = keysLeft
+                keysLeft -= store.databases.read(slots.database) {
+                    scan($0, store.sharding, byteCount, limit)
+                }
+                if changed == nil { changes?.unsent = next }
+            }
+            if !longValues.isEmpty { writeLongValue(byteCount) }
+            if let edited, edited.byteCount <= editableBytes { writeEdits(byteCount * 7 / 8) }
+        } while keysLeft > 0 && next != nil && !isWithinKey
+            && output.bytes.count < byteCount * 7 / 8
     }
 
     /// Reaches for the values of the next chunk during a probe.
@@ -157,7 +167,7 @@ package final class SlotExport {
             keyspace.shards.visit(location.slot, at: location.position) { entry in
                 guard sent.first?.digest != entry.stateDigest(KeyHash(entry.key)) else { return }
                 bytes += entry.contentBytes
-                if CollectionCopy.sends(entry) {
+                if CollectionCopy.sends(entry), entry.contentBytes > byteCount {
                     entry.elements.require(0..<1)
                 } else {
                     entry.requireAll()
@@ -180,10 +190,11 @@ package final class SlotExport {
         }
     }
 
+    /// - Returns: The number of locations that it has looked at.
     private func scan(
         _ keyspace: borrowing Keyspace, _ state: ShardState?, _ byteCount: Int, _ keyCount: Int
-    ) {
-        guard next != nil else { return }
+    ) -> Int {
+        guard next != nil else { return 0 }
         var count: Int = 0
         let isComplete: Bool = visitRest(of: keyspace.shards.slotIndex) { location in
             guard count < keyCount, output.bytes.count < byteCount * 7 / 8, !isWithinKey else {
@@ -194,9 +205,10 @@ package final class SlotExport {
             compare(location, in: keyspace, byteCount)
             return true
         }
-        guard isComplete else { return }
+        guard isComplete else { return count }
         guard !isWithinKey else {
-            return next = Location(slot: hashSlots.upperBound, position: .max)
+            next = Location(slot: hashSlots.upperBound, position: .max)
+            return count
         }
         while let gone = previous.popFirst() { remove(gone.location, gone.digest) }
         if isFinal {
@@ -208,6 +220,7 @@ package final class SlotExport {
         // The target then refuses a copy that has missed a change.
         if changes != nil { digest = keyspace.shards.digest }
         next = nil
+        return count
     }
 
     private func compare(_ location: Location, in keyspace: borrowing Keyspace, _ byteCount: Int) {

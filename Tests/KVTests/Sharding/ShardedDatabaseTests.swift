@@ -79,6 +79,21 @@ import Testing
         #expect(move.chunks.count == count + 1 && digest(target, 1) == before)
     }
 
+    @Test func `the edits of several large collections share a chunk`() throws {
+        let (source, target) = (try filledDirectory(), try GroupBench.dataGroup(1))
+        let elements = Array(repeating: String(repeating: "x", count: 500), count: 200)
+        for number in 0..<4 {
+            try source.run(command(1, "RPUSH list\(number) " + elements.joined(separator: " ")))
+        }
+        let move = try MoveBench(slots(1), from: source, to: target)
+        move.chunkBytes = 1 << 20
+        try move.finishPass()
+        for number in 0..<4 { try source.run(command(1, "RPUSH list\(number) new")) }
+        let (count, before) = (move.chunks.count, digest(source, 1))
+        try move.finish()
+        #expect(move.chunks.count == count + 1 && digest(target, 1) == before)
+    }
+
     @Test func `a flush ends the copy of a database`() throws {
         let source = try filledDirectory()
         let move = try MoveBench(slots(1), from: source, to: .dataGroup(1))
