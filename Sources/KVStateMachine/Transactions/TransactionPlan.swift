@@ -131,6 +131,11 @@ package struct TransactionPlan {
         }
     }
 
+    /// True if a batch is on its way to shipping a large value, which fewer of its requests may not need.
+    package var shouldBeDivided: Bool {
+        hints.isBatch && round?.number ?? 0 >= CallRound.batchLimit
+    }
+
     // MARK: Steps
 
     /// Makes the further steps those of the round that the home has asked for.

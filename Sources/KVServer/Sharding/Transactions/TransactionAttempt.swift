@@ -105,6 +105,7 @@ final class TransactionAttempt {
     private func begin(_ round: CallRound) {
         plan.begin(round)
         (previousID, id, prepared) = (id, id.next, [0])
+        guard !plan.shouldBeDivided else { return fail(0, .refused(KVError.shipsTooMuch.text)) }
         operation.onDisconnect = { [self] in abort() }
         prepare([Array(plan.parts.indices.dropFirst())], waits: false)
     }
