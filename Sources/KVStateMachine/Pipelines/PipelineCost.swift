@@ -37,11 +37,15 @@ package struct PipelineCost {
             return
         }
         guard var count = try? call.command.spec.action.check?(&rest).elementCount else { return }
+        let keys: [DatabaseKey] = CommandKeys(of: call).names
         if call.command.isScript {
-            microseconds += store.scripting.times.time(of: call)
+            // Only the group of its first key runs a script. The others would take it for a new and slow one.
+            if keys.first.flatMap({ store.slots?.serves($0.slot) }) != false {
+                microseconds += store.scripting.times.time(of: call)
+            }
             count = 1
         }
-        for key in CommandKeys(of: call).names {
+        for key in keys {
             replyBytes +=
                 key.isWhole
                 ? store.databases.read(key.database) { $0.shards.keyBytes }
