@@ -24,8 +24,8 @@ package struct ShardedBackup: Sendable {
     /// The checksum at the end of the file, which depends on all of it.
     package let checksum: UInt32
 
-    static let magic: [UInt8] = Array("KVShards".utf8)
-    static let version: UInt32 = 1
+    private static let magic: [UInt8] = ShardedBackupFrame.magic
+    private static let version: UInt32 = ShardedBackupFrame.version
     private static let headerBytes: Int = 12
     private static let rowBytes: Int = 52
 

@@ -716,7 +716,7 @@ paths:
     get:
       operationId: getBackup
       summary: Download a backup with every write that was acknowledged before the request.
-      description: A sharded cluster answers 400. Use `kvcli snapshot save` there.
+      description: In a sharded cluster it has all groups. A sharded standby answers 400.
       responses:
         "200":
           description: The backup, in chunks. It is complete only if the final chunk arrives.

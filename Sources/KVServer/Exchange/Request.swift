@@ -180,6 +180,8 @@ enum AdminRequest {
     case clockStatus, correctClock
     indirect case region(RegionRequest)
     case readSnapshot(LogIndex, offset: Int, count: Int)
+    /// A part of a ``BackupDownload``.
+    case readBackup(offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])
     case setConfig([ConfigChange])
     case operations(OperatorRequest)

@@ -17,8 +17,6 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import urllib.error
-import urllib.request
 from pathlib import Path
 
 import _harness  # noqa: F401
@@ -117,12 +115,6 @@ def refusals(node):
     except wire.ReplyError as error:
         reply = str(error)
     expect("kvcli snapshot save" in str(reply), f"KV.SNAPSHOT READ answered {reply}")
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    try:
-        body = opener.open(f"http://127.0.0.1:{node.http_port}/v1/snapshot", timeout=30).read()
-    except urllib.error.HTTPError as error:
-        body = error.read()
-    expect(b"kvcli snapshot save" in body, f"/v1/snapshot answered {body[:100]}")
     with node.connect(30) as connection:
         connection.call("KV.GROUP", "SELECT", 0)
         index = connection.call("KV.SNAPSHOT", "SAVE")

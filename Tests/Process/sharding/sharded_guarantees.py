@@ -5,17 +5,19 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 55
 # settings = ["io-threads", "cold"]
 
 import argparse
 import hashlib
+import http.client
 import json
+from contextlib import closing
 
 import _harness  # noqa: F401
 import redis
 import wire
-from cluster import expect, wait_until
+from cluster import Member, expect, wait_until
 from script import run
 from sharded import (
     TIMEOUT,
@@ -28,6 +30,7 @@ from sharded import (
     pipeline,
     run_checks,
     select_checks,
+    with_http,
 )
 
 DATABASES = (0, 1)
@@ -202,6 +205,31 @@ def saves(cluster: Sharded) -> None:
             expect_equal(len(folders), replicas, f"the snapshots of {command}")
 
 
+def download(member: Member) -> bytes:
+    with closing(http.client.HTTPConnection(member.host, member.http_port, TIMEOUT)) as connection:
+        connection.request("GET", "/v1/snapshot")
+        response = connection.getresponse()
+        body = response.read()
+    expect(response.status == 200, f"/v1/snapshot answered {response.status}: {body[:200]!r}")
+    return body
+
+
+def http_backup(cluster: Sharded) -> None:
+    """GET /v1/snapshot returns a backup of all groups, from which a cluster can be restored."""
+    keys, value = spread(cluster, "b"), bytes(range(256)) * 1500
+    with cluster.proxy() as proxy:
+        pipeline(proxy, [["FLUSHALL"], *(["SET", key, value] for key in keys)])
+        pipeline(proxy, [["SELECT", 1], ["SET", "b", 1]])
+    file = cluster.members[0].folder / "http.kvd"
+    file.write_bytes(download(cluster.members[-1]))
+    wait_until("moves continue", lambda: not cluster.progress()["paused"], TIMEOUT, interval=0.5)
+    with Sharded(size=1) as restored:
+        cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.members[0].data)
+        with restored.start().proxy() as proxy:
+            expect_reply(proxy, ["MGET", *keys], [value] * len(keys))
+            expect_equal(pipeline(proxy, [["SELECT", 1], ["GET", "b"]])[1], b"1", "database 1")
+
+
 def sentinel(cluster: Sharded) -> None:
     """A Sentinel client finds a master and replicas that serve all keys."""
     keys = spread(cluster, "n")
@@ -273,6 +301,7 @@ CHECKS = [
     dropped_index,
     denials,
     saves,
+    http_backup,
     sentinel,
     checks,
     voters,
@@ -282,7 +311,7 @@ CHECKS = [
 
 def body(arguments: argparse.Namespace) -> None:
     with Sharded(size=4, replace_after="5s") as cluster:
-        run_checks(select_checks(CHECKS, arguments.names), cluster.start())
+        run_checks(select_checks(CHECKS, arguments.names), with_http(cluster).start())
 
 
 if __name__ == "__main__":

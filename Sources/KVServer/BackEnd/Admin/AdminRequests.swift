@@ -89,6 +89,9 @@ final class AdminRequests {
                 guard let bytes else { return ticket.refuse(ErrorText.noSnapshot) }
                 ticket.answer(byteCount: bytes.count + 16) { $0.bulk(bytes, to: &$1) }
             }
+        case .readBackup(let offset, let count):
+            guard let groups = member.groups else { return ticket.refuse(ErrorText.noSnapshot) }
+            BackupDownload.read(count, at: offset, from: groups, ticket)
         case .getConfig(let patterns):
             guard patterns.contains(where: { $0.starts(with: "script".utf8) }) else {
                 return showConfig(patterns, ticket)

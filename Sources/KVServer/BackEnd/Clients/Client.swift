@@ -17,6 +17,7 @@ final class Client {
     var chain: RequestChain = RequestChain()
     /// The latest request that the ``SessionGate`` has held.
     var sessionCheck: (reply: UInt32, state: SessionCheck)?
+    var backupDownload: BackupDownload?
     /// The bytes of lent values that the front end has not returned.
     var lentBytes = 0
     private(set) var deferred = DeferredRequests()

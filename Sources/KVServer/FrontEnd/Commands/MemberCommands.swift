@@ -105,6 +105,9 @@ enum MemberCommands {
         guard 1...Int64(limit) ~= count else {
             return connection.refuse(ErrorText.snapshotPartLength(count, limit: limit))
         }
+        if let router = connection.router, router.selectedGroup == nil {
+            return connection.ask(.readBackup(offset: Int(offset), count: Int(count)))
+        }
         return connection.ask(
             .readSnapshot(LogIndex(index), offset: Int(offset), count: Int(count)))
     }

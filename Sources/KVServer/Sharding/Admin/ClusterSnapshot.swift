@@ -4,7 +4,7 @@ internal import KVShipping
 internal import KVStateMachine
 internal import Raft
 
-/// Takes the snapshots of all groups at one point in time for an RDB download, and reads them from their nodes.
+/// Takes the snapshots of all groups at one point in time for a download, and reads them from their nodes.
 ///
 /// It keeps moves paused for as long as it exists, because the replicas keep such snapshots only during a pause.
 final class ClusterSnapshot {

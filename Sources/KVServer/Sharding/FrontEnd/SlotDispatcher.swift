@@ -163,9 +163,11 @@ struct RoutedCommand {
                         + " on this connection; use kvcli export, or the proxy port of a primary")
             }
             return nil
-        // The directory's snapshot alone must not pass for a backup.
+        // The directory's snapshot alone must not pass for a backup. The HTTP API reads one of all groups.
         case .snapshot where router.selectedGroup == nil && arguments.count > 1:
-            return reject(ErrorText.snapshotOfOneGroup)
+            let isHTTP: Bool = connection.login.endsWithPassword
+            return isHTTP && arguments.matches(1, "READ") && table.supportsDatabases
+                && !table.isStandby ? nil : reject(ErrorText.snapshotOfOneGroup)
         case .sync, .snapshot, .scrub, .clock, .hash, .age, .moveLeader:
             guard let group = router.selectedGroup, group != .directory, !isQueuing else {
                 return nil
