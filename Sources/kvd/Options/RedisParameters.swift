@@ -26,8 +26,7 @@ enum RedisParameters {
         try require(
             settings["port"], in: ["\(clientPort)"], "use client-address to change the port")
 
-        try require(
-            settings["databases"], in: ["16", "1"], "kvd has 16 databases, or 1 if it is sharded")
+        try require(settings["databases"], in: ["16", "1"], "kvd has 16 databases")
         if let setting = settings["cluster-enabled"], try setting.truth(),
             settings["groups"] == nil, settings["join"] == nil
         {

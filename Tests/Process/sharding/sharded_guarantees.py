@@ -290,6 +290,16 @@ def without_directory(_: Sharded) -> None:
         expect(b"kvd_keyspace_incomplete:1" in proxy.call("INFO"), "INFO claims to be complete")
 
 
+def confirmation(_: Sharded) -> None:
+    """The warning before a cluster is sharded lists what stops working, and nothing that works."""
+    with Sharded(size=1, groups=1) as cluster:
+        text = cluster.start().kvcli("group", "add", code=1)
+    for lost in ("declared keys", "SORT patterns", "4 MiB", "SCAN"):
+        expect(lost in text, f"the warning lacks {lost}: {text}")
+    for kept in ("SELECT", "SENTINEL", "SAVE", "SYNC", "HTTP"):
+        expect(kept not in text, f"the warning names {kept}: {text}")
+
+
 CHECKS = [
     flushes,
     sessions,
@@ -306,6 +316,7 @@ CHECKS = [
     checks,
     voters,
     without_directory,
+    confirmation,
 ]
 
 

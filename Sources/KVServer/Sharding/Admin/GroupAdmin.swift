@@ -275,25 +275,26 @@ final class GroupAdmin {
     }
 
     private var confirmation: String {
-        let limits: String =
-            hasDatabases
-            ? " in database 0, scripts that list keys or declare none, and SCAN inside MULTI;"
-                + " scripts that use several databases;"
-                + " MOVE, SWAPDB and COPY of more than 4 MiB between groups;"
-                + " changes of functions and indexes in a MULTI with keys;"
-                + " SENTINEL without --sentinel-address;"
-            : " access to keys from scripts that declare none;"
-                + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
-                + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
-                + " SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
+        var losses: [String] = [
+            "in Redis Cluster mode, commands, transactions and scripts with keys in different slots",
+            "in database 0, scripts that use keys outside the slots of their declared keys, or list, count or flush all keys",
+            "in database 0, SORT patterns without the hash tag of the sorted key",
+            "scripts that use another database than their own",
+            "commands that copy more than 4 MiB between groups, such as RENAME of a large key",
+            "searches inside MULTI and scripts, and SCAN of database 0 inside MULTI",
+            "transactions that use keys and change functions or indexes",
+        ]
+        if !member.view.supports(StoreFeature.shardedDatabases.version) {
+            losses.append(
+                "until all members are upgraded, also databases 1 to 15, Sentinel clients, SYNC and backups over HTTP"
+            )
+        }
         let memory: String =
             member.node.inspect { $0.keyspace.contains { $0.database != 0 } }
             ? " Each of the databases 1 to 15 takes twice its memory while it moves." : ""
         return "CONFIRM sharding cannot be undone, and closes all client connections once."
-            + " Clients then have to use Redis Cluster mode, or the proxy port.\(memory)"
-            + " These stop working: in Redis Cluster mode, commands, transactions and scripts"
-            + " with keys in different slots (they work on the proxy port, in kvcli and in KVClient);"
-            + "\(limits) searches inside MULTI and scripts; backups over HTTP."
+            + " Clients then have to use the proxy port, Sentinel or Redis Cluster mode.\(memory)"
+            + " These stop working: \(losses.joined(separator: "; "))."
             + " Repeat the command with CONFIRM to proceed"
     }
 
