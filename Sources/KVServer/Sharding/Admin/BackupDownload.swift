@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+internal import RESP
 internal import Raft
 
 /// Owns one client's download of a backup of all groups. The client reads the file from its start, one part at a time.
