@@ -4,6 +4,9 @@
 Each case runs on the leader of three members while another client writes through a follower; that
 client's longest wait is checked. Then ZUNIONSTORE replaces a large sorted set again and again:
 memory stays level, a snapshot is written meanwhile, and a restart needs no more memory.
+
+In a sharded cluster, everything runs in database 1. The cases also run in database 0, where one
+that would ship too much between groups must be refused without a change.
 """
 
 # [test]
@@ -13,10 +16,8 @@ memory stays level, a snapshot is written meanwhile, and a restart needs no more
 # seconds = 45
 # timed = true
 # settings = ["io-threads", "sharded"]
-# expected_failure.reason = "A command on large values in several groups gets TOOLARGE"
-# expected_failure.output = "bit operation: the reply is .*TOOLARGE"
-# expected_failure.setting = "sharded"
 
+import itertools
 import re
 import time
 from pathlib import Path
@@ -25,10 +26,14 @@ import _harness  # noqa: F401
 import wire
 from cluster import expect, wait_until
 from ping_watcher import Watcher
-from proxied import any_cluster
+from proxied import IS_SHARDED, any_cluster, raft_values
 from script import run, say
 
 BATCH = 1000
+#: The database whose keys are all in one group.
+WHOLE = 1 if IS_SHARDED else 0
+#: The most bytes of values that a command ships between groups.
+SHIPPED_BYTES = 4 << 20
 
 
 def send_all(connection, commands):
@@ -98,6 +103,14 @@ CASES = [
 ]
 
 
+def expect_refused(connection, reply, length):
+    """The reply and the keys after a bit operation whose source cannot be shipped."""
+    text = f"TOOLARGE a command across groups may copy at most {SHIPPED_BYTES} bytes"
+    expect(str(reply).startswith(text), f"bit operation: the reply is {reply!r}, not '{text}'")
+    found = connection.call("EXISTS", "target"), connection.call("STRLEN", "big")
+    expect(found == (0, length), f"a refused bit operation has changed its keys: {found}")
+
+
 def check_waits(options):
     late = []
     with any_cluster() as cluster:
@@ -105,7 +118,8 @@ def check_waits(options):
         leader = cluster.leader()
         writer = Watcher(cluster.followers()[0], "INCR", "bystander", pause=0.005)
         with leader.connect(timeout=120) as connection:
-            for case in CASES:
+            for database, case in itertools.product(sorted({0, WHOLE}), CASES):
+                connection.call("SELECT", database)
                 connection.call("FLUSHALL")
                 command, expected = case(connection, options.scale)
                 request = wire.encode(*command)
@@ -116,7 +130,12 @@ def check_waits(options):
                 reply = connection.receive()
                 taken, waited = time.monotonic() - start, writer.longest()
                 name = case.__name__.replace("_", " ")
-                expect(reply == expected, f"{name}: the reply is {reply!r}, not {expected!r}")
+                if IS_SHARDED:
+                    name += f" in database {database}"
+                if database != WHOLE and case is bit_operation and expected > SHIPPED_BYTES:
+                    expect_refused(connection, reply, expected)
+                else:
+                    expect(reply == expected, f"{name}: the reply is {reply!r}, not {expected!r}")
                 say(f"{name}: {taken * 1000:.0f} ms; another client waited {waited * 1000:.0f} ms")
                 if waited > options.longest_wait:
                     late.append(name)
@@ -137,6 +156,9 @@ def check_memory(options):
         count, padding = 100_000 // options.scale, "x" * (100 * options.scale)
         store = wire.encode("ZUNIONSTORE", "target", 1, "source")
         with member.connect(timeout=300) as connection, member.connect(timeout=300) as operator:
+            connection.call("SELECT", WHOLE)
+            if IS_SHARDED:
+                operator.call("KV.GROUP", "SELECT", cluster.database_owner(WHOLE).id)
             send_all(connection, (["ZADD", "source", n, f"{n}{padding}"] for n in range(count)))
             for _ in range(2):
                 connection.send_bytes(store)
@@ -147,7 +169,7 @@ def check_memory(options):
                     operator.send("KV.SNAPSHOT")
                 connection.send_bytes(store)
                 expect(connection.receive() == count, "ZUNIONSTORE gave another count")
-            snapshot_index = int(member.info(timeout=30)["raft_snapshot_index"])
+            snapshot_index = max(raft_values(member, "snapshot_index"))
             expect(snapshot_index > 0, "no snapshot was written during the loop")
             for _ in range(options.calls):
                 connection.send_bytes(store)
@@ -164,6 +186,7 @@ def check_memory(options):
 def is_replayed(member):
     try:
         with member.connect() as connection:
+            connection.call("SELECT", WHOLE)
             return connection.call("EXISTS", "target") == 1
     except (wire.Disconnected, wire.ReplyError):
         return False

@@ -14,9 +14,6 @@ longest of these is looked at. No command may cost the leader its office, and al
 # timed = true
 # settings = ["io-threads", "sharded"]
 # arguments.nightly = "--rounds 3 --keys 1000000"
-# expected_failure.reason = "A command with very many keys in several groups gets TOOLARGE"
-# expected_failure.output = "DEL of .* keys: .*TOOLARGE"
-# expected_failure.setting = "sharded"
 
 import statistics
 import time
