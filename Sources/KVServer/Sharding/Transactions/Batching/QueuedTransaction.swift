@@ -48,8 +48,9 @@ final class QueuedTransaction {
         completion: @escaping (TransactionCoordinator.Result) -> Void
     ) {
         request = operation.requests[0]
+        // A long request fits into no batch, and listing its keys would hold up the other clients.
         guard let table = operation.table, table.supportsDatabases, request.isWrite,
-            command.id.kind != .read,
+            command.id.kind != .read, !request.isLong,
             operation.router.tracking == nil
         else { return nil }
         let used: CommandKeys = CommandKeys(of: command)
