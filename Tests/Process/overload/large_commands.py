@@ -4,6 +4,9 @@
 Two million keys, a little load on every member. Then, several times over, a DEL of a million keys, an MSET and an
 MGET of half a million and a FLUSHALL go to the leader, while another client sends it one PING after the other: the
 longest of these is looked at. No command may cost the leader its office, and all members end up equal.
+
+A sharded cluster is checked in database 1 and in database 0. There, the front end divides a command among the
+groups without a pause, so a PING may also wait for that.
 """
 
 # [test]
@@ -21,12 +24,14 @@ import time
 import _harness  # noqa: F401
 import wire
 from cluster import expect
-from proxied import any_cluster
+from proxied import IS_SHARDED, any_cluster
 from script import run, say, spread
 from ping_watcher import Watcher
 
 # Of the longest PING in each round, the median.
 LONGEST_PING = 0.05
+# The seconds per key for dividing a command among groups.
+DIVIDING = 1.5e-6
 PAIRS_PER_MSET = 1000
 
 
@@ -44,7 +49,7 @@ def pairs(numbers, value):
     return [word for number in numbers for word in (f"key:{number}", f"{value}:{number}")]
 
 
-def body(options):
+def check(options, database):
     everything, many, some = options.keys, options.keys // 2, options.keys // 4
     filling = [
         wire.encode("MSET", *pairs(range(start, start + PAIRS_PER_MSET), "first"))
@@ -67,6 +72,7 @@ def body(options):
         pings = {name: [] for name, *_ in steps}
         times = {name: [] for name, *_ in steps}
         with wire.Wire(leader.client_port, timeout=60) as connection:
+            connection.call("SELECT", database)
             for _ in range(options.rounds):
                 fill(connection, filling)
                 for name, count, request, expected in steps:
@@ -86,11 +92,18 @@ def body(options):
         now = cluster.leader().info()["raft_term"]
         expect(now == term, f"the term went from {term} to {now}")
         cluster.wait_equal()
-        for name, longest in pings.items():
-            median = statistics.median(longest)
+        for name, count, *_ in steps:
+            median = statistics.median(pings[name])
+            is_divided = IS_SHARDED and database == 0 and name != "FLUSHALL"
+            limit = LONGEST_PING + (count * DIVIDING if is_divided else 0)
             expect(
-                median <= LONGEST_PING,
-                f"a PING beside {name} took {median * 1000:.0f} ms, not {LONGEST_PING * 1000:.0f}")
+                median <= limit,
+                f"a PING beside {name} took {median * 1000:.0f} ms, not {limit * 1000:.0f}")
+
+
+def body(options):
+    for database in (1, 0) if IS_SHARDED else (0,):
+        check(options, database)
 
 
 def options(parser):
