@@ -5,8 +5,7 @@ Two million keys, a little load on every member. Then, several times over, a DEL
 MGET of half a million and a FLUSHALL go to the leader, while another client sends it one PING after the other: the
 longest of these is looked at. No command may cost the leader its office, and all members end up equal.
 
-A sharded cluster is checked in database 1 and in database 0. There, the front end divides a command among the
-groups without a pause, so a PING may also wait for that.
+A sharded cluster is checked in database 1 and in database 0.
 """
 
 # [test]
@@ -17,6 +16,9 @@ groups without a pause, so a PING may also wait for that.
 # timed = true
 # settings = ["io-threads", "sharded"]
 # arguments.nightly = "--rounds 3 --keys 1000000"
+# expected_failure.reason = "The front end divides a command among groups in one step, and other clients wait"
+# expected_failure.output = "in sharded database 0, a PING beside (DEL|MSET|MGET)"
+# expected_failure.setting = "sharded"
 
 import statistics
 import time
@@ -30,8 +32,6 @@ from ping_watcher import Watcher
 
 # Of the longest PING in each round, the median.
 LONGEST_PING = 0.05
-# The seconds per key for dividing a command among groups.
-DIVIDING = 1.5e-6
 PAIRS_PER_MSET = 1000
 
 
@@ -92,13 +92,12 @@ def check(options, database):
         now = cluster.leader().info()["raft_term"]
         expect(now == term, f"the term went from {term} to {now}")
         cluster.wait_equal()
-        for name, count, *_ in steps:
-            median = statistics.median(pings[name])
-            is_divided = IS_SHARDED and database == 0 and name != "FLUSHALL"
-            limit = LONGEST_PING + (count * DIVIDING if is_divided else 0)
+        place = f"in sharded database {database}, " if IS_SHARDED else ""
+        for name, longest in pings.items():
+            median = statistics.median(longest)
             expect(
-                median <= limit,
-                f"a PING beside {name} took {median * 1000:.0f} ms, not {limit * 1000:.0f}")
+                median <= LONGEST_PING,
+                f"{place}a PING beside {name} took {median * 1000:.0f} ms, not {LONGEST_PING * 1000:.0f}")
 
 
 def body(options):
