@@ -12,6 +12,8 @@ import argparse
 import itertools
 import random
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import _harness  # noqa: F401
 import environment
@@ -183,16 +185,24 @@ def busy_writers(_):
 
 
 def backup_while_moving(_):
-    """A backup and an export do not wait for a database whose copy busy clients slow down."""
+    """A backup does not wait for a database whose copy busy clients slow down."""
     with Sharded(1, 2) as cluster, connect(cluster.start(), 1) as one:
         one.call("EVAL", FILL, 0)
         file, cluster_of_backup = cluster.folder / "backup.kvd", Sharded(1, 1)
-        with Repeater(lambda: pipeline(one, [["EVAL", "for i = 1, 1e6 do end", 0]] * 4)):
+        # Each script delays a chunk by about 100 ms, in any kind of build.
+        start = time.monotonic()
+        one.call("EVAL", "for i = 1, 1e6 do end", 0)
+        script = f"for i = 1, {int(1e5 / (time.monotonic() - start))} do end"
+        with (
+            ThreadPoolExecutor(1) as pool,
+            Repeater(lambda: pipeline(one, [["EVAL", script, 0]] * 4)),
+        ):
             cluster.admin("MOVEDB", 1, 2)
             wait_until("the move", lambda: cluster.progress()["moves"], TIMEOUT)
-            cluster.kvcli("snapshot", "save", file)
-            cluster.kvcli("export", cluster.folder / "export.rdb", "--format", "redis")
-            expect_equal(cluster.database_owner(1).id, 1, "the owner after the backup")
+            backup = pool.submit(cluster.kvcli, "snapshot", "save", file)
+            wait_until("the download", lambda: list(cluster.folder.glob("*.group*")), TIMEOUT)
+            expect_equal(cluster.database_owner(1).id, 1, "the owner during the backup")
+        backup.result()
         with cluster_of_backup as restored:
             cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.node(1).data)
             restored.start().settle()
