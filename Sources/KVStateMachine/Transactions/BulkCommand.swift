@@ -5,7 +5,7 @@ import SwiftRaftSlots
 
 /// Divides a command or `MULTI` block with too many keys to lock one by one, if it treats each key by itself.
 ///
-/// Its transaction locks all that its groups have of database 0. Dividing allocates nothing for a key.
+/// Its transaction locks all that its groups have of database 0. Dividing runs in slices, and allocates nothing for a key.
 package struct BulkCommand {
     struct Part {
         let group: GroupNumber
@@ -13,32 +13,58 @@ package struct BulkCommand {
         var pieces: [KVCommand] = []
     }
 
+    /// What has been divided of one command.
+    private struct Progress {
+        var position: Int = 0
+        var pieces: [UInt16] = []
+        var writers: [ByteWriter] = []
+        var order: [UInt16] = []
+    }
+
     private(set) var parts: [Part] = []
     private(set) var items: [ReplyLayout.Item] = []
     private(set) var watches: [(part: Int, condition: KeyCondition)] = []
-    private let owners: SlotOwners
+    package private(set) var isComplete: Bool = false
+    let owners: SlotOwners
+    private let command: KVCommand
     /// The index of each slot's part; the maximum until the slot is first used.
     private var partOfSlot: [UInt16]
+    private var conditions: [KeyCondition] = []
+    /// The start of the first item of a `MULTI` block that is not yet divided.
+    private var itemPosition: Int = 0
+    private var progress: Progress = Progress()
 
     /// - Returns: nil for any other command.
-    init?(_ command: KVCommand, _ owners: SlotOwners) {
+    package init?(_ command: KVCommand, _ owners: SlotOwners) {
         guard command.withCall(at: 0, { Self.isBulk($0) }) else { return nil }
-        (self.owners, partOfSlot) = (owners, Array(repeating: .max, count: KeySlot.count))
-        var conditions: [KeyCondition] = []
-        command.withCall(at: 0) { call in
-            Self.visitItems(of: call) { item in
-                switch item {
-                case .command(let item): add(item)
-                case .watched(let key, _, let revision):
-                    conditions.append(
-                        KeyCondition(
-                            key: DatabaseKey(key.bytes.bytes, in: 0), test: .revision(revision)))
-                }
-            }
+        (self.command, self.owners) = (command, owners)
+        partOfSlot = Array(repeating: .max, count: KeySlot.count)
+    }
+
+    /// Divides about `keyCount` more keys. Long keys and values count several times.
+    package mutating func advance(keyCount: Int) {
+        guard !isComplete else { return }
+        let whole: KVCommand = command
+        var budget: Int = keyCount
+        let isDivided: Bool = whole.withCall(at: 0) { call in
+            call.command.kind == .transaction
+                ? addItems(of: call, budget: &budget) : add(call, budget: &budget)
         }
-        watches = conditions.map { condition in
-            (condition.key.name.withView { part(of: $0) }, condition)
+        guard isDivided else { return }
+        for condition in exchange(&conditions, with: []) {
+            let index: Int = condition.key.name.withView { part(of: $0) }
+            watches.append((index, condition))
         }
+        isComplete = true
+    }
+
+    /// True for a command such as `DEL` with more keys than a transaction locks one by one. It reads only that many.
+    /// - Parameter arguments: In their log format.
+    package static func hasTooManyKeys(_ id: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool
+    {
+        let call: CommandCall = CommandCall(id, unsafe ByteView(arguments), now: 0)
+        return id.spec.keys.areIndependent
+            && call.has(TransactionLimits.keyCount * id.spec.keys.step + 1)
     }
 
     /// The slots of such a command, each once and that of its first key first; nil for any other command.
@@ -48,7 +74,7 @@ package struct BulkCommand {
             var (slots, isSeen): ([UInt16], [Bool]) = (
                 [], Array(repeating: false, count: KeySlot.count)
             )
-            visitKeys(of: call) { key, _ in
+            visitKeys(of: call) { key in
                 let slot: UInt16 = key.slot
                 if !exchange(&isSeen[Int(slot)], with: true) { slots.append(slot) }
             }
@@ -69,7 +95,7 @@ package struct BulkCommand {
                 guard item.command.database == 0, !item.isEmpty,
                     item.command.isOfOneKey || item.command.spec.keys.areIndependent
                 else { return isDivisible = false }
-                visitKeys(of: item) { key, _ in
+                visitKeys(of: item) { key in
                     (count, bytes) = (count + 1, bytes + key.count)
                     if key.count > KVStore.maximumKeyBytes { isDivisible = false }
                 }
@@ -85,19 +111,21 @@ package struct BulkCommand {
         while !rest.isEmpty { body(rest.item()) }
     }
 
-    /// Calls `body` with each key, and with the encoded arguments that belong to it.
-    @inline(__always)
-    private static func visitKeys(of call: CommandCall, _ body: (ByteView, ByteView) -> Void) {
+    private static func visitKeys(of call: CommandCall, _ body: (ByteView) -> Void) {
         var rest: CommandCall = call
-        guard call.command.spec.keys.areIndependent else {
-            return body(rest.next(), call.arguments)
+        while !rest.isEmpty { body(nextKey(of: &rest)) }
+    }
+
+    /// Reads a key, and the arguments that belong to it.
+    @inline(__always)
+    private static func nextKey(of rest: inout CommandCall) -> ByteView {
+        let key: ByteView = rest.next()
+        if !rest.command.spec.keys.areIndependent {
+            rest.position = rest.arguments.count
+        } else if rest.command.spec.keys.step == 2 {
+            _ = rest.next()
         }
-        let hasValues: Bool = call.command.spec.keys.step == 2
-        while !rest.isEmpty {
-            let (start, key): (Int, ByteView) = (rest.position, rest.next())
-            if hasValues { _ = rest.next() }
-            body(key, call.arguments[start..<rest.position])
-        }
+        return key
     }
 
     private mutating func part(of key: ByteView) -> Int {
@@ -113,23 +141,48 @@ package struct BulkCommand {
         return Int(partOfSlot[slot])
     }
 
-    private mutating func add(_ call: CommandCall) {
-        var (pieces, writers, order): ([UInt16], [ByteWriter], [UInt16]) = ([], [], [])
-        let listsValues: Bool = call.command.name == "mget"
-        Self.visitKeys(of: call) { key, arguments in
-            let part: UInt16 = UInt16(part(of: key))
-            let piece: Int = pieces.firstIndex(of: part) ?? pieces.count
-            if piece == pieces.count {
-                pieces.append(part)
-                writers.append(ByteWriter())
-                writers[piece].write(call.command.logged)
+    /// - Returns: False if the budget has ended first.
+    private mutating func addItems(of block: CommandCall, budget: inout Int) -> Bool {
+        var rest: CommandCall = block
+        rest.position = itemPosition
+        while !rest.isEmpty {
+            switch rest.item() {
+            case .command(let item): guard add(item, budget: &budget) else { return false }
+            case .watched(let key, _, let revision):
+                conditions.append(
+                    KeyCondition(
+                        key: DatabaseKey(key.bytes.bytes, in: 0), test: .revision(revision)))
             }
-            unsafe writers[piece].write(raw: arguments.buffer)
-            if listsValues { order.append(UInt16(piece)) }
+            itemPosition = rest.position
         }
-        for (part, writer) in zip(pieces, writers) {
-            parts[Int(part)].pieces.append(KVCommand(checked: ByteReader(writer.bytes)))
+        return true
+    }
+
+    /// - Returns: False if the budget has ended first.
+    private mutating func add(_ call: CommandCall, budget: inout Int) -> Bool {
+        var rest: CommandCall = call
+        rest.position = progress.position
+        let listsValues: Bool = call.command.name == "mget"
+        while !rest.isEmpty {
+            guard budget > 0 else { return false }
+            let index: UInt16 = UInt16(part(of: Self.nextKey(of: &rest)))
+            let piece: Int = progress.pieces.firstIndex(of: index) ?? progress.pieces.count
+            if piece == progress.pieces.count {
+                progress.pieces.append(index)
+                progress.writers.append(ByteWriter())
+                progress.writers[piece].write(call.command.logged)
+            }
+            let arguments: ByteView = call.arguments[progress.position..<rest.position]
+            unsafe progress.writers[piece].write(raw: arguments.buffer)
+            if listsValues { progress.order.append(UInt16(piece)) }
+            budget -= 1 + arguments.count / 64
+            progress.position = rest.position
         }
-        items.append(ReplyLayout.Item(pieces: pieces, order: order))
+        let done: Progress = exchange(&progress, with: Progress())
+        for (index, writer) in zip(done.pieces, done.writers) {
+            parts[Int(index)].pieces.append(KVCommand(checked: ByteReader(writer.bytes)))
+        }
+        items.append(ReplyLayout.Item(pieces: done.pieces, order: done.order))
+        return true
     }
 }

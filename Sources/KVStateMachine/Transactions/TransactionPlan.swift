@@ -24,6 +24,8 @@ package struct TransactionPlan {
         package var isRecorded: Bool = false
         /// True if the front end has made the `MULTI` block of separate requests.
         package var isBatch: Bool = false
+        /// The command, as far as it is divided. It counts only for the same owners of the slots.
+        package var bulk: BulkCommand?
 
         package init() {}
     }
@@ -63,7 +65,9 @@ package struct TransactionPlan {
 
     package init(_ command: KVCommand, _ map: SlotOwners, _ hints: Hints = Hints()) throws(KVError)
     {
-        if hints.hasRemoteCalls, let bulk = BulkCommand(command, map) {
+        let divided: BulkCommand? = hints.bulk?.owners == map ? hints.bulk : nil
+        if hints.hasRemoteCalls, var bulk = divided ?? BulkCommand(command, map) {
+            bulk.advance(keyCount: .max)
             (self.command, self.hints, hasScripts) = (command, hints, false)
             layout = ReplyLayout(isBlock: command.isTransaction, items: bulk.items)
             try add(bulk, by: map)
@@ -195,7 +199,7 @@ package struct TransactionPlan {
     private var isSingleCommand: Bool { !hasScripts && !command.isTransaction }
 
     private var needsAllValues: Bool {
-        isSingleCommand && !StandIn.suffices(for: command)
+        isSingleCommand && !shipped.isEmpty && !StandIn.suffices(for: command)
             || round?.number ?? 0 >= 2 * CallRound.limit
     }
 

@@ -185,6 +185,31 @@ private final class Twins {
         twins.bench.check()
     }
 
+    @Test(.slow, arguments: [false, true])
+    func `a command with very many keys is divided alike in slices and at once`(isBlock: Bool)
+        throws
+    {
+        let keys: String = (0..<70_000).map { "k\($0)" }.joined(separator: " ")
+        let command: KVCommand =
+            try isBlock
+            ? .multi("INCR a", "MGET " + keys, "MSET b 1 c 2", watching: [("d", 0)])
+            : .line("DEL " + keys)
+        var whole = try #require(BulkCommand(command, try TransactionBench().owners))
+        var (sliced, slices) = (whole, 0)
+        whole.advance(keyCount: .max)
+        while !sliced.isComplete {
+            sliced.advance(keyCount: 1000)
+            slices += 1
+        }
+        #expect(slices >= 70 && whole.parts.count > 1)
+        #expect(
+            sliced.parts.map { $0.pieces.map(\.arguments) }
+                == whole.parts.map { $0.pieces.map(\.arguments) })
+        #expect(sliced.items.map(\.pieces) == whole.items.map(\.pieces))
+        #expect(sliced.items.map(\.order) == whole.items.map(\.order))
+        #expect(sliced.watches.map(\.part) == whole.watches.map(\.part))
+    }
+
     @Test(.slow) func `a script can add more to an empty list than could be shipped`() throws {
         let twins = try Twins()
         try twins.run(

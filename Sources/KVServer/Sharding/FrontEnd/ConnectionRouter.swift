@@ -128,7 +128,7 @@ final class ConnectionRouter {
             reply: request.reply, version: request.version, body: request.body, details: details,
             bytes: bytes, target: next.target, isForwarded: next.isForwarded)
         next = (.directory, false)
-        if case .keys = routed.target { routed.findSlots() }
+        if case .keys = routed.target { routed.findSlots(in: connection.context.view.routing) }
         if routed.isLong { longReplies.latest = routed.reply }
         if backlog.isEmpty, operation == nil, mayFollowThoseInFlight(routed),
             placer.isPlaceable(routed)

@@ -82,7 +82,13 @@ final class RoutedRequest {
     }
 
     /// Without slots, a request becomes an operation, which locks all groups or reports why it is refused.
-    func findSlots() {
+    func findSlots(in table: RoutingTable?) {
+        if isLong, let table, table.supportsDatabases, table.map.groups.count > 1 {
+            // The operation finds the slots of so many keys in slices.
+            var isBulk: Bool = false
+            unsafe withCall { isBulk = unsafe BulkCommand.hasTooManyKeys($0, $1) }
+            if isBulk { return }
+        }
         if bytes.count > BulkCommand.minimumBytes, let all = command.flatMap(BulkCommand.slots) {
             return slots = all
         }

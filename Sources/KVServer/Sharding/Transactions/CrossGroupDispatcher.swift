@@ -16,6 +16,14 @@ enum CrossGroupDispatcher {
         if case .other(.revisions(_, let keys, _)) = request.details {
             return watch(keys, operation)
         }
+        // Reading it has already held up the other clients in this iteration.
+        if request.isLong, request.slots.isEmpty {
+            return operation.pause { coordinate(request, in: operation) }
+        }
+        coordinate(request, in: operation)
+    }
+
+    private static func coordinate(_ request: RoutedRequest, in operation: GroupOperation) {
         guard let command = request.command else {
             return operation.end(with: [.output(.error(.tooLarge(limit: KVStore.maximumKeyBytes)))])
         }

@@ -32,6 +32,7 @@ final class TransactionCoordinator {
 
     /// After so many conflicts, a read takes locks.
     static var optimisticReads: Int { 2 }
+    private static var keysPerSlice: Int { 65_536 }
 
     init(_ command: KVCommand, in operation: GroupOperation, completion: @escaping (Result) -> Void)
     {
@@ -60,6 +61,7 @@ final class TransactionCoordinator {
                 return survey(choice, try TransactionPlan(try choice.survey(), owners), by: owners)
             }
             (hints.hasRemoteCalls, hints.isRecorded) = (table.supportsDatabases, identity.isSome)
+            if hints.hasRemoteCalls, divideSlice(by: owners) { return operation.pause(start) }
             let plan: TransactionPlan = try TransactionPlan(command, owners, hints)
             if plan.isPlainRead, !identity.isSome, readConflicts < Self.optimisticReads {
                 return read(
@@ -81,6 +83,17 @@ final class TransactionCoordinator {
         } catch {
             refuse(error.text)
         }
+    }
+
+    /// Divides a part of a command with very many keys, so that other clients are served in between.
+    /// - Returns: False if there is nothing left to divide.
+    private func divideSlice(by owners: SlotOwners) -> Bool {
+        guard hints.bulk?.isComplete != true else { return false }
+        hints.bulk?.advance(keyCount: Self.keysPerSlice)
+        if hints.bulk == nil { hints.bulk = BulkCommand(command, owners) }
+        guard hints.bulk != nil else { return false }
+        operation.restartDeadline()
+        return true
     }
 
     private func survey(_ choice: KeyChoice, _ plan: TransactionPlan, by owners: SlotOwners) {
@@ -147,7 +160,7 @@ final class TransactionCoordinator {
                     command.id.kind == .transaction
                         ? ErrorText.transactionDiscarded(because: text) : text)
             }
-            command = script
+            (command, hints.bulk) = (script, nil)
         case .locked: locksInOrder = true
         case .unavailable, .unknown: pauses = true
         case .value(let reply):
