@@ -28,6 +28,13 @@ let unchecked: [SwiftSetting] = [
     .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
 
+/// For the modules that `packaging/build-binaries` optimizes with a profile. It sets the variable to a compiler option.
+/// The driver ignores these options, and the compiler would keep object files whose code has not changed.
+let profiled: [SwiftSetting] =
+    Context.environment["SWIFT_RAFT_PGO"].map {
+        [.unsafeFlags(["-Xfrontend", $0, "-Xfrontend", "-disable-incremental-llvm-codegen"])]
+    } ?? []
+
 let package = Package(
     name: "swift-raft",
     products: [
@@ -78,7 +85,7 @@ let package = Package(
         .target(
             name: "SwiftRaftLua",
             dependencies: ["SwiftRaftDoubleText", "SwiftRaftMath", "SwiftRaftSHA1"],
-            path: "Sources/Lua", swiftSettings: strict + unchecked),
+            path: "Sources/Lua", swiftSettings: strict + unchecked + profiled),
         .target(name: "SwiftRaftSHA1", path: "Sources/SHA1Digest", swiftSettings: strict),
         .target(name: "SwiftRaftDoubleText", path: "Sources/DoubleText", swiftSettings: strict),
         .target(name: "SwiftRaftMath", path: "Sources/Math", swiftSettings: strict),
@@ -121,7 +128,7 @@ let package = Package(
                 "Raft", "SwiftRaftRDB", "SwiftRaftSlots", "SwiftRaftDocuments", "SwiftRaftMath",
                 "SwiftRaftSearch",
             ],
-            swiftSettings: strict + unchecked),
+            swiftSettings: strict + unchecked + profiled),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
         .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
         .target(
