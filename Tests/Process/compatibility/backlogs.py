@@ -68,6 +68,7 @@ class Server:
     ports: list[int]
     disturb: Callable[[], None]
     database: int = 0
+    is_sharded: bool = False
 
     def connect(self) -> Wire:
         connection = Wire(self.ports[0], TIMEOUT)
@@ -127,7 +128,7 @@ def sharded_cluster(database: int) -> Iterator[Server]:
             cluster.admin("REBALANCE")
 
         ports = [cluster.proxy_port(member) for member in cluster.start().members[:2]]
-        yield Server(cluster.folder, ports, add_node, database)
+        yield Server(cluster.folder, ports, add_node, database, is_sharded=True)
         cluster.settle()
         expect(any(4 in group.members for group in cluster.groups()), "node 4 has no replica")
         cluster.wait_replicas_equal()
@@ -241,6 +242,8 @@ def scan_keys(trial: Trial) -> str:
     keys = {f"key:{number}" for number in range(trial.count)}
     with trial.server.connect() as connection:
         pipeline(connection, [["SET", key, 1] for key in keys])
+    if trial.server.is_sharded:
+        trial.server.disturb()
     found = set(trial.run("scan").split())
     expect(found == keys, f"SCAN returned {len(found):,} of {len(keys):,} keys")
     return f"SCAN returned all {len(keys):,} keys"
