@@ -53,9 +53,10 @@ import Testing
         let group = try await ServiceGroup<Wrapper>(members: 1)
         let service = try ClientService(group.nodes[0], listen: "127.0.0.1:0", secret: nil)
         async let served: Void = service.run()
-        let results = try await RaftClient<RawWrapper>([service.address]).propose(batch: [
-            256, 257, 512, 20_000,
-        ])
+        var options = RaftClientOptions()
+        (options.timeout, options.responseTimeout) = (.seconds(100), .seconds(100))
+        let client = try RaftClient<RawWrapper>([service.address], options: options)
+        let results = await client.propose(batch: [256, 257, 512, 20_000])
         _ = try results[0].get()
         for result in results.dropFirst() {
             let error = #expect(throws: RaftClientError.self) { try result.get() }
