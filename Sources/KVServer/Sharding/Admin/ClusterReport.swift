@@ -25,7 +25,7 @@ struct ClusterReport {
                     $0.replicas.filter { $0.state != .planned }.map(\.node)
                 )
             }
-        if owners.count(of: .directory) > 0 || calls.table?.mayHaveKeys(.directory) == true {
+        if owners.count(of: .directory) > 0 || hasDatabases && owners.includes(.directory) {
             groups.insert((.directory, member.status?.leader, nodes), at: 0)
         }
         var rows: [KVReply?] = Array(repeating: nil, count: groups.count)
@@ -69,16 +69,16 @@ struct ClusterReport {
                 "leads": .array(led.map { .number($0.id) }),
             ])
         }
-        let databases: [SlotOwners.Run] =
-            calls.table?.supportsDatabases == true ? map?.owners.databaseRuns ?? [] : []
+        let databases: [SlotOwners.Run] = hasDatabases ? map?.owners.databaseRuns ?? [] : []
         var steps: [String] = map.map { ClusterPlan(of: $0).steps(from: $0) } ?? []
+        if awaitsDatabasePlan { steps.append("choose groups for the databases 1 to 15") }
         if let count = map?.initialGroupCount, count > 0 { steps = ["plan \(count) groups"] }
         if steps.isEmpty {
             steps = (map?.moves ?? []).map { "end the cancelled move of \($0.slots.name)" }
         }
         return .map([
             "sharded": .number(map == nil ? 0 : 1),
-            "settled": .number(map?.isSettled == false ? 0 : 1),
+            "settled": .number(map?.isSettled == false || awaitsDatabasePlan ? 0 : 1),
             "replicas": .number(map?.replicaCount ?? member.status?.voters.count ?? 0),
             "slots_planned": .number(map?.plannedSlotCount ?? 0),
             "slots_remaining": .number(map?.remainingSlotCount ?? 0),
@@ -92,6 +92,14 @@ struct ClusterReport {
                     .map(["db": .number($0.slots.database), "group": .number($0.group)])
                 }),
         ])
+    }
+
+    private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
+
+    /// True from an upgrade until the ``MapCoordinator`` has planned to move the databases out of the directory.
+    private var awaitsDatabasePlan: Bool {
+        guard let goal = map?.goal, hasDatabases, !member.isStandby else { return false }
+        return !goal.hasAssignedDatabases && goal.count(of: .directory) == 0
     }
 
     /// The map names a group's last leader, also after the group has stopped.
