@@ -204,7 +204,9 @@ extension ClusterMap {
         let target: GroupNumber = goal[slots.lowerBound].group
         guard source != target, owners.areAll(slots, of: source), goal.areAll(slots, of: target),
             group(target)?.leader != nil, move(involving: source) == nil,
-            move(involving: target) == nil
+            move(involving: target) == nil,
+            // A plan leaves room for the copy of one database.
+            slots.database == 0 || moves.allSatisfy({ $0.slots.database == 0 })
         else { return false }
         lastMove += 1
         moves.append(Move(id: lastMove, slots: slots, source: source, target: target))

@@ -312,6 +312,16 @@ def add_check_names(parser: Any) -> None:
     parser.add_argument("names", nargs="*", help="the checks to run (default: all)")
 
 
+def download_backup(member: Member, on_start: Callable[[], object] = lambda: None) -> bytes:
+    with closing(http.client.HTTPConnection(member.host, member.http_port, TIMEOUT)) as connection:
+        connection.request("GET", "/v1/snapshot")
+        response = connection.getresponse()
+        on_start()
+        body = response.read()
+    expect(response.status == 200, f"/v1/snapshot answered {response.status}: {body[:200]!r}")
+    return body
+
+
 def with_http(cluster):
     """Gives the members HTTP ports that stay the same after a restart."""
     for member, port in zip(cluster.members, free_ports(len(cluster.members)), strict=True):

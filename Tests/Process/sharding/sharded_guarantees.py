@@ -10,19 +10,18 @@
 
 import argparse
 import hashlib
-import http.client
 import json
-from contextlib import closing
 
 import _harness  # noqa: F401
 import redis
 import wire
-from cluster import Member, expect, wait_until
+from cluster import expect, wait_until
 from script import run
 from sharded import (
     TIMEOUT,
     Sharded,
     add_check_names,
+    download_backup,
     expect_equal,
     expect_error,
     expect_reply,
@@ -205,15 +204,6 @@ def saves(cluster: Sharded) -> None:
             expect_equal(len(folders), replicas, f"the snapshots of {command}")
 
 
-def download(member: Member) -> bytes:
-    with closing(http.client.HTTPConnection(member.host, member.http_port, TIMEOUT)) as connection:
-        connection.request("GET", "/v1/snapshot")
-        response = connection.getresponse()
-        body = response.read()
-    expect(response.status == 200, f"/v1/snapshot answered {response.status}: {body[:200]!r}")
-    return body
-
-
 def http_backup(cluster: Sharded) -> None:
     """GET /v1/snapshot returns a backup of all groups, from which a cluster can be restored."""
     keys, value = spread(cluster, "b"), bytes(range(256)) * 1500
@@ -221,7 +211,7 @@ def http_backup(cluster: Sharded) -> None:
         pipeline(proxy, [["FLUSHALL"], *(["SET", key, value] for key in keys)])
         pipeline(proxy, [["SELECT", 1], ["SET", "b", 1]])
     file = cluster.members[0].folder / "http.kvd"
-    file.write_bytes(download(cluster.members[-1]))
+    file.write_bytes(download_backup(cluster.members[-1]))
     wait_until("moves continue", lambda: not cluster.progress()["paused"], TIMEOUT, interval=0.5)
     with Sharded(size=1) as restored:
         cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.members[0].data)

@@ -71,7 +71,7 @@ final class BackupCoordinator {
         let text: String =
             isBusy
             ? "BUSY the replicas of group \(group) are writing snapshots: retry; not executed"
-            : "CLUSTERDOWN group \(group) has no leader, or no replica on the named nodes; not executed"
+            : "CLUSTERDOWN group \(group) has no majority, or no replica on the named nodes: check kvcli group list; not executed"
         completion.take()?(.failure(KVError(text)))
     }
 

@@ -66,13 +66,16 @@ final class ClusterSnapshot {
     }
 
     private func begin(by map: ClusterMap) {
-        guard map.moves.isEmpty else { return retry(after: Self.moving) }
+        // The copy of a large database can take longer than any client waits.
+        guard map.moves.allSatisfy({ $0.slots.database != 0 }) else {
+            return retry(after: Self.moving)
+        }
         BackupCoordinator(admin.member, admin.calls, barrierMilliseconds) { [weak self] in
-            self?.take($0, lastMove: map.lastMove)
+            self?.take($0, by: map)
         }.start(map, on: admin.presentNodes(of: map))
     }
 
-    private func take(_ result: Result<[Part], KVError>, lastMove: UInt32) {
+    private func take(_ result: Result<[Part], KVError>, by map: ClusterMap) {
         switch result {
         case .success(let begun): parts = begun
         case .failure(let error):
@@ -82,11 +85,32 @@ final class ClusterSnapshot {
             barrierMilliseconds = min(2 * barrierMilliseconds, 2000)
             return retry(after: error)
         }
-        withMap { snapshot, map in
-            // Without a move in between, the snapshots hold every key once.
-            guard map.lastMove == lastMove else { return snapshot.retry(after: Self.moving) }
-            snapshot.completion(.success(snapshot.parts.count))
+        checkMoves(of: map) { [weak self] areCopying in
+            self?.withMap { snapshot, current in
+                // Without a handover in between, the snapshots hold every key once.
+                guard areCopying, current.lastMove == map.lastMove, current.moves == map.moves
+                else { return snapshot.retry(after: Self.moving) }
+                snapshot.completion(.success(snapshot.parts.count))
+            }
         }
+    }
+
+    /// Asks the replicas whose snapshots have begun whether the moves are still copying.
+    private func checkMoves(of map: ClusterMap, completion: @escaping (Bool) -> Void) {
+        var areCopying: Bool = true
+        let all: Countdown = Countdown { completion(areCopying) }
+        for part in parts {
+            guard let move = map.move(involving: part.group) else { continue }
+            all.enter()
+            admin.calls.askState(of: part.group, on: part.node) { state in
+                defer { all.leave() }
+                guard let state, state.isServing, let slots = state.slots,
+                    slots.outgoing?.id != move.id || slots.outgoing?.stage == .copying,
+                    slots.incoming?.id != move.id || slots.incoming?.stage == .receiving
+                else { return areCopying = false }
+            }
+        }
+        all.leave()
     }
 
     private func retry(after error: KVError) {

@@ -29,7 +29,7 @@ final class AutoRebalancer {
 
     /// - Parameter failing: Nodes that get no replicas, because healing would take them away again.
     func review(_ map: ClusterMap, absent: Set<MemberID>, failing: Set<MemberID>) {
-        guard map.isSettled, calls.table?.mayHaveKeys(.directory) == false,
+        guard map.isSettled, map.owners.count(of: .directory) == 0,
             member.clusterTime >= map.pausedUntil,
             !map.groups.contains(where: { $0.placement.nodes.contains(where: absent.contains) })
         else { return (nextCheck, unevenCount) = (member.now + Self.interval, 0) }
@@ -46,10 +46,10 @@ final class AutoRebalancer {
         }
         planner.balanceReplicas(skipping: failing, mayEvict: false)
         guard !planner.hasChanges else { return onPlan(planner.plan) }
-        guard member.now >= restsUntil, member.view.supports(StoreFeature.selfHealing.version)
-        else {
-            return
-        }
+        // Balancing would move the databases that an operator has left in the directory.
+        guard member.now >= restsUntil, member.view.supports(StoreFeature.selfHealing.version),
+            !table.mayHaveKeys(.directory)
+        else { return }
         SlotUsage.gather(measuresSlots: false, table, calls) { [weak self] in
             self?.check($0.ifComplete, map, table)
         }

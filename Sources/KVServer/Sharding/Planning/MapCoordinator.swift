@@ -137,11 +137,13 @@ struct MapCoordinator {
             let leader: MemberID? = map.group(id)?.leader
             return id == .directory || places.contains { $0.id == leader && !$0.isDown }
         }
+        var movesDatabase: Bool = map.moves.contains { $0.slots.database != 0 }
         for (slots, source, target) in map.owners.differences(from: map.goal)
         where busy.count < 2 * Self.maximumMoves && isAvailable(source) && isAvailable(target) {
+            guard slots.database == 0 || !movesDatabase else { continue }
             busy.formUnion([source, target])
             // After an aborted move the change is the same, so it is delayed.
-            changes.propose(.startMove(slots))
+            if changes.propose(.startMove(slots)), slots.database != 0 { movesDatabase = true }
         }
     }
 }
