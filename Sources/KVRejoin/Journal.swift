@@ -37,13 +37,38 @@ final class Journal {
     /// The transactions that were decided before the fork. Both clusters complete them.
     private let shared: Set<TransactionID>
     private var components: DisjointSets = DisjointSets()
-    private var transactions: [TransactionID: Int] = [:]
+    /// The writes of transactions across groups. They are joined when all groups have been replayed.
+    private var transactions: [TransactionID: [(node: Int, slot: UInt16)]] = [:]
+    private var requests: [TransactionID: RequestSlots] = [:]
     private var sequence: Int = 0
 
     init(shared: Set<TransactionID>) { self.shared = shared }
 
     /// The same for keys that are connected by transactions, scripts or commands with several keys.
-    func unit(of record: Record) -> (id: Int, keyCount: Int) { components.find(record.node) }
+    /// Call it only after the replay.
+    func unit(of record: Record) -> (id: Int, keyCount: Int) {
+        for (id, writes) in exchange(&transactions, with: [:]) { join(writes, by: requests[id]) }
+        return components.find(record.node)
+    }
+
+    /// Takes a command of the log, which may say that a transaction consists of separate requests.
+    func noteRequests(of command: KVCommand) {
+        if let (id, slots) = RequestSlots.read(from: command) { requests[id] = slots }
+    }
+
+    /// Joins the keys of each request, or all keys if the requests are unknown.
+    private func join(_ writes: [(node: Int, slot: UInt16)], by slots: RequestSlots?) {
+        let bySlot: [UInt16: [(node: Int, slot: UInt16)]] = Dictionary(grouping: writes) { $0.slot }
+        var sets: [ArraySlice<UInt16>] = slots?.requests ?? []
+        if !Set(sets.joined()).isSuperset(of: bySlot.keys) { sets = [Array(bySlot.keys)[...]] }
+        for same in bySlot.values {
+            for write in same { components.join(same[0].node, write.node) }
+        }
+        for set in sets {
+            let nodes: [Int] = set.compactMap { bySlot[$0]?.first?.node }
+            for node in nodes { components.join(nodes[0], node) }
+        }
+    }
 
     /// Takes the changes of the entry that a group has just applied.
     /// - Parameter moved: The databases that have arrived or left with the entry, which the store reports like a flush.
@@ -60,10 +85,8 @@ final class Journal {
                 let moment: Moment = Moment(time: time, sequence: sequence, group: group)
                 switch change.kind {
                 case .arrived, .unchanged: break
-                case .transactionBegan:
-                    transaction = change.transaction?.id
-                    anchor = transaction.flatMap { transactions[$0] }
-                case .transactionEnded: if let id = transaction.take() { transactions[id] = anchor }
+                case .transactionBegan: transaction = change.transaction?.id
+                case .transactionEnded: transaction = nil
                 case .replaced:
                     replaced.insert(change.database)
                     guard !moved.contains(change.database) else { return }
@@ -74,7 +97,14 @@ final class Journal {
                         let node = add(
                             change, at: moment, isShared: transaction.map(shared.contains) ?? false)
                     else { return }
-                    if let anchor { components.join(anchor, node) } else { anchor = node }
+                    if let transaction {
+                        let slot: UInt16 = DatabaseKey(change.key, in: change.database).slot
+                        transactions[transaction, default: []].append((node, slot))
+                    } else if let anchor {
+                        components.join(anchor, node)
+                    } else {
+                        anchor = node
+                    }
                 }
             }
         }

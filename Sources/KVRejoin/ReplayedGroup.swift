@@ -84,6 +84,12 @@ final class ReplayedGroup {
     private func apply(_ entry: ShippedEntry) throws {
         let before: Set<UInt8>? = journal == nil ? nil : databases
         try state.apply(entry)
+        if let journal, before != nil {
+            entry.forEachCommand { _, bytes in
+                var reader: ByteReader = bytes
+                if let command = try? KVCommand(from: &reader) { journal.noteRequests(of: command) }
+            }
+        }
         let (news, time): (News, Int64) = inspect { ($0.news, $0.clusterTime.milliseconds) }
         _ = news.takeMessages()
         journal?.record(

@@ -36,9 +36,11 @@ package enum SlotUse: Equatable {
     package init(of command: CommandID, count: Int, argument: (Int) -> UnsafeRawBufferPointer) {
         if command.spec.hasOnlyFirstKey, count > 1, case .keys = command.spec.routing {
             self = .slot(unsafe ByteView(argument(1)).slot(in: command.database))
-        } else if command.database != 0, command.isScript {
+        } else if command.database != 0,
+            command.isScript || count > 1 && command.spec.keys.areIndependent
+        {
             self = .slot(DatabaseSlot.of(command.database))
-        } else if count > 16, command.database == 0, command.spec.keys.areIndependent,
+        } else if count > 16, command.spec.keys.areIndependent,
             unsafe KeySlot.of(argument(1)) != KeySlot.of(argument(1 + command.spec.keys.step))
         {
             self = .refused(.crossSlot)

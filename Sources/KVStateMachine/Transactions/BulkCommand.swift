@@ -25,7 +25,7 @@ package struct BulkCommand {
     private(set) var items: [ReplyLayout.Item] = []
     private(set) var watches: [(part: Int, condition: KeyCondition)] = []
     package private(set) var isComplete: Bool = false
-    let owners: SlotOwners
+    package let owners: SlotOwners
     private let command: KVCommand
     /// The index of each slot's part; the maximum until the slot is first used.
     private var partOfSlot: [UInt16]
@@ -58,13 +58,18 @@ package struct BulkCommand {
         isComplete = true
     }
 
-    /// True for a command such as `DEL` with more keys than a transaction locks one by one. It reads only that many.
+    /// True for a command such as `DEL` with more keys than a transaction locks one by one, if its first keys are in several groups.
     /// - Parameter arguments: In their log format.
-    package static func hasTooManyKeys(_ id: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool
-    {
-        let call: CommandCall = CommandCall(id, unsafe ByteView(arguments), now: 0)
-        return id.spec.keys.areIndependent
-            && call.has(TransactionLimits.keyCount * id.spec.keys.step + 1)
+    package static func isSpread(
+        _ id: CommandID, _ arguments: UnsafeRawBufferPointer, over owners: SlotOwners
+    ) -> Bool {
+        var rest: CommandCall = CommandCall(id, unsafe ByteView(arguments), now: 0)
+        guard id.spec.keys.areIndependent,
+            rest.has(TransactionLimits.keyCount * id.spec.keys.step + 1)
+        else { return false }
+        let first: GroupNumber = owners[nextKey(of: &rest).slot].group
+        for _ in 0..<4096 where owners[nextKey(of: &rest).slot].group != first { return true }
+        return false
     }
 
     /// The slots of such a command, each once and that of its first key first; nil for any other command.

@@ -154,7 +154,13 @@ extension KVCommand {
 
     /// Makes one `MULTI` block of commands.
     package init(atomically commands: [KVCommand]) {
-        self.init(Transaction.command, checked: commands.map(\.encoded))
+        var writer: ByteWriter = ByteWriter(
+            capacity: commands.reduce(Self.numberBytes) {
+                $0 + CommandCall.lengthBytes + $1.byteCount
+            })
+        writer.write(Transaction.command.logged)
+        for command in commands { writer.write(command: command) }
+        self.init(checked: ByteReader(writer.bytes))
     }
 
     package var id: CommandID { withCall(at: 0) { $0.command } }

@@ -58,8 +58,10 @@ package enum CrossGroupCommands: CommandFamily {
     ]
 
     package static func stamp(of keys: [[UInt8]]) -> KVCommand {
-        KVCommand(KVCommand(own: "kv.stamp", []).id, checked: keys)
+        KVCommand(stampCommand, checked: keys)
     }
+
+    package static let stampCommand: CommandID = KVCommand(own: "kv.stamp", []).id
 
     /// - Parameter holds: True to have the group's leader hold back new transactions.
     package static func fence(holds: Bool) -> KVCommand {

@@ -31,7 +31,7 @@ package struct PopBatch {
     /// For each pop, the indexes of its keys.
     private var indexes: [[Int]] = []
 
-    /// Well below the reply that a participant keeps if the resolver commits before the coordinator. A longer one would be lost.
+    /// For the estimated reply. It is well below that at which a participant refuses the batch.
     private static var maximumReplyBytes: Int { CommitWork.recoveredReplyBytes / 4 }
 
     /// - Parameter pops: All for lists, or all for sorted sets, in database 0.
@@ -90,6 +90,7 @@ package struct PopBatch {
         assignment.hints.conditions = keys.indices.filter { isSkipped[$0] }.map {
             KeyCondition(key: keys[$0], test: .hasAtMost(UInt32(counts[$0]), isList: isOfLists))
         }
+        assignment.hints.isBatch = counts.reduce(0, +) > 1
         assignment.hasSurplus = zip(lengths, counts).map { $0 > $1 }
         return assignment
     }

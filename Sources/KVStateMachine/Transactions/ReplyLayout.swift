@@ -18,6 +18,9 @@ package struct ReplyLayout {
     /// The replies of ``CombinedReads``, by item. They are not encoded, and only looked up.
     package var combined: [Int: KVReply] = [:]
 
+    /// True for an `MGET` with more keys than a transaction locks one by one.
+    package var isLong: Bool { items.contains { $0.order.count > TransactionLimits.keyCount } }
+
     /// - Parameter replies: The reply to the commands of each part, that of the home first.
     package func merge(_ replies: [KVReply]) -> KVReply {
         if let error = replies.first(where: \.isError) { return error }

@@ -54,11 +54,12 @@ struct StepApplier {
         let reply: KVReply = prepare(step, in: store)
         let prepared: any StoreWork = CallTrial(step, reply: reply) ?? FinishedWork(reply: reply)
         guard !wasLocked, table.locks[step.id] != nil else { return prepared }
-        let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
+        var trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
             guard let limit else { return prepared }
             table.unlock(step.id, in: &store.databases)
             return FinishedWork(reply: StepOutcome.ended(.error(limit)).reply)
         }
+        if step.isBatch { trial?.maximumReplyBytes = CommitWork.recoveredReplyBytes }
         return trial ?? prepared
     }
 

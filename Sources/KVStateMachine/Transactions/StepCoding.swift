@@ -15,9 +15,11 @@ extension TransactionID: WireCodable {
 extension TransactionStep: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         // In a `prepare` or `decide`, the top bit of the case says that a round precedes the other properties.
-        // In a `decide`, the next bit says that it is a batch.
+        // The next bit says that it is a batch. In a `decide`, the third bit says that the slots of its requests follow them.
         var tag: UInt8 = try reader.read()
-        let isBatch: Bool = tag & 0x7F == 0x42
+        let hasRequests: Bool = tag & 0x3F == 0x22
+        if hasRequests { tag ^= 0x20 }
+        let isBatch: Bool = tag & 0x7F == 0x41 || tag & 0x7F == 0x42
         if isBatch { tag ^= 0x40 }
         let round: CallRound? = tag == 0x81 || tag == 0x82 ? try CallRound(from: &reader) : nil
         switch round == nil ? tag : tag & 0x7F {
@@ -26,14 +28,15 @@ extension TransactionStep: WireCodable {
                 Prepare(
                     id: reader.field(), waits: reader.field(), part: reader.field(),
                     homeSlot: reader.read(), exports: reader.keys(), wholeKeys: reader.keys(),
-                    optionalBytes: reader.read(), round: round))
+                    optionalBytes: reader.read(), round: round, isBatch: isBatch))
         case 2:
             self = try .decide(
                 Decide(
                     id: reader.field(), waits: reader.field(), part: reader.field(),
                     participants: reader.field(), layout: reader.field(),
                     identity: reader.field(), digest: reader.read(), refusal: reader.field(),
-                    round: round, isBatch: isBatch))
+                    round: round, isBatch: isBatch,
+                    requests: hasRequests ? RequestSlots(from: &reader) : nil))
         case 3: self = .commit(try reader.field())
         case 4: self = try .abort(reader.field(), slot: reader.read())
         case 5: self = try .finish(reader.field(), replies: reader.field())
@@ -45,17 +48,19 @@ extension TransactionStep: WireCodable {
     package func write(to writer: inout ByteWriter) {
         switch self {
         case .prepare(let step):
-            writer.write(UInt8(step.round == nil ? 1 : 0x81))
+            writer.write(UInt8(step.round == nil ? 1 : 0x81) | UInt8(step.isBatch ? 0x40 : 0))
             step.round?.write(to: &writer)
             writer.write(
                 fields: step.id, step.waits, step.part, step.homeSlot, step.exports,
                 step.wholeKeys, step.optionalBytes)
         case .decide(let step):
-            writer.write(UInt8(step.round == nil ? 2 : 0x82) | UInt8(step.isBatch ? 0x40 : 0))
+            let flags: UInt8 = (step.isBatch ? 0x40 : 0) | (step.requests == nil ? 0 : 0x20)
+            writer.write(UInt8(step.round == nil ? 2 : 0x82) | flags)
             step.round?.write(to: &writer)
             writer.write(
                 fields: step.id, step.waits, step.part, step.participants, step.layout,
                 step.identity, step.digest, step.refusal)
+            step.requests?.write(to: &writer)
         case .commit(let step): writer.write(fields: UInt8(3), step)
         case .abort(let id, let slot): writer.write(fields: UInt8(4), id, slot)
         case .finish(let id, let replies): writer.write(fields: UInt8(5), id, replies)

@@ -54,7 +54,7 @@ extension KVError {
 
     private static func acrossGroups(_ limit: String) -> KVError {
         KVError(
-            "TOOLARGE a command across groups may \(limit): give its keys the same hash tag, or use less data at once; not executed"
+            "TOOLARGE a command across groups may \(limit): use less data at once, or keep its keys in one group with a hash tag or kvcli database move; not executed"
         )
     }
 }

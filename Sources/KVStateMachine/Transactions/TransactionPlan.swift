@@ -8,27 +8,7 @@ import SwiftRaftSlots
 /// A command runs in the group that has its keys. Scripts, and commands that combine keys of several groups, run in the home.
 /// Their keys are *shipped*, and every other command on those keys runs in the home too.
 package struct TransactionPlan {
-    /// What earlier attempts have found out.
-    package struct Hints {
-        package var undeclaredKeys: [DatabaseKey] = []
-        package var wholeKeys: [DatabaseKey] = []
-        /// The reply to ``KeyChoice/survey()``.
-        package var survey: [KVReply]?
-        /// What a ``PopBatch`` relies on.
-        var conditions: [KeyCondition] = []
-
-        package var hasConditions: Bool { !conditions.isEmpty }
-        /// True if all nodes have ``StoreFeature/remoteCalls``.
-        package var hasRemoteCalls: Bool = false
-        /// True if a retry record has to keep the reply, which must then come from the log.
-        package var isRecorded: Bool = false
-        /// True if the front end has made the `MULTI` block of separate requests.
-        package var isBatch: Bool = false
-        /// The command, as far as it is divided. It counts only for the same owners of the slots.
-        package var bulk: BulkCommand?
-
-        package init() {}
-    }
+    package typealias Hints = TransactionHints
 
     /// One group's part.
     package struct Part {
@@ -159,7 +139,8 @@ package struct TransactionPlan {
                 part: index == 0 ? TransactionStep.Part(keys: part.keys) : part.logged,
                 homeSlot: parts[0].slot, exports: part.exports,
                 wholeKeys: needsAllValues ? part.exports : hints.wholeKeys,
-                optionalBytes: optionalBytes, round: round))
+                optionalBytes: optionalBytes, round: round,
+                isBatch: hints.isBatch && hints.hasRemoteCalls))
     }
 
     /// - Parameter participants: In the order of the parts.
@@ -176,7 +157,8 @@ package struct TransactionPlan {
                 layout: needsLayout ? layout : ReplyLayout(isBlock: false), identity: identity,
                 digest: digest(for: identity), refusal: nil,
                 round: round.map { CallRound(number: $0.number, time: $0.time) },
-                isBatch: hints.isBatch && hasScripts))
+                isBatch: hints.isBatch && hasScripts,
+                requests: hints.hasRemoteCalls ? hints.requests : nil))
     }
 
     /// Asks the home whether an earlier attempt has succeeded, and so caused a participant's refusal.

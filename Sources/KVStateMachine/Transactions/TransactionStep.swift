@@ -53,6 +53,8 @@ package enum TransactionStep: Sendable {
         let optionalBytes: UInt32
         /// Set from machine version 16 on. A ``KeyOutline`` then takes the place of each ``StandIn``.
         var round: CallRound?
+        /// True if the commands were not sent as one transaction. It is then refused if a resolver could not keep its reply.
+        var isBatch: Bool = false
     }
 
     package struct Decide: Sendable {
@@ -70,6 +72,7 @@ package enum TransactionStep: Sendable {
         var round: CallRound?
         /// True if it has scripts, and its commands were not sent as one transaction.
         var isBatch: Bool = false
+        var requests: RequestSlots?
     }
 
     /// A group that has prepared.
@@ -208,7 +211,14 @@ struct KeyCondition: Sendable {
 }
 
 extension KVCommand {
-    package init(_ step: TransactionStep) { self.init(own: "kv.transaction", .wire(step)) }
+    package init(_ step: TransactionStep) {
+        var writer: ByteWriter = ByteWriter(capacity: 256)
+        writer.write(fields: TransactionStep.number, UInt32(0))
+        let start: Int = writer.bytes.count
+        step.write(to: &writer)
+        writer.overwrite(UInt32(writer.bytes.count - start), at: Self.numberBytes)
+        self.init(checked: ByteReader(writer.bytes))
+    }
 }
 
 extension KVReply {

@@ -9,6 +9,9 @@ struct TrialRun: StoreWork {
     /// Continues the step, given the error of the limit that was met.
     typealias Continuation = (KVError?, inout KVStore) -> any StoreWork
 
+    /// A longer reply counts as a limit.
+    var maximumReplyBytes: Int = .max
+
     private let commands: KVCommand
     private let continuation: Continuation
     private var progress: TransactionProgress = TransactionProgress(.trial)
@@ -30,7 +33,8 @@ struct TrialRun: StoreWork {
                 progress.executePart(of: $0, slice, on: &store)
             }
             guard let reply else { return nil }
-            let limit: KVError? = if case .error(let error) = reply { error } else { nil }
+            var limit: KVError? = reply.valueBytes > maximumReplyBytes ? .replyTooLarge : nil
+            if case .error(let error) = reply { limit = error }
             rest = continuation(limit, &store)
         }
         return rest?.proceed(&steps, on: &store)

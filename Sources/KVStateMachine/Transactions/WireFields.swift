@@ -18,7 +18,10 @@ extension ByteWriter {
         write(UInt8((first ? 1 : 0) | (second ? 2 : 0)))
     }
 
-    mutating func write(command: KVCommand) { write(counted: command.encoded) }
+    mutating func write(command: KVCommand) {
+        write(UInt32(command.byteCount))
+        command.write(to: &self)
+    }
 }
 
 extension ByteReader {

@@ -27,4 +27,18 @@ struct PopBatchTests {
         let replies = try attempt.complete().elements
         #expect(replies.count > 1 && !replies.contains(where: \.isError))
     }
+
+    @Test func `a participant refuses a batch whose reply a resolver could not keep`() throws {
+        let bench = try TransactionBench()
+        for _ in 0..<3 { try bench.one("RPUSH a", [UInt8](repeating: 1, count: 800_000)) }
+        let choice = try #require(KeyChoice(.line("BLPOP b a 0")))
+        let batch = PopBatch((0..<3).map { _ in PopBatch.Pop(choice, isFinal: false) })
+        // Many short elements behind the long ones would make the average this small.
+        let survey: [KVReply] = [.integer(0), .integer(1_000_000), .null, .integer(9_000_000)]
+        let assignment = batch.assign(by: survey, slack: 0)
+        let pops = try [.line("EXISTS b")] + assignment.commands.compactMap(\.self)
+        var attempt = try bench.attempt(KVCommand(atomically: pops), assignment.hints)
+        #expect(try attempt.prepare() == StepOutcome.ended(.error(.replyTooLarge)).reply)
+        #expect(try bench["a"].run("LLEN a") == .integer(3))
+    }
 }

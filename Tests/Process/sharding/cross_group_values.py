@@ -173,8 +173,19 @@ def many_keys(cluster: Sharded) -> None:
         expect_reply(proxy, "KEYS *", [b"kept"])
 
 
+def many_keys_in_one_group(cluster: Sharded) -> None:
+    """They have the limits of one group, which takes more than the 48 MiB of a transaction."""
+    group = cluster.owner("a")
+    tags = [group.key("a"), group.key("b")]
+    keys = [f"{tags[number % 2]}{number}" for number in range(66_000)]
+    with cluster.proxy(timeout=TIMEOUT) as proxy:
+        expect_reply(proxy, mset(keys, "v" * 780), "OK")
+        expect_reply(proxy, ["DEL", *keys], len(keys))
+
+
 def body(options: argparse.Namespace) -> None:
     checks = [pipelined_scripts, laravel, dependent_scripts, intersection, large_results, many_keys]
+    checks.append(many_keys_in_one_group)
     with Proxied(3, 3, snapshot_log="1gi") as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
         cluster.wait_replicas_equal()

@@ -66,8 +66,9 @@ final class RoutedRequest {
 
     /// nil if it is no command of the store, or a read with invalid arguments.
     var command: KVCommand? {
+        guard case .read(let id, _) = body else { return try? bytes.fromWire(KVCommand.self) }
         var writer: ByteWriter = ByteWriter()
-        if case .read(let id, _) = body { writer.write(id.logged) }
+        writer.write(id.logged)
         return try? (writer.bytes + bytes).fromWire(KVCommand.self)
     }
 
@@ -86,7 +87,7 @@ final class RoutedRequest {
         if isLong, let table, table.supportsDatabases, table.map.groups.count > 1 {
             // The operation finds the slots of so many keys in slices.
             var isBulk: Bool = false
-            unsafe withCall { isBulk = unsafe BulkCommand.hasTooManyKeys($0, $1) }
+            unsafe withCall { isBulk = unsafe BulkCommand.isSpread($0, $1, over: table.map.owners) }
             if isBulk { return }
         }
         if bytes.count > BulkCommand.minimumBytes, let all = command.flatMap(BulkCommand.slots) {

@@ -7,6 +7,9 @@ import Raft
 struct MergedPipeline {
     let pipeline: Pipeline
 
+    /// For each group. It is well below what a participant keeps if the resolver commits first.
+    private static var replyBytes: Int { 1 << 20 }
+
     /// True if a request does the same inside `MULTI` as alone, and ships no more there.
     /// - Parameter hasScripts: True if the transaction has a script across groups, and so ships values anyway.
     static func accepts(_ request: RoutedRequest, isAcrossGroups: Bool, hasScripts: Bool) -> Bool {
@@ -25,7 +28,8 @@ struct MergedPipeline {
         let all: Countdown = Countdown { run(first: count) }
         for part in pipeline.parts where pipeline.operation.table?.supportsDatabases == true {
             all.enter()
-            pipeline.measure(part, on: pipeline.operation.link(to: part.group, toLeader: false)) {
+            let link: GroupLink? = pipeline.operation.link(to: part.group, toLeader: false)
+            pipeline.measure(part, atMost: Self.replyBytes, on: link) {
                 count = min(count, $0)
                 all.leave()
             }
@@ -54,6 +58,8 @@ struct MergedPipeline {
         }
         (coordinator.isOptional, coordinator.consistency) = (true, requests[0].consistency)
         coordinator.hints.isBatch = true
+        coordinator.hints.requests = RequestSlots(
+            requests.filter(\.isWrite).map { $0.slots.isEmpty ? [$0.slot] : $0.slots })
         coordinator.start()
     }
 

@@ -63,7 +63,10 @@ struct Pipeline {
 
     /// Asks a group how many of the first requests can run together without long replies or long scripts.
     /// - Parameter completion: Gets at least 1.
-    func measure(_ part: Part, on link: GroupLink?, completion: @escaping (Int) -> Void) {
+    func measure(
+        _ part: Part, atMost replyBytes: Int = .max, on link: GroupLink?,
+        completion: @escaping (Int) -> Void
+    ) {
         let (measured, count): ([RoutedRequest], Int) = (
             part.requests.filter(\.mayHaveLongReply), requests.count
         )
@@ -76,7 +79,7 @@ struct Pipeline {
                 unsafe writer.bytes.append(contentsOf: arguments)
             }
         }
-        let share: UInt32 = UInt32(PipelinePlanner.replyBytes / parts.count)
+        let share: UInt32 = UInt32(min(replyBytes, PipelinePlanner.replyBytes / parts.count))
         operation.send(.other, .other(.measure(replyBytes: share)), writer.bytes, .none, on: link) {
             answer in
             let fitting: Int =

@@ -20,8 +20,6 @@ final class ReadPipeline: PipelineReceiver {
     private var keys: [[UInt8]] = []
     private var stamps: [GroupOperation.Answer] = []
 
-    private static let stampCommand: CommandID = CrossGroupCommands.stamp(of: []).id
-
     static func accepts(_ request: RoutedRequest) -> Bool {
         guard let id = request.body.commandID, id.kind == .read, id.database == 0 else {
             return false
@@ -102,7 +100,7 @@ final class ReadPipeline: PipelineReceiver {
             ? SlotRoute(slot: SlotRoute.wholeGroup, epoch: pipeline.owners.digest(of: part.group))
             : pipeline.owners.route(to: part.requests[0].slot).spanning
         operation.send(
-            .read(Self.stampCommand, .linearizable), nil, keys[index], route,
+            .read(CrossGroupCommands.stampCommand, .linearizable), nil, keys[index], route,
             on: operation.link(to: part.group, toLeader: false), completion: done)
     }
 

@@ -159,7 +159,9 @@ final class LockQueue {
             remove(entry)
         }
         if case .other(.reserve) = details { return reserve(unsafe Array(bytes), ticket) }
-        guard !isQuiet || request.body.commandID?.spec.isInternal == true,
+        guard
+            !isQuiet || number == TransactionStep.number
+                || number == CrossGroupCommands.fenceNumber,
             let (kind, keys) = unsafe classify(request, details, bytes)
         else { return nil }
         return admit(Entry(ticket, kind, keys, at: member.now))

@@ -212,11 +212,10 @@ final class TransactionAttempt {
         operation.post(
             identity.isSome ? .finishing(id, replies) : .finish(id, replies: nil),
             to: plan.parts[0].group)
-        completion(
-            .done(
-                .output(
-                    plan.layout.merge([own] + replies.map { $0 ?? .error(.transactionReplyLost) })))
-        )
+        let all: [KVReply] = [own] + replies.map { $0 ?? .error(.transactionReplyLost) }
+        let deliver: () -> Void = { [self] in completion(.done(.output(plan.layout.merge(all)))) }
+        // Decoding so many values has already held up the other clients in this iteration.
+        plan.layout.isLong ? operation.pause(deliver) : deliver()
     }
 
     // MARK: Sending

@@ -28,6 +28,8 @@ final class TransactionCoordinator {
     private let completion: (Result) -> Void
     var hints: TransactionPlan.Hints = TransactionPlan.Hints()
     private var readConflicts: Int = 0
+    /// How often a move has outdated the division of a command with very many keys.
+    private var divisionCount: Int = 0
     var locksInOrder: Bool = false
 
     /// After so many conflicts, a read takes locks.
@@ -88,7 +90,11 @@ final class TransactionCoordinator {
     /// Divides a part of a command with very many keys, so that other clients are served in between.
     /// - Returns: False if there is nothing left to divide.
     private func divideSlice(by owners: SlotOwners) -> Bool {
-        guard hints.bulk?.isComplete != true else { return false }
+        if let bulk = hints.bulk, bulk.owners != owners {
+            // Frequent moves could restart it for ever, so the plan finally divides it at once.
+            (hints.bulk, divisionCount) = (nil, divisionCount + 1)
+        }
+        guard hints.bulk?.isComplete != true, divisionCount < 8 else { return false }
         hints.bulk?.advance(keyCount: Self.keysPerSlice)
         if hints.bulk == nil { hints.bulk = BulkCommand(command, owners) }
         guard hints.bulk != nil else { return false }
