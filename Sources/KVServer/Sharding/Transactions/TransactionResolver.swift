@@ -32,6 +32,8 @@ final class TransactionResolver {
     /// When each open transaction is resolved. Only looked up.
     private var deadlines: [TransactionID: (time: UInt64, isDecided: Bool)] = [:]
     private var pipelineLocks: PipelineLockExpiry = PipelineLockExpiry()
+    /// True if it could act when it last saw an open transaction.
+    private var couldAct: Bool = false
     private var resolvedCount: UInt64 = 0
     private var finishes: [KVCommand] = []
     /// The transactions whose clients have disconnected, and since when. Only looked up.
@@ -83,6 +85,8 @@ final class TransactionResolver {
     }
 
     /// Followers keep the deadlines too, so that a new leader does not start to wait again.
+    ///
+    /// A restart loses them, so a new leader also goes by the times in the log. Otherwise frequent restarts would keep a lock for ever.
     func advance(mayAct: Bool) {
         for command in exchange(&finishes, with: []) { writes.append(own: command) }
         // unordered: the result is a dictionary
@@ -91,22 +95,25 @@ final class TransactionResolver {
             &deadlines, with: [:])
         guard let table = locks.table, table.hasOpenTransactions else { return nextCheck = .max }
         nextCheck = member.now + Self.pollMilliseconds
+        let isNewLeader: Bool = !exchange(&couldAct, with: mayAct) && mayAct
+        let takeover: Int64 = isNewLeader ? member.clusterTime : 0
         if mayAct {
-            for step in pipelineLocks.review(table.locks, calls.table, at: member.now) {
-                conclude(step)
-            }
+            let steps: [TransactionStep] = pipelineLocks.review(
+                table.locks, calls.table, at: member.now, takeover: takeover)
+            for step in steps { conclude(step) }
         } else {
             // A pipeline has had to wait for the election too.
             pipelineLocks = PipelineLockExpiry()
         }
-        func isDue(_ id: TransactionID, byteCount: Int) -> Bool {
+        func isDue(_ id: TransactionID, since start: Int64, byteCount: Int) -> Bool {
             let (isDecided, transfer): (Bool, UInt64) = (
                 table.isDecided(id), UInt64(byteCount >> 10)
             )
             let known: UInt64? = earlier[id].flatMap { $0.isDecided == isDecided ? $0.time : nil }
             let time: UInt64 =
                 known ?? abandoned[id] ?? member.now + Self.graceMilliseconds + transfer
-            let isDue: Bool = mayAct && member.now >= time
+            let isOld: Bool = takeover - start > Self.graceMilliseconds + transfer
+            let isDue: Bool = mayAct && (member.now >= time || isOld)
             deadlines[id] = (
                 isDue ? member.now + Self.retryMilliseconds + transfer : time, isDecided
             )
@@ -114,11 +121,12 @@ final class TransactionResolver {
         }
         for lock in table.locks.all
         where lock.pipeline == nil && !table.isDecided(lock.id)
-            && isDue(lock.id, byteCount: Int(lock.byteCount))
+            && isDue(lock.id, since: lock.time, byteCount: Int(lock.byteCount))
         {
             abort(lock.id, homeSlot: lock.homeSlot, slot: lock.slot)
         }
-        for decision in table.decisions where isDue(decision.id, byteCount: decision.byteCount) {
+        for decision in table.decisions
+        where isDue(decision.id, since: decision.time, byteCount: decision.byteCount) {
             complete(decision)
         }
     }
