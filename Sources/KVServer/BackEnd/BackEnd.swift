@@ -372,7 +372,7 @@ package final class BackEnd {
         pubSub.releaseHeldMessages()
         let outbox = clients.outboxes[frontEnd]
         let load = MemberLoad(
-            isOverDataLimit: dataLimit.shared == nil && dataLimit.isExceeded && !evictor.isEnabled,
+            isOverDataLimit: dataLimit.mayBeExceeded && !evictor.isEnabled,
             isShortOfMemory: memory.isShort,
             collectedElsewhere: clients.collectedBytes - outbox.usage.collectedBytes)
         return outbox.takeBatch(

@@ -38,6 +38,7 @@ package final class ReplyBatch: @unchecked Sendable {
 
 /// The state of the member's limits, which every reply batch repeats.
 struct MemberLoad: Equatable {
+    /// See ``DataLimit/mayBeExceeded``.
     var isOverDataLimit = false
     /// True while clients wait for memory.
     var isShortOfMemory = false

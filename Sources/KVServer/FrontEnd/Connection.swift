@@ -158,10 +158,11 @@ final class Connection {
         {
             return
         }
-        let bytes: [UInt8] = Array(context.outbox.payload.bytes[request.bytes])
-        if bytes.count > RequestHistory.longestRequest {
-            context.outbox.payload.bytes.removeSubrange(request.bytes)
-        }
+        let isLong: Bool = request.bytes.count > RequestHistory.longestRequest
+        let bytes: [UInt8] =
+            isLong
+            ? context.outbox.removePayload(from: request.bytes.lowerBound)
+            : Array(context.outbox.payload.bytes[request.bytes])
         router.send(request, details, bytes)
     }
 
@@ -296,7 +297,7 @@ final class Connection {
         guard let router, !socket.isEvicted,
             router.unsent.contains(where: { $0.isWrite && !$0.isWaiting })
                 || input.isStalled && !isBlocked
-                    && (router.hasDirectoryCommand || router.hasRegisteredScript)
+                    && (router.hasDirectoryCommand || router.scripts.isPending)
         else { return false }
         (socket.lingersUntil, input.hasEnded) = (context.now + 10_000, true)
         closeIfInputIsExhausted()

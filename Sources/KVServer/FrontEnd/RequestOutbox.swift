@@ -28,6 +28,18 @@ struct RequestOutbox {
         _modify { yield &batch.payload }
     }
 
+    /// Removes the end of the payload, and returns it. If that is most of a large payload, it is not copied.
+    mutating func removePayload(from start: Int) -> [UInt8] {
+        guard batch.payload.bytes.count > max(Self.keptBytes, 2 * start) else {
+            defer { batch.payload.bytes.removeSubrange(start...) }
+            return Array(batch.payload.bytes[start...])
+        }
+        let earlier: [UInt8] = Array(batch.payload.bytes[..<start])
+        var removed: [UInt8] = exchange(&batch.payload.bytes, with: earlier)
+        if start > 0 { removed.removeFirst(start) }
+        return removed
+    }
+
     @inline(__always)
     mutating func count(_ change: (inout GatewayStatistics) -> Void) {
         change(&batch.statistics)

@@ -18,7 +18,7 @@ import urllib.request
 import _harness  # noqa: F401
 import environment
 from cluster import expect, free_ports, wait_until
-from proxied import IS_SHARDED, any_cluster
+from proxied import any_cluster
 from script import run, say
 
 WRITES = 200
@@ -48,17 +48,6 @@ def make_traffic(member):
         second.call("EVAL", SLOW_SCRIPT, 0)
         entries = second.call("SLOWLOG", "GET", 1)
         expect(entries[0][3] == [b"EVAL", SLOW_SCRIPT.encode(), b"0"], f"slow log: {entries}")
-
-
-def reported_keys(cluster, member):
-    """In a sharded cluster, INFO counts the keys of the groups that the node leads."""
-    if not IS_SHARDED:
-        return WRITES
-    cluster.settle()
-    led = [group for group in cluster.groups() if group.leader == member.id]
-    count = sum(group.owns(f"key:{number}") for group in led for number in range(WRITES))
-    wait_until("INFO counts the keys", lambda: f"keys={count}," in str(member.info("keyspace")), 10)
-    return count
 
 
 def check_exporter(member, keys):
@@ -131,10 +120,8 @@ def main(_):
         cluster.start()
         follower = cluster.followers()[0]
         make_traffic(follower)
-        check_exporter(follower, reported_keys(cluster, follower))
-        # A sharded cluster refuses SAVE.
-        if not IS_SHARDED:
-            check_save(follower)
+        check_exporter(follower, WRITES)
+        check_save(follower)
         check_wait(cluster)
 
 

@@ -16,9 +16,6 @@ A sharded cluster is checked in database 1 and in database 0.
 # timed = true
 # settings = ["io-threads", "sharded"]
 # arguments.nightly = "--rounds 3 --keys 1000000"
-# expected_failure.reason = "On the proxy port, a command with very many keys holds up other clients for too long"
-# expected_failure.output = "in sharded database [01], a PING beside (DEL|MSET|MGET)"
-# expected_failure.setting = "sharded"
 
 import statistics
 import time

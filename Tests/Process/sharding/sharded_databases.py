@@ -12,6 +12,7 @@ import argparse
 import itertools
 import random
 import subprocess
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -26,6 +27,7 @@ from sharded import (
     TIMEOUT,
     Sharded,
     add_check_names,
+    download_backup,
     expect_equal,
     expect_error,
     expect_reply,
@@ -33,6 +35,7 @@ from sharded import (
     pipeline,
     run_checks,
     select_checks,
+    with_http,
 )
 
 environment.require_tools("redis-cli")
@@ -186,28 +189,74 @@ def busy_writers(_):
 
 def backup_while_moving(_):
     """A backup does not wait for a database whose copy busy clients slow down."""
-    with Sharded(1, 2) as cluster, connect(cluster.start(), 1) as one:
+    with with_http(Sharded(1, 2)) as cluster, connect(cluster.start(), 1) as one:
         one.call("EVAL", FILL, 0)
-        file, cluster_of_backup = cluster.folder / "backup.kvd", Sharded(1, 1)
+        files = [cluster.folder / name for name in ("kvcli.kvd", "http.kvd")]
         # Each script delays a chunk by about 100 ms, in any kind of build.
         start = time.monotonic()
         one.call("EVAL", "for i = 1, 1e6 do end", 0)
         script = f"for i = 1, {int(1e5 / (time.monotonic() - start))} do end"
-        with (
-            ThreadPoolExecutor(1) as pool,
-            Repeater(lambda: pipeline(one, [["EVAL", script, 0]] * 4)),
+        has_started = threading.Event()
+
+        def by_kvcli():
+            cluster.kvcli("snapshot", "save", files[0])
+
+        def by_http():
+            files[1].write_bytes(download_backup(cluster.node(1), has_started.set))
+
+        for source, save, is_downloading in (
+            (1, by_kvcli, lambda: list(cluster.folder.glob("*.group*"))),
+            (2, by_http, has_started.is_set),
         ):
-            cluster.admin("MOVEDB", 1, 2)
-            wait_until("the move", lambda: cluster.progress()["moves"], TIMEOUT)
-            backup = pool.submit(cluster.kvcli, "snapshot", "save", file)
-            wait_until("the download", lambda: list(cluster.folder.glob("*.group*")), TIMEOUT)
-            expect_equal(cluster.database_owner(1).id, 1, "the owner during the backup")
-        backup.result()
-        with cluster_of_backup as restored:
-            cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.node(1).data)
-            restored.start().settle()
-            with connect(restored, 1) as copy:
-                expect_reply(copy, "DBSIZE", 300)
+            with (
+                ThreadPoolExecutor(1) as pool,
+                Repeater(lambda: pipeline(one, [["EVAL", script, 0]] * 4)),
+            ):
+                cluster.admin("MOVEDB", 1, 3 - source)
+                wait_until("the move", lambda: cluster.progress()["moves"], TIMEOUT)
+                backup = pool.submit(save)
+                wait_until("the download", is_downloading, TIMEOUT)
+                expect_equal(cluster.database_owner(1).id, source, "the owner during the backup")
+            backup.result()
+            cluster.settle()
+        for file in files:
+            with Sharded(1, 1) as restored:
+                cluster.kvcli("snapshot", "restore", file, "--data-dir", restored.node(1).data)
+                restored.start().settle()
+                with connect(restored, 1) as copy:
+                    expect_reply(copy, "DBSIZE", 300)
+
+
+def one_move_at_once(_):
+    """Databases move one after the other, because a node has room for one copy."""
+    with Sharded(1, 4) as cluster:
+        cluster.start().admin("PAUSE", 60_000)
+        for database in (1, 3):
+            with connect(cluster, database) as connection:
+                connection.call("EVAL", FILL, 0)
+            cluster.admin("MOVEDB", database, cluster.database_owner(database + 1).id)
+        cluster.admin("PAUSE", 0)
+        counts = []
+
+        def is_done():
+            progress = cluster.progress()
+            counts.append(len(progress["moves"]))
+            return progress["settled"]
+
+        wait_until("the moves", is_done, TIMEOUT, 0.005)
+        expect_equal(max(counts), 1, "the most moves at once")
+
+
+def cluster_client_flush(cluster):
+    """FLUSHALL on every master empties all databases, and FLUSHDB only database 0."""
+    with cluster.proxy() as proxy, cluster.cluster_client() as client:
+        for flush, left in ((client.flushdb, [0] + [1] * 15), (client.flushall, [0] * 16)):
+            pipeline(proxy, [it for n in range(16) for it in (["SELECT", n], ["SET", "a", 1])])
+            flush()
+            counts = pipeline(
+                proxy, [it for n in range(16) for it in (["SELECT", n], ["EXISTS", "a"])]
+            )
+            expect_equal(counts[1::2], left, "the keys of each database")
 
 
 def one_group(_):
@@ -248,8 +297,17 @@ def cancelled(_):
         expect_equal([group.id for group in cluster.groups()], [1, 2], "the groups with keys")
 
 
-CHECKS = [url, scripts, large_values, flush_once, moving, like_unsharded, removal]
-CHECKS += [busy_writers, backup_while_moving, one_group, cancelled]
+CHECKS = [
+    url,
+    cluster_client_flush,
+    scripts,
+    large_values,
+    flush_once,
+    moving,
+    like_unsharded,
+    removal,
+]
+CHECKS += [busy_writers, backup_while_moving, one_move_at_once, one_group, cancelled]
 
 
 def body(options: argparse.Namespace) -> None:

@@ -140,8 +140,21 @@ def key_limit() -> None:
         expect(330 < counts[0] < 460 and counts[1] == 700, f"the groups have {counts} keys")
 
 
+def full_at_queueing() -> None:
+    """A full node refuses a write inside MULTI at once, as an unsharded member does."""
+    with Sharded(1, 2) as cluster, cluster.start().proxy() as proxy, cluster.proxy() as admin:
+        for database in (0, 1):
+            pipeline(proxy, [["SELECT", database], ["SET", "a", VALUE], ["MULTI"], ["DEL", "a"]])
+            admin.call("CONFIG", "SET", "maxmemory", 1)
+            expect_error(proxy, "SET a 1", "OOM")
+            admin.call("CONFIG", "SET", "maxmemory", 0)
+            expect_error(proxy, "EXEC", "EXECABORT")
+            expect_reply(proxy, "EXISTS a", 1)
+
+
 def body(options: argparse.Namespace) -> None:
     checks = [growing_list, idle_database, small_node, no_victims, moving_database, key_limit]
+    checks.append(full_at_queueing)
     run_checks(select_checks(checks, options.names))
 
 

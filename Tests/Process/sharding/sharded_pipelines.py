@@ -8,6 +8,7 @@
 # seconds = 15
 
 import argparse
+import hashlib
 import socket
 import struct
 from collections.abc import Callable
@@ -37,6 +38,7 @@ KINDS: dict[str, tuple[Callable[[int], str], object]] = {
     "GET": (lambda n: f"GET a{n - n % 1000 + n % 500}", b"1"),
     "DEL": (lambda n: f"DEL none{n}", 0),
     "EVAL": (lambda n: f"EVAL {SCRIPT} 1 e{n}", 1),
+    "new scripts": (lambda n: f"EVAL return(redis.call('INCR',KEYS[1]))--{n} 1 n{n}", 1),
     "pops": (lambda n: f"RPUSH l{n} job; LPOP l{n}", b"job"),
     "tokens": (lambda n: f"KV.IDEM t{n} INCR t{n}; KV.IDEM t{n} INCR t{n}", 1),
     "PUBLISH": (lambda n: f"SET p{n} 1; PUBLISH channel {n}", 0),
@@ -77,6 +79,17 @@ def shared_entries(cluster: Sharded) -> None:
                 expect_equal(wrong[:3], [], f"wrong replies to {name}")
         say(f"log entries in database {database}: {counts}")
         expect(max(counts.values()) < 100, "a pipeline takes 100 log entries or more")
+
+
+def new_scripts(cluster: Sharded) -> None:
+    """EVALSHA finds the script of an earlier EVAL in every group, also within one pipeline."""
+    first, *others = key_per_group(cluster, "new")
+    with cluster.proxy() as proxy:
+        for number in range(20):
+            text = f"return({number})"
+            name = hashlib.sha1(text.encode()).hexdigest()
+            lines = [f"EVAL {text} 1 {first}", *(f"EVALSHA {name} 1 {key}" for key in others)]
+            expect_equal(exchange(proxy, lines), [number] * len(lines), "the replies")
 
 
 def common_keys(cluster: Sharded) -> None:
@@ -227,7 +240,7 @@ def hanging_group(_: Sharded) -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [own_errors, long_replies, order, stale_reads, closed_connection, shared_entries]
-    checks += [common_keys, own_slots, divided_by_move, key_order, hanging_group]
+    checks += [new_scripts, common_keys, own_slots, divided_by_move, key_order, hanging_group]
     with Sharded(3, 4, election_timeout=3000) as cluster:
         run_checks(select_checks(checks, options.names), cluster.start())
 

@@ -42,7 +42,10 @@ final class ScriptLimitSettings {
         let others: [ConfigChange] = changes.filter { !update.add($0) }
         guard update != Update() else {
             others.forEach(apply)
-            return ticket.send(.output(.ok))
+            guard let groups = member.groups, groups.map != nil,
+                others.contains(where: { if case .maximumMemory = $0 { true } else { false } })
+            else { return ticket.send(.output(.ok)) }
+            return groups.awaitLocalReplicas { ticket.send(.output(.ok)) }
         }
         if let refusal { return ticket.refuse(refusal) }
         configured = Update(

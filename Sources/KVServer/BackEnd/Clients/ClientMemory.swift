@@ -110,7 +110,16 @@ final class ClientMemory {
     /// Grants the front end memory for a long command, now or later.
     func reserveInput(_ bytes: Int, for client: Client) {
         let claim = Claim(client: client, bytes: bytes, isForInput: true)
-        if hasRoom(for: bytes, client) { grant(claim) } else { waiting.append(claim) }
+        if hasRoom(for: claim) { grant(claim) } else { waiting.append(claim) }
+    }
+
+    /// In a sharded cluster, input gets only a quarter of the limit. The rest is left for the copies that the replicas make.
+    private func hasRoom(for claim: Claim) -> Bool {
+        guard claim.isForInput, member.view.routing != nil else {
+            return hasRoom(for: claim.bytes, claim.client)
+        }
+        return claim.client.replyBytes + claim.bytes <= assuredBytes || favored === claim.client
+            || heldBytes + claim.bytes <= limit / 4
     }
 
     /// Takes back a grant that a resumed client has not used, and updates its count.
@@ -133,7 +142,7 @@ final class ClientMemory {
         if let favored, usesLittle(favored) { self.favored = nil }
         while let claim = waiting.first {
             if claim.client.isOpen {
-                guard hasRoom(for: claim.bytes, claim.client) else { break }
+                guard hasRoom(for: claim) else { break }
                 if !claim.isForInput, claim.client.reads.count > 0 {
                     // These replies are created in the next iteration, which must not take long.
                     let total = grantedBytes + claim.bytes

@@ -77,6 +77,9 @@ final class DataLimit {
 
     var isExceeded: Bool { effective.map { usedBytes > $0 } ?? false }
 
+    /// In a sharded cluster it is true while a node has a limit, because the answer depends on the group.
+    var mayBeExceeded: Bool { configured != nil && (member.view.routing != nil || isExceeded) }
+
     /// Takes the limits from the replicated state.
     @inline(__always)
     func learn(from store: borrowing KVStore) {

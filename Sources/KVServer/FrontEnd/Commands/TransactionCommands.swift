@@ -115,6 +115,14 @@ enum TransactionCommands {
         }
     }
 
+    /// True if the keys of a sharded cluster's transaction are in one group, which is above a node's limit.
+    private static func isGroupFull(of connection: Connection, _ links: GroupLinks) -> Bool {
+        guard let slot = connection.transaction.slot, !connection.transaction.spansSlots,
+            let group = connection.context.view.routing?.map.owners[slot].group
+        else { return false }
+        return links.switchboard.memory.read { $0.level(.data, for: group)?.free ?? 0 } < 0
+    }
+
     /// These commands are never queued, so they must work when the memory for queued commands is used up.
     private static func mayEndTransaction(_ id: CommandID) -> Bool {
         guard case .gateway(let own) = id.spec.action else { return false }
@@ -141,7 +149,8 @@ enum TransactionCommands {
         }
         // A script that stays alone in its transaction may be about to free memory, so `EXEC` decides.
         if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit,
-            !id.isScript || connection.transaction.commands.count > 0
+            !id.isScript || connection.transaction.commands.count > 0,
+            connection.router.map({ isGroupFull(of: connection, $0.links) }) != false
         {
             return reject(id, ErrorText.outOfMemory, on: connection)
         }

@@ -105,6 +105,21 @@ final class GroupAdmin {
         }
     }
 
+    /// Calls `body` once this node's replicas have taken the settings of this iteration, or have been given 200 ms for that.
+    func awaitLocalReplicas(then body: @escaping () -> Void) {
+        calls.after(milliseconds: 1) { [weak self] in
+            guard let self else { return }
+            let all: Countdown = Countdown(body)
+            for report in reports {
+                all.enter()
+                calls.ask(.applied(0), of: report.group, on: switchboard.node, timeout: 200) { _ in
+                    all.leave()
+                }
+            }
+            all.leave()
+        }
+    }
+
     private var hasDatabases: Bool { member.view.supports(StoreFeature.shardedDatabases.version) }
 
     private var report: ClusterReport {

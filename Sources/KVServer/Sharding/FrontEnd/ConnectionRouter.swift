@@ -19,8 +19,7 @@ final class ConnectionRouter {
     var selectedGroup: GroupNumber?
     /// True if a log command for the directory may be unanswered.
     var hasDirectoryCommand: Bool = false
-    /// True if the script of the waiting command has been sent to the directory.
-    var hasRegisteredScript: Bool = false
+    var scripts: ScriptRegistrations = ScriptRegistrations()
     var watch: MergedWatch?
     var unblocking: Unblocking?
     /// nil while `CLIENT TRACKING` is off.
@@ -44,6 +43,8 @@ final class ConnectionRouter {
     private var redirected: [RoutedRequest] = []
     /// The replies to the latest long request, and to the one that the ``LongRequestGate`` counts.
     private var longReplies: (latest: UInt32?, admitted: UInt32?)
+    /// The memory of the copies that the replicas make of the admitted one.
+    private var copiedBytes: Int = 0
     private var isAdvancing: Bool = false
     private var isRetryScheduled: Bool = false
 
@@ -91,6 +92,8 @@ final class ConnectionRouter {
     /// The approximate memory of the kept requests and events.
     var byteCount: Int {
         max(traffic.inFlight.byteCount, operationBytes) + backlog.byteCount
+            + (longReplies.admitted.map { connection.replies.isAwaited($0) } == true
+                ? copiedBytes : 0)
             + (pipeline?.byteCount ?? 0) + (watch?.bufferedBytes ?? 0)
     }
 
@@ -186,6 +189,8 @@ final class ConnectionRouter {
         if longReplies.admitted.take() != nil { links.finishLongRequest(of: connection.id) }
         guard links.admitsLongRequest(request.bytes.count, of: connection.id) else { return false }
         longReplies.admitted = request.reply
+        copiedBytes = (ClientMemory.copiesInFlight - 1) * request.bytes.count
+        connection.scheduleFlush()
         return true
     }
 
@@ -330,9 +335,7 @@ final class ConnectionRouter {
         }
         if let fanOut = request.fanOut {
             let part: Reply = reply.isTurnedAway ? .redirected([]) : reply
-            if unsafe fanOut.add(part, payload, from: request.link?.group ?? .directory) {
-                placer.finish(fanOut)
-            }
+            if unsafe fanOut.add(part, payload, to: request) { placer.finish(fanOut) }
         } else if let completion = request.completion.take() {
             guard case .short(.encoded(let range)) = reply else { return completion(reply) }
             completion(.buffer(unsafe Array(payload[range])))

@@ -32,13 +32,29 @@ final class FanOut {
         return part
     }
 
+    /// Makes a part that is a write of its own.
+    func makePart(_ command: KVCommand) -> RoutedRequest {
+        let logged: LogCommand = LogCommand(
+            id: command.id, makesDataGrow: false, expands: false, hasScripts: false)
+        let part: RoutedRequest = RoutedRequest(
+            reply: request.reply, version: request.version, body: .log(logged), details: nil,
+            bytes: command.encoded, target: request.target, isForwarded: true)
+        part.fanOut = self
+        return part
+    }
+
     /// - Returns: True if that was the last reply.
-    func add(_ reply: Reply, _ payload: UnsafeRawBufferPointer, from group: GroupNumber) -> Bool {
+    func add(_ reply: Reply, _ payload: UnsafeRawBufferPointer, to part: RoutedRequest) -> Bool {
         switch reply {
         case .short(.encoded(let range)): parts.append(unsafe Array(payload[range]))
         case .buffer(let bytes): parts.append(bytes)
-        case .spooled(let spooled): return unsafe add(spooled.loaded, payload, from: group)
-        case .short: request.flush?.finish(group, owners)
+        case .spooled(let spooled): return unsafe add(spooled.loaded, payload, to: part)
+        case .short:
+            if let database = part.body.commandID?.database, database != 0 {
+                request.flush?.finish(database: database)
+            } else {
+                request.flush?.finish(part.link?.group ?? .directory, owners)
+            }
         case .output(let output) where request.target == .writtenGroups:
             durable = Self.smaller(durable ?? output, output)
         case .redirected: isRedirected = true

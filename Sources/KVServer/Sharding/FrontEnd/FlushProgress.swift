@@ -7,13 +7,31 @@ struct FlushProgress {
     /// Group 1 for the slots that have yet to be flushed.
     private var remaining: SlotOwners = SlotOwners(0)
     private var flushedGroups: Set<GroupNumber> = []
+    private var databases: [UInt8]
 
-    init(_ groups: [GroupNumber], in map: ClusterMap) {
-        for slots in groups.flatMap(map.owners.slots) { remaining.assign(slots, to: 1) }
+    init(of command: CommandID?, in groups: [RoutingTable.Group], _ table: RoutingTable) {
+        databases = Self.databases(of: command, in: groups, table)
+        for slots in groups.map(\.id).flatMap(table.map.owners.slots) {
+            remaining.assign(slots, to: 1)
+        }
+    }
+
+    /// Those of the databases 1 to 15 that a command for some groups empties: all for `FLUSHALL` on the master of slot 0.
+    static func databases(
+        of command: CommandID?, in groups: [RoutingTable.Group], _ table: RoutingTable
+    ) -> [UInt8] {
+        let owners: SlotOwners = table.map.owners
+        guard table.supportsDatabases, command?.name == "flushall",
+            groups.contains(where: { $0.id == owners[0].group })
+        else { return [] }
+        return owners.databaseRuns.map(\.slots.database)
     }
 
     var hasBegun: Bool { !flushedGroups.isEmpty }
-    var isComplete: Bool { remaining.count(of: 1) == 0 }
+    var isComplete: Bool { remaining.count(of: 1) == 0 && databases.isEmpty }
+
+    /// The databases to flush next. They follow the slots.
+    var nextDatabases: [UInt8] { remaining.count(of: 1) == 0 ? databases : [] }
 
     /// The groups to flush next. Those that give slots away come first, so that no key escapes into a flushed group.
     /// - Returns: nil if keys have escaped all the same.
@@ -32,6 +50,8 @@ struct FlushProgress {
             pending.subtracting(moves.filter { pending.contains($0.source) }.map(\.target))
         }.first { !$0.isEmpty } ?? []
     }
+
+    mutating func finish(database: UInt8) { databases.removeAll { $0 == database } }
 
     /// - Parameter owners: Those by which the flush was routed.
     mutating func finish(_ group: GroupNumber, _ owners: SlotOwners) {

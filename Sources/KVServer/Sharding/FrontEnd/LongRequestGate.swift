@@ -15,6 +15,8 @@ struct LongRequestGate {
 
     /// After this time an entry no longer counts, so that a dead group or a slow client does not stop the others.
     private static var milliseconds: UInt64 { 1000 }
+    /// An admitted command counts for longer, at about the speed of a slow disk.
+    private static var bytesPerMillisecond: Int { 4000 }
 
     init(_ options: GatewayOptions) {
         limit =
@@ -32,7 +34,9 @@ struct LongRequestGate {
         } else {
             waiting.append(Entry(connection: connection, byteCount: byteCount, time: now))
         }
-        admitted.removeAll { now >= $0.time + Self.milliseconds }
+        admitted.removeAll {
+            now >= $0.time + Self.milliseconds + UInt64($0.byteCount / Self.bytesPerMillisecond)
+        }
         waiting.removeAll { now >= $0.time + Self.milliseconds }
         guard next == connection,
             admitted.isEmpty || admitted.reduce(byteCount, { $0 + $1.byteCount }) <= limit

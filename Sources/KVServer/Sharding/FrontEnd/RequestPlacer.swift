@@ -116,6 +116,9 @@ struct RequestPlacer {
     }
 
     private func placeInAllGroups(_ request: RoutedRequest, _ table: RoutingTable) {
+        if let databases = request.flush?.nextDatabases, !databases.isEmpty {
+            return flush(databases, for: request, table)
+        }
         let generation: UInt32 = router.connection.context.view.ledSlots.generation
         guard
             request.isForwarded
@@ -123,11 +126,30 @@ struct RequestPlacer {
         else { return fail(request, ErrorText.layoutChanged) }
         let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: request.isForwarded)
         guard !request.isRead else { return spread(request, over: groups, table) }
-        request.flush = request.flush ?? FlushProgress(groups.map(\.id), in: table.map)
+        request.flush =
+            request.flush ?? FlushProgress(of: request.body.commandID, in: groups, table)
         guard let next = request.flush?.nextGroups(in: table.map) else {
             return fail(request, ErrorText.notServed(.allGroups))
         }
         spread(request, over: table.groups.filter { next.contains($0.id) }, table)
+    }
+
+    private func flush(_ databases: [UInt8], for request: RoutedRequest, _ table: RoutingTable) {
+        var parts: [(command: KVCommand, route: SlotRoute, link: GroupLink)] = []
+        for database in databases {
+            let slot: UInt16 = DatabaseSlot.of(database)
+            let owner: GroupNumber = table.map.owners[slot].group
+            guard table.availability(of: owner) != .down, let group = table[owner],
+                let link = request.goesToLeader
+                    ? router.links.leaderLink(to: group) : router.links.link(to: group),
+                let command = try? KVCommand([Array("flushdb".utf8)], database: database)
+            else { return fail(request, ErrorText.noMajority(owner)) }
+            parts.append((command, table.map.owners.route(to: slot), link))
+        }
+        let fanOut: FanOut = FanOut(request, partCount: parts.count, table.map.owners)
+        for (command, route, link) in parts {
+            router.send(fanOut.makePart(command), route, on: link)
+        }
     }
 
     private func spread(

@@ -22,12 +22,14 @@ enum SlotDispatcher {
             id: id, connection: connection, router: router, table: table)
         switch id.kind {
         case .read, .write:
-            if id.isScript, let step = command.registerScript(arguments) { return step }
+            if id.isScript, let step = ScriptRegistrations.prepare(command, arguments) {
+                return step
+            }
             let use: SlotUse = unsafe SlotUse(of: id, count: arguments.count) {
                 unsafe arguments[$0]
             }
             let step: Step? = command.route(use, arguments, as: identity)
-            if step != .wait { router.hasRegisteredScript = false }
+            if step != .wait { router.scripts.endCommand() }
             return step
         case .transaction:
             guard connection.transaction.isQueuing, !connection.transaction.isAborted else {
@@ -216,7 +218,7 @@ struct RoutedCommand {
     private func rejectDatabases() -> Step {
         reject(
             KVError.onlyDatabase0.message
-                + " before machine version \(StoreFeature.shardedDatabases.version): upgrade all nodes"
+                + " before machine version \(StoreFeature.shardedDatabases.version): start or upgrade all nodes"
         )
     }
 
@@ -256,7 +258,7 @@ struct RoutedCommand {
     /// True if the client asks every master for its own keys.
     private var asksEachMaster: Bool { !router.forwards && table.map.groups.count != 1 }
 
-    private var mayRoute: Bool {
+    var mayRoute: Bool {
         if router.hasDirectoryCommand, connection.replies.isSettled {
             router.hasDirectoryCommand = false
         }
@@ -295,8 +297,10 @@ struct RoutedCommand {
             return reject(ErrorText.unreachable(lost.id))
         }
         // A flush that cannot be completed must not begin. A group that is starting is waited for.
+        let databases: [RoutingTable.Group] = FlushProgress.databases(of: id, in: groups, table)
+            .compactMap { table[table.map.owners[DatabaseSlot.of($0)].group] }
         if !isRead,
-            let down = groups.first(where: {
+            let down = (groups + databases).first(where: {
                 table.map.group($0.id)?.leader != nil && !table.isServing($0)
             })
         {
@@ -351,28 +355,6 @@ struct RoutedCommand {
 
     func send(_ words: [[UInt8]]) -> Step {
         RequestArguments.with(words) { DataCommands.send(id, $0, on: connection, as: .none) }
-    }
-
-    /// Gives the directory the script of an `EVAL` first, so that `EVALSHA` finds it in every group.
-    ///
-    /// The script does not wait for a directory without a leader.
-    func registerScript(_ arguments: RequestArguments) -> Step? {
-        guard !router.hasRegisteredScript, id.name == "eval" || id.name == "eval_ro",
-            table.place(of: table.groups[0].leader)?.isDown == false,
-            connection.context.view.definitions?.hasScript(withText: arguments.bytes(at: 1))
-                == false,
-            let load = CommandID(named: Array("script".utf8))
-        else { return nil }
-        guard connection.replies.isSettled else { return .wait }
-        router.hasRegisteredScript = true
-        let mark: ReplyQueue.Mark = connection.replies.mark
-        _ = RequestArguments.with([[], Array("LOAD".utf8), arguments.bytes(at: 1)]) {
-            DataCommands.send(load, $0, on: connection, as: .none)
-        }
-        connection.replies.discardReplies(since: mark)
-        guard connection.replies.isAwaited(mark.number) else { return nil }
-        connection.expect(mark.number, .changeLoad)
-        return .wait
     }
 
     private func slots(of arguments: RequestArguments) -> SlotUse {

@@ -82,7 +82,8 @@ package final class GroupServer {
     package var hasWork: Bool { backEnd.hasWork }
 
     package var nextDeadline: MonotonicTime? {
-        [backEnd.nextDeadline, service.nextDeadline].compactMap { $0 }.min()
+        guard let own = backEnd.nextDeadline else { return service.nextDeadline }
+        return min(own, service.nextDeadline ?? own)
     }
 
     /// Ends the service after the node has stopped.

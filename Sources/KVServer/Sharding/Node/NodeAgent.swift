@@ -27,8 +27,11 @@ final class NodeAgent {
     private var keyEvents: KeyEventRelay
     private var channels: [MemberID: PeerChannel] = [:]
     private var random: SplitMix64
-    /// The newest map that this process has seen, and the entry that it was read at.
-    private var map: ClusterMap?
+    /// The newest map that this process has seen.
+    private var map: ClusterMap? { didSet { hasMap = map != nil } }
+    /// Comparing the map with nil would copy it in every iteration.
+    private var hasMap: Bool = false
+    /// The entry that the map was read at.
     private var mapIndex: LogIndex = .zero
     private var mapChanges: Int = -1
     private var places: [MemberPlace] = []
@@ -113,8 +116,9 @@ final class NodeAgent {
 
     var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(nextReview, nextTransmission)
-        let own: MonotonicTime? = next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
-        return [own, service.nextDeadline].compactMap { $0 }.min()
+        guard next != .max else { return service.nextDeadline }
+        let own: MonotonicTime = MonotonicTime(nanoseconds: next * 1_000_000)
+        return min(own, service.nextDeadline ?? own)
     }
 
     func nextSeed() -> UInt64 { random.next() }
@@ -159,7 +163,7 @@ final class NodeAgent {
     func resume() {
         for message in switchboard.agent.take() { receive(message) }
         if backEnd.member.now >= answersUntil { answersUntil = 0 }
-        if map != nil, backEnd.view.supports(StoreFeature.regions.version) {
+        if hasMap, backEnd.view.supports(StoreFeature.regions.version) {
             clock.advance(switchboard.clock, backEnd.member)
         }
         if backEnd.member.now >= nextReview { review() }
