@@ -195,7 +195,7 @@ def idle(stack: ExitStack, options: argparse.Namespace) -> None:
         sizes[groups] = max(map(usage.resident_bytes, nodes)) / 1e6
         say(f"idle, groups: {groups}: {shares[groups]:.2%} of a core, {sizes[groups]:.0f} MB")
     each = (sizes[64] - sizes[1]) / 64
-    target(shares[64] <= 0.03, "an idle node with 64 groups uses at most 3% of a core")
+    target(shares[64] <= 0.02, "an idle node with 64 groups uses at most 2% of a core")
     target(each <= 4, f"an idle group takes at most 4 MB ({each:.2f} MB)")
 
 
