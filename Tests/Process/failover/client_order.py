@@ -303,4 +303,4 @@ def options(parser):
     parser.add_argument("--length", type=int, default=20_000, help="commands in a run with kills")
 
 
-run(__doc__.splitlines()[0], body, options)
+run(__doc__.splitlines()[0], body, options, limit=1700)

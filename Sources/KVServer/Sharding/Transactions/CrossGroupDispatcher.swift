@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import RESP
 import Raft
 import SwiftRaftSlots
 
@@ -35,20 +34,13 @@ enum CrossGroupDispatcher {
         }
         operation.router.links.transactions.run(command, in: operation) {
             // The reply to `EXEC` may lack the replies that the front end has given.
-            guard case .output(let output) = $0.reply, command.id.kind != .transaction,
-                AnswerWriting.isLong(.reply(output))
+            guard case .output(.array(let elements)) = $0.reply, command.id.kind != .transaction,
+                elements.count > LongArrayWriter.elementsPerSlice
             else { return end(operation, with: $0.reply) }
-            let writer: ReplyWriter = ReplyWriter(version: request.version)
-            operation.pause { write(AnswerWriting(.reply(output), writer), operation) }
+            LongArrayWriter(elements, as: request.version, in: operation).write {
+                end(operation, with: .buffer($0))
+            }
         }
-    }
-
-    /// Encodes a long reply in slices, so that other clients are served in between.
-    private static func write(_ writing: AnswerWriting, _ operation: GroupOperation) {
-        for _ in 0..<2 where writing.proceed() {
-            return end(operation, with: .buffer(writing.bytes))
-        }
-        operation.pause { write(writing, operation) }
     }
 
     /// Answers a request. If no group tracks the keys that it has read, the client must not cache them.
