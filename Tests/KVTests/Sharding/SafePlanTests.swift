@@ -142,7 +142,9 @@ import Testing
         var map = try ClusterMap(runningOn: 3)
         try map.moveSlots()
         try map.plan { try $0.move(0...9, to: 2) }
-        var (early, late) = (FlushProgress([1, 2], in: map), FlushProgress([1, 2], in: map))
+        let table = RoutingTable(node: map.nodes[0].id, map: map, places: [], reports: [])
+        var early = FlushProgress(of: nil, in: table.groupsWithKeys(isForwarded: true), table)
+        var late = early
         #expect(early.nextGroups(in: map) == [1])
         early.finish(1, map.owners)
         late.finish(2, map.owners)
