@@ -100,7 +100,10 @@ struct DueKeys {
     private var shard: Int
 
     init(in store: borrowing KVStore) {
-        let next: Int64 = store.databases.first.nextDeadline?.milliseconds ?? .max
+        // The keyspace's own deadline leaves out the due fields that wait for a transaction across groups.
+        let next: Int64 = min(
+            store.databases.first.nextDeadline?.milliseconds ?? .max,
+            store.databases.first.shards.expiringHashes.nextDeadline ?? .max)
         shard = next <= store.now && store.search.hiddenUntil < store.now ? 0 : Shards.count + 1
     }
 
