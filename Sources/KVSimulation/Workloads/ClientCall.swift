@@ -12,6 +12,8 @@ struct ClientCall {
     var gap: Interval?
     /// How long the user waits for the replies before it disconnects.
     var timeout = Interval.milliseconds(1500)
+    /// True if an earlier attempt with the same token or sequence number has failed.
+    var isRetry: Bool = false
     /// Takes the result, and may return a call to make next on the same connection.
     var finish: (CallResult) -> ClientCall?
 

@@ -89,6 +89,12 @@ final class ShardedUser {
             guard let code = reply.errorCode, code != "EXECABORT", code != "ACKNOWLEDGED" else {
                 continue
             }
+            // A script may have met a limit during the faults. That is then its recorded reply.
+            if call.isRetry, code == "OOM",
+                reply.text?.split(separator: " ").contains("script:") == true
+            {
+                continue
+            }
             if code == "MOVED", kind == .client, call.database == 0 {
                 routes[tag] = reply.text?.split(separator: ":").last.flatMap { UInt64($0) }.flatMap
                 { MemberID($0) }

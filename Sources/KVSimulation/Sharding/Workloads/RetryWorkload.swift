@@ -46,7 +46,11 @@ final class RetryWorkload {
         if unanswered == nil, !recent.isEmpty, random.isOne(in: 2) {
             return send(random.one(of: recent), isNew: false)
         }
-        if let unanswered { return send(unanswered, isNew: true) }
+        if let unanswered {
+            var retry: (tag: String, call: ClientCall) = send(unanswered, isNew: true)
+            retry.call.isRetry = true
+            return retry
+        }
         sequence += 1
         let identity: [String] =
             random.isOne(in: 2)
