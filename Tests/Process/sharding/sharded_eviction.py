@@ -9,6 +9,7 @@
 # settings = ["io-threads"]
 
 import argparse
+import urllib.request
 
 import _harness  # noqa: F401
 import wire
@@ -25,6 +26,7 @@ from sharded import (
     pipeline,
     run_checks,
     select_checks,
+    with_http,
 )
 
 LIMIT = 1 << 20
@@ -40,6 +42,14 @@ def cache(proxy: wire.Wire, prefix: str, count: int, seconds: int = 9999) -> lis
 
 def used(member: Member) -> int:
     return int(member.info("memory")["used_memory_dataset"])
+
+
+def room(member: Member) -> int:
+    """The size to which the largest group can grow, by what a node knows of all nodes."""
+    with urllib.request.urlopen(f"http://{member.host}:{member.http_port}/metrics") as response:
+        lines = response.read().decode().splitlines()
+    prefix = "kv_group_dataset_limit_bytes{"
+    return max(int(line.split()[-1]) for line in lines if line.startswith(prefix))
 
 
 def expect_full(member: Member) -> None:
@@ -64,11 +74,15 @@ def growing_list() -> None:
 
 def idle_database() -> None:
     """The unread keys of an idle database go first, although another node has served the reads."""
-    cluster = Sharded(2, 2, max_memory=LIMIT, max_memory_policy="allkeys-lru")
+    cluster = with_http(Sharded(2, 2, max_memory=LIMIT, max_memory_policy="allkeys-lru"))
     with cluster, cluster.start().proxy() as one, cluster.proxy(cluster.node(2)) as two:
         one.call("SELECT", 1)
         read, unread = cache(one, "read", 20), cache(one, "unread", 200)
         pipeline(one, [["GET", key] for key in read])
+        # A write makes node 1 count its reads. They reach node 2 in one report with its new limit.
+        one.call("DEL", "missing")
+        one.call("CONFIG", "SET", "maxmemory", LIMIT - 10_000)
+        wait_until("the report", lambda: room(cluster.node(2)) <= LIMIT - 10_000, TIMEOUT)
         expect_full(cluster.node(2))
         new = [key for turn in range(12) for key in cache(two, f"new{turn}:", 10)]
         expect_reply(two, ["EXISTS", *new], len(new))
