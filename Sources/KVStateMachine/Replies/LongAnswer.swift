@@ -29,6 +29,8 @@ package final class LongAnswer {
     var database: UInt8 = 0
     /// The keys of other groups that it reads.
     var guests: GuestKeys?
+    /// Returns the rest of the read, once that no longer needs an unchanged store. It then replaces this answer.
+    package internal(set) var detach: (borrowing KVStore) -> (any DetachedRead)? = { _ in nil }
 
     fileprivate init(_ work: Work, _ prefix: (() -> Prefix)?) {
         (self.work, self.prefix) = (work, prefix)

@@ -88,7 +88,20 @@ final class SearchReply {
 }
 
 /// Combines what the groups of a sharded cluster have answered to a read of an index.
-package enum SearchMerge {
+package final class SearchMerge {
+    private let (command, arguments, parts): (CommandID, [UInt8], [ArraySlice<UInt8>])
+
+    /// - Parameter arguments: In their log format.
+    package init(_ command: CommandID, _ arguments: [UInt8], parts: [ArraySlice<UInt8>]) {
+        (self.command, self.arguments, self.parts) = (command, arguments, parts)
+    }
+
+    /// Runs one slice of about so many microseconds.
+    /// - Returns: nil if more slices have to follow.
+    package func proceed(_ steps: inout Int) -> KVReply? {
+        Self.reply(to: command, arguments, from: parts)
+    }
+
     /// - Parameter arguments: In their log format.
     package static func reply(
         to command: CommandID, _ arguments: [UInt8], from parts: [ArraySlice<UInt8>]

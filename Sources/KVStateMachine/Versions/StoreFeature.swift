@@ -89,6 +89,10 @@ package enum StoreFeature: Sendable {
     case shardedDatabases
     /// A transaction across groups is refused if the reply of a write would be dropped, and can depend on lengths.
     case transactionBatches
+    /// Unicode text in indexes, the query features of release 0.4.0, and aggregations within each group.
+    case release4Search
+    /// The JSON paths and replies that release 0.4.0 adds or corrects.
+    case release4JSON
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
@@ -120,7 +124,7 @@ package enum StoreFeature: Sendable {
         case .forwardedShardMessages, .shardedGuarantees,
             .scriptRollback, .scriptSettings, .pipelineLocks, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
-            .shardedDatabases,
+            .shardedDatabases, .release4Search, .release4JSON,
             .remoteCalls:
             16
         }

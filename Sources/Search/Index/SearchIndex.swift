@@ -5,6 +5,7 @@
 /// Everything that it tells depends only on its definition and its documents, and never on the order in which they came.
 package final class SearchIndex {
     package let definition: IndexDefinition
+    package let rules: SearchRules = .current
     let fields: [FieldIndex]
     /// By document id. Ids are reused, so they differ between members.
     private(set) var records: [Record] = []

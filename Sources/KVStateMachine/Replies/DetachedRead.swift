@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The rest of a read outside the log, between whose slices the store may change.
+///
+/// Its reply describes the state at which it was detached. Releasing the last reference cancels it.
+package protocol DetachedRead: AnyObject {
+    /// The time that the client allows for the read; nil if it has set no limit.
+    var timeoutMilliseconds: Int? { get }
+
+    /// Runs one slice. Call it only between commands.
+    /// - Parameter steps: About how many microseconds it may take. What is left of them remains.
+    func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress
+}
+
+/// The result of one slice of a ``DetachedRead``.
+package enum DetachedProgress {
+    case paused
+    /// The next slice needs the values that the lease is loading.
+    case loading(ValueLease)
+    case done(KVReply)
+    /// The read has prepared the store, for example by indexing, and its command has to start again.
+    case prepared
+    /// The state that it was reading is no longer available, so its command has to start again.
+    case outdated
+}

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The replicated behavior of indexes and queries, which changes only with a machine version.
+package enum SearchRules: Sendable {
+    /// The behavior of release 0.3.0. It applies to old logs, and until all members have been upgraded.
+    case release3
+    case current
+}
