@@ -8,6 +8,8 @@ internal import SwiftRaftSearch
 /// it does for a script.
 struct SearchCall {
     private(set) var words: [[UInt8]] = []
+    /// The rules by which it is checked before it runs. It runs by those of the store.
+    let checkedRules: SearchRules
     private let command: CommandID
     /// nil if the user may do everything.
     private let caller: [UInt8]?
@@ -22,7 +24,7 @@ struct SearchCall {
             }
             words.append(word.bytes)
         }
-        command = call.command
+        (command, checkedRules) = (call.command, SearchRules(call.semantics))
         caller = command.hasCaller ? words.popLast() : nil
         guard words.count + 1 >= -command.spec.arity else { throw KVError.wrongArity(command) }
         guard command.database == 0 else { throw KVError("ERR only database 0 has indexes") }
@@ -33,8 +35,8 @@ struct SearchCall {
         guard words.count == count else { throw .wrongArity(command) }
     }
 
-    func request() throws -> SearchRequest {
-        try SearchRequest(words, isAggregation: command.name == "ft.aggregate")
+    func request(_ rules: SearchRules) throws -> SearchRequest {
+        try SearchRequest(words, isAggregation: command.name == "ft.aggregate", rules: rules)
     }
 
     /// Finds an index that the caller may use.
@@ -65,4 +67,8 @@ struct SearchCall {
             )
         }
     }
+}
+
+extension SearchRules {
+    init(_ semantics: Semantics) { self = semantics.has(.release4Search) ? .current : .release3 }
 }

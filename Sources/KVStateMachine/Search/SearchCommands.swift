@@ -143,9 +143,9 @@ enum SearchCommands: CommandFamily {
             number, name, -3, summary, syntax: syntax,
             complexity:
                 "O(N) where N is the number of keys that match the narrowest required condition.",
-            check: { _ = try $0.request() }
+            check: { _ = try $0.request($0.checkedRules) }
         ) { call, context, store in
-            let request: SearchRequest = try call.request()
+            let request: SearchRequest = try call.request(SearchRules(store.semantics))
             let definition: IndexDefinition = try call.definition(named: request.index, in: store)
             return IndexRead.answer(request, on: definition, context, in: store)
         }.routed(.readsAll)

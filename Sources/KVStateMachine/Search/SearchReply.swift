@@ -111,7 +111,7 @@ package final class SearchMerge {
         do {
             guard command.name != "ft.info" else { return try information(from: parts) }
             let request: SearchRequest = try arguments.withView { view in
-                Result { try SearchCall(CommandCall(command, view, now: 0)).request() }
+                Result { try SearchCall(CommandCall(command, view, now: 0)).request(.current) }
             }.get()
             let (total, rows): (Int, [Row]) = try PartialResult.merge(parts, for: request)
             let reply: SearchReply = SearchReply(request, isPartial: false)

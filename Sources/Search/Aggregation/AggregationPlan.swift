@@ -57,14 +57,16 @@ struct AggregationPlan {
     private static var maximumSteps: Int { 64 }
 
     /// - Parameter loaded: The names of `LOAD`.
-    init(_ texts: [StepText], loaded: [[UInt8]], parameters: [[UInt8]: [UInt8]]) throws {
+    init(
+        _ texts: [StepText], loaded: [[UInt8]], parameters: [[UInt8]: [UInt8]], _ rules: SearchRules
+    ) throws {
         var (known, isGrouped, size): (Set<[UInt8]>, Bool, Int) = (Set(loaded), false, 0)
         for text in texts {
             let step: Step =
                 switch text {
                 case .apply(let text, let name):
-                    .apply(try Expression(text, parameters: parameters), name: name)
-                case .filter(let text): .filter(try Expression(text, parameters: parameters))
+                    .apply(try Expression(text, parameters: parameters, rules), name: name)
+                case .filter(let text): .filter(try Expression(text, parameters: parameters, rules))
                 case .complete(let step): step
                 }
             let (reads, writes, count): ([[UInt8]], [[UInt8]], Int) = Self.uses(of: step)
@@ -85,6 +87,47 @@ struct AggregationPlan {
             known.formUnion(writes)
             steps.append(step)
         }
+        if rules != .release3 { steps = Self.arranged(steps) }
+    }
+
+    /// Joins each `SORTBY` and `LIMIT` with the one before it, unless a grouping lies between them. As in RediSearch, they run at the
+    /// position of the first, the sort comes before the limit, and the last `LIMIT` or `MAX` counts.
+    ///
+    /// RediSearch refuses a second sort, and one by a property that is computed after its `LIMIT`. These keep their positions.
+    private static func arranged(_ steps: [Step]) -> [Step] {
+        var result: [Step] = []
+        var (position, keys): (Int?, [(name: [UInt8], isDescending: Bool)]) = (nil, [])
+        var (offset, count): (Int, Int) = (0, .max)
+        func close() {
+            guard let index = position else { return }
+            if offset > 0 || count < .max {
+                result.insert(.page(offset: offset, count: count), at: index)
+            }
+            let end: Int = offset + min(count, .max - offset)
+            if !keys.isEmpty { result.insert(.sort(keys, limit: max(1, end)), at: index) }
+            (position, keys, offset, count) = (nil, [], 0, .max)
+        }
+        for step in steps {
+            switch step {
+            case .apply, .filter: result.append(step)
+            case .group:
+                close()
+                result.append(step)
+            case .page(let first, let length):
+                (position, offset, count) = (position ?? result.count, first, length)
+            case .sort(let names, let limit):
+                let computed: [[UInt8]] = result[(position ?? result.count)...].flatMap {
+                    uses(of: $0).writes
+                }
+                if !keys.isEmpty || names.contains(where: { computed.contains($0.name) }) {
+                    close()
+                }
+                (position, keys) = (position ?? result.count, names)
+                if limit < .max { count = limit }
+            }
+        }
+        close()
+        return result
     }
 
     private static func uses(of step: Step) -> (

@@ -22,8 +22,8 @@ struct Expression {
         ["||"], ["&&"], ["==", "!=", "<=", ">=", "<", ">"], ["+", "-"], ["*", "/", "%"], ["^"],
     ]
 
-    init(_ text: [UInt8], parameters: [[UInt8]: [UInt8]]) throws {
-        var scanner: QueryScanner = try QueryScanner(text, parameters: parameters)
+    init(_ text: [UInt8], parameters: [[UInt8]: [UInt8]], _ rules: SearchRules) throws {
+        var scanner: QueryScanner = try QueryScanner(text, parameters: parameters, rules)
         try read(level: 0, from: &scanner)
         scanner.skipSpace()
         guard scanner.current == nil else { throw scanner.expected("an operator") }
@@ -106,7 +106,7 @@ struct Expression {
         if name.keyword == "NULL" { return operations.append(.constant(.null)) }
         if name.keyword == "INF" { return operations.append(.constant(.number(.infinity))) }
         guard !name.isEmpty, scanner.take("(") else { throw scanner.expected("a value") }
-        guard Self.functions[name.keyword] != nil else {
+        guard Self.function(name.keyword, scanner.rules) != nil else {
             throw SearchError.unsupported(name, in: "an expression")
         }
         var count: Int = 0
@@ -119,13 +119,21 @@ struct Expression {
     }
 
     private mutating func call(_ name: String, count: Int, _ scanner: QueryScanner) throws {
-        guard let function = Self.functions[name], function.arity == count else {
+        guard let function = Self.function(name, scanner.rules), function.arity == count else {
             throw scanner.error("\(name) does not take \(count) arguments")
         }
         operations.append(.call(function))
     }
 
     // MARK: Functions
+
+    private static func function(_ name: String, _ rules: SearchRules) -> Function? {
+        switch name {
+        case "LOWER": textual(1) { .text(rules.lowercased($0[0])) }
+        case "UPPER": textual(1) { .text(rules.uppercased($0[0])) }
+        default: functions[name]
+        }
+    }
 
     /// Only looked up.
     private static let functions: [String: Function] = [
@@ -143,8 +151,6 @@ struct Expression {
         "CEIL": numeric(1) { $0[0].rounded(.up) }, "FLOOR": numeric(1) { $0[0].rounded(.down) },
         "LOG": numeric(1) { Maths.log($0[0]) }, "EXP": numeric(1) { Maths.exp($0[0]) },
         "TO_NUMBER": numeric(1) { $0[0] }, "TO_STR": textual(1) { .text($0[0]) },
-        "LOWER": textual(1) { .text($0[0].map { $0 &- 0x41 < 26 ? $0 + 0x20 : $0 }) },
-        "UPPER": textual(1) { .text($0[0].map { $0 &- 0x61 < 26 ? $0 - 0x20 : $0 }) },
         "STRLEN": textual(1) { .number(Double($0[0].count)) },
         "STARTSWITH": textual(2) { .number($0[0].starts(with: $0[1]) ? 1 : 0) },
     ]

@@ -127,7 +127,7 @@ struct FieldReader {
             let keepsCase: Bool = !field.flags.isDisjoint(with: [.unnormalized, .caseSensitive])
             return .terms(
                 terms(of: texts, for: field),
-                sortText: keepsCase ? start : Tokenizer.lowercased(start))
+                sortText: keepsCase ? start : SearchRules.current.folded(start))
         case .numeric:
             for text in texts where !text.isEmpty {
                 guard let number = text.number else {
@@ -156,14 +156,14 @@ struct FieldReader {
                 !term.isEmpty || field.flags.contains(.indexEmpty)
             else { return }
             let isKept: Bool = field.isText || field.flags.contains(.caseSensitive)
-            terms.append(isKept ? term : Tokenizer.lowercased(term))
+            terms.append(isKept ? term : SearchRules.current.folded(term))
         }
         for text in texts {
             if field.isText {
                 if !terms.isEmpty { terms.append(nil) }
                 if text.isEmpty { add([]) }
-                Tokenizer.forEachWord(in: text) {
-                    if !definition.stopWords.contains($0) { add($0) }
+                for word in SearchRules.current.runs(in: text).joined() {
+                    if !definition.stopWords(for: .current).contains(word) { add(word) }
                 }
             } else if let separator = field.separator {
                 guard text.contains(separator) else {

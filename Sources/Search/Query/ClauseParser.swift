@@ -12,9 +12,9 @@ struct ClauseParser {
         "EF_RUNTIME", "EPSILON", "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO",
     ]
 
-    init(_ request: SearchRequest, _ definition: IndexDefinition) throws {
+    init(_ request: SearchRequest, _ definition: IndexDefinition, _ rules: SearchRules) throws {
         scanner = try QueryScanner(
-            request.query, parameters: request.dialect == 1 ? nil : request.parameters)
+            request.query, parameters: request.dialect == 1 ? nil : request.parameters, rules)
         self.definition = definition
     }
 
@@ -95,7 +95,10 @@ struct ClauseParser {
     private mutating func readTag(of field: Int) throws -> TermPattern {
         let lowers: Bool = !definition.fields[field].flags.contains(.caseSensitive)
         scanner.skipSpace()
-        if scanner.has("w'") { return try readGlob(lowers) }
+        if scanner.has("w'") {
+            let text: [UInt8] = try readWildcards()
+            return TermPattern(wildcards: lowers ? scanner.rules.folded(text) : text, scanner.rules)
+        }
         let openStart: Bool = scanner.takeAdjacent("*")
         var text: [UInt8]
         if scanner.current == "\"" || scanner.current == "'" {
@@ -105,7 +108,7 @@ struct ClauseParser {
         }
         let openEnd: Bool = scanner.takeAdjacent("*")
         if text.isEmpty, !openStart { try requireEmptyValues(in: [field]) }
-        if lowers { text = Tokenizer.lowercased(text) }
+        if lowers { text = scanner.rules.folded(text) }
         return TermPattern(try checked(text), openStart: openStart, openEnd: openEnd)
     }
 
@@ -123,17 +126,9 @@ struct ClauseParser {
     }
 
     /// Reads `w'…'`.
-    mutating func readGlob(_ lowers: Bool) throws -> TermPattern {
+    mutating func readWildcards() throws -> [UInt8] {
         scanner.offset += 1
-        let text: [UInt8] = try checked(try scanner.quoted())
-        return .glob(
-            QueryScanner.unescape(lowers ? Tokenizer.lowercased(text) : text) { byte, isEscaped in
-                switch isEscaped ? " " : Unicode.Scalar(byte) {
-                case "*": TermPattern.anyBytes
-                case "?": TermPattern.anyByte
-                default: Int16(byte)
-                }
-            })
+        return try checked(try scanner.quoted())
     }
 
     // MARK: Ranges

@@ -15,9 +15,13 @@ struct QueryParser {
 
     private var isLegacy: Bool { request.dialect == 1 }
 
+    private var isAtEndOfOperands: Bool {
+        scanner.current.map { ")|=".unicodeScalars.contains($0) } ?? true
+    }
+
     static func parse(_ request: SearchRequest, for index: SearchIndex) throws -> Query {
         var parser: QueryParser = QueryParser(
-            clauses: try ClauseParser(request, index.definition), request: request)
+            clauses: try ClauseParser(request, index.definition, index.rules), request: request)
         let scope: [Int] =
             try request.fields?.map { try parser.clauses.field(named: $0, "TEXT") }
             ?? index.definition.textFields
@@ -55,7 +59,7 @@ struct QueryParser {
         repeat {
             parts.append(isLegacy ? try disjunction(scope) : try operand(scope))
             skipPunctuation()
-        } while scanner.current.map({ !")|=".unicodeScalars.contains($0) }) ?? false
+        } while !isAtEndOfOperands
         return join(parts)
     }
 
@@ -72,7 +76,8 @@ struct QueryParser {
     private mutating func operand(_ scope: [Int]) throws -> Condition? {
         try scanner.enter()
         defer { scanner.leave() }
-        skipPunctuation()
+        // Symbols such as `€` count as a stop word if no other operand follows.
+        if skipPunctuation(), isAtEndOfOperands { return nil }
         if scanner.take("-") { return try operand(scope).map { try clauses.make(.not($0)) } }
         if scanner.take("~") { return try operand(scope).map { try clauses.make(.optional($0)) } }
         let condition: Condition? = try primary(scope)
@@ -120,80 +125,68 @@ struct QueryParser {
 
     /// Reads a word, a phrase or a pattern.
     private mutating func words(_ scope: [Int]) throws -> Condition? {
-        if scanner.current == "\"" || scanner.current == "'" { return try phrase(scope) }
+        if scanner.current == "\"" || scanner.current == "'" {
+            let text: [UInt8] = try scanner.quoted()
+            guard !text.isEmpty else { return try clauses.emptyText(in: scope) }
+            return try clauses.phrase(Array(scanner.rules.runs(in: text).joined()), in: scope)
+        }
         if isLegacy, scanner.has("w'") { throw scanner.error("w'…' needs DIALECT 2") }
-        if scanner.has("w'") { return try terms([try clauses.readGlob(true)], scope) }
+        if scanner.has("w'") {
+            return try clauses.wildcards(try clauses.readWildcards(), in: scope)
+        }
         var distance: Int = 0
-        while distance < 3, scanner.takeAdjacent("%") { distance += 1 }
+        while distance < FuzzyWord.maximumDistance, scanner.takeAdjacent("%") { distance += 1 }
         let openStart: Bool = distance == 0 && scanner.takeAdjacent("*")
-        let parameter: [UInt8]? = try scanner.parameter()
-        let word: [UInt8] = try clauses.checked(Tokenizer.lowercased(parameter ?? scanner.word()))
-        guard !word.isEmpty else {
+        let parameter: [UInt8]? = try scanner.parameter().map(clauses.checked)
+        let text: [UInt8] = parameter ?? scanner.term()
+        guard !text.isEmpty else {
             if openStart { return try clauses.make(.everything) }
             guard parameter != nil else { throw scanner.expected("a condition") }
-            return try empty(scope)
+            return try clauses.emptyText(in: scope)
         }
+        let runs: [[[UInt8]]] =
+            parameter == nil ? scanner.rules.runs(in: text) : scanner.rules.runs(inLiteral: text)
+        for word in runs.joined() { _ = try clauses.checked(word) }
         if distance > 0 {
             try scanner.expect(String(repeating: "%", count: distance))
-            guard word.count <= 256 else {
-                throw scanner.error("a fuzzy word has at most 256 bytes")
-            }
-            return try terms([.similar(word, distance: distance)], scope)
+            return join(try runs.map { try clauses.similar(to: $0, distance, in: scope) })
         }
         let openEnd: Bool = scanner.takeAdjacent("*")
-        if openStart || openEnd {
-            return try terms([TermPattern(word, openStart: openStart, openEnd: openEnd)], scope)
-        }
-        guard !clauses.definition.stopWords.contains(word) else { return nil }
-        let stem: TermPattern? = request.isVerbatim ? nil : .stem(EnglishStemmer.stem(word))
-        return try terms([.exact(word)], scope, stem: stem)
-    }
-
-    private mutating func terms(_ patterns: [TermPattern], _ scope: [Int], stem: TermPattern? = nil)
-        throws -> Condition
-    {
-        let word: TermSet.Word = TermSet.Word()
-        let conditions: [Condition] = try scope.map { field in
-            let stems: Bool = !clauses.definition.fields[field].flags.contains(.noStem)
-            let all: [TermPattern] = patterns + (stems ? stem.map { [$0] } ?? [] : [])
-            return try clauses.make(
-                .terms(try clauses.makeSet(all, field: field, word: word)), on: field)
-        }
-        return try Condition.any(of: conditions) ?? clauses.make(.nothing)
-    }
-
-    private mutating func phrase(_ scope: [Int]) throws -> Condition? {
-        let text: [UInt8] = try scanner.quoted()
-        guard !text.isEmpty else { return try empty(scope) }
-        var words: [[UInt8]] = []
-        try Tokenizer.forEachWord(in: text) {
-            if !clauses.definition.stopWords.contains($0) { words.append(try clauses.checked($0)) }
-        }
-        guard words.count > 1 else { return try words.first.map { try terms([.exact($0)], scope) } }
-        let conditions: [Condition] = try scope.map { field in
-            let sets: [TermSet] = try words.map { try clauses.makeSet([.exact($0)], field: field) }
-            return try clauses.make(.phrase(sets), on: field)
-        }
-        return try Condition.any(of: conditions) ?? clauses.make(.nothing)
-    }
-
-    private mutating func empty(_ scope: [Int]) throws -> Condition {
-        try clauses.requireEmptyValues(in: scope)
-        return try terms([.exact([])], scope)
+        return join(
+            try runs.enumerated().map { index, run in
+                let (start, end): (Bool, Bool) = (
+                    openStart && index == 0, openEnd && index == runs.count - 1
+                )
+                return start || end
+                    ? try clauses.affix(run, openStart: start, openEnd: end, in: scope)
+                    : try clauses.word(run, stems: !request.isVerbatim, in: scope)
+            })
     }
 
     /// Skips what separates words in a document, and has no meaning in a query.
-    private mutating func skipPunctuation() {
+    /// - Returns: True if that includes a character beyond ASCII.
+    @discardableResult
+    private mutating func skipPunctuation() -> Bool {
+        var wideEnd: Int?
         while true {
             scanner.skipSpace()
-            guard let next = scanner.current else { return }
+            if scanner.takeWideSeparator() {
+                // A `*` that is left over would match every document.
+                if scanner.has("*"), !scanner.startsWord(at: scanner.offset + 1) {
+                    scanner.offset += 1
+                }
+                wideEnd = scanner.offset
+                continue
+            }
+            guard let next = scanner.current else { return wideEnd != nil }
             // An apostrophe within or after a word starts no phrase.
             let followsWord: Bool =
-                scanner.offset > 0 && Tokenizer.isPartOfWord(scanner.text[scanner.offset - 1])
+                scanner.offset > 0 && scanner.offset != wideEnd
+                && Tokenizer.isPartOfWord(scanner.text[scanner.offset - 1])
             guard
                 ",./!#^&+<>?;`".unicodeScalars.contains(next) || next == "'" && followsWord
                     || next == "=" && !scanner.has("=>")
-            else { return }
+            else { return wideEnd != nil }
             scanner.offset += 1
         }
     }

@@ -6,14 +6,16 @@ struct QueryScanner {
     var offset: Int = 0
     /// nil in dialect 1, which has no parameters. Only looked up.
     private let parameters: [[UInt8]: [UInt8]]?
+    /// The rules for text.
+    let rules: SearchRules
     private var parameterBytes: Int = 0
     private var depth: Int = 0
 
-    init(_ text: [UInt8], parameters: [[UInt8]: [UInt8]]?) throws {
+    init(_ text: [UInt8], parameters: [[UInt8]: [UInt8]]?, _ rules: SearchRules) throws {
         guard text.count <= SearchLimits.queryBytes else {
             throw SearchError(limit: "a query has at most \(SearchLimits.queryBytes) bytes")
         }
-        (self.text, self.parameters) = (text, parameters)
+        (self.text, self.parameters, self.rules) = (text, parameters, rules)
     }
 
     /// The next byte, without skipping anything.
@@ -29,6 +31,10 @@ struct QueryScanner {
 
     mutating func skipSpace() {
         while offset < text.count, text[offset] <= 0x20 { offset += 1 }
+    }
+
+    func startsWord(at index: Int) -> Bool {
+        index < text.count && Tokenizer.isPartOfWord(text[index])
     }
 
     func has(_ token: String) -> Bool { text[offset...].starts(with: token.utf8) }
@@ -51,6 +57,38 @@ struct QueryScanner {
 
     /// Takes a word without its escapes; it is empty if there is none.
     mutating func word() -> [UInt8] { Tokenizer.readWord(in: text, at: &offset) }
+
+    /// Takes the text up to a space or to ASCII punctuation. Its escapes remain.
+    mutating func term() -> [UInt8] {
+        let start: Int = offset
+        while offset < text.count {
+            if current == "\\", offset + 1 < text.count {
+                offset += 1
+            } else if !Tokenizer.isPartOfWord(text[offset]) || wideCharacter?.kind == .space {
+                break
+            }
+            _ = text.codePoint(at: &offset)
+        }
+        return Array(text[start..<offset])
+    }
+
+    /// Takes a character beyond ASCII that starts no word, if one follows at once.
+    mutating func takeWideSeparator() -> Bool {
+        guard let (kind, end) = wideCharacter else { return false }
+        switch kind {
+        case .letter, .katakana, .standalone: return false
+        case .mark, .ignorable, .separator, .space:
+            offset = end
+            return true
+        }
+    }
+
+    /// The next character, if it is beyond ASCII and the rules know Unicode.
+    private var wideCharacter: (kind: CharacterClass, end: Int)? {
+        guard rules != .release3, offset < text.count, text[offset] >= 0x80 else { return nil }
+        var end: Int = offset
+        return (CharacterClass(text.codePoint(at: &end)), end)
+    }
 
     mutating func name(of subject: String) throws -> [UInt8] {
         let name: [UInt8] = word()

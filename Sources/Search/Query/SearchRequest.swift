@@ -17,6 +17,8 @@ package struct SearchRequest {
 
     package let index: [UInt8]
     let query: [UInt8]
+    /// The rules of the machine version. Words and tags follow those of the index instead.
+    package let rules: SearchRules
     private(set) var dialect: Int = 1
     /// Only looked up.
     private(set) var parameters: [[UInt8]: [UInt8]] = [:]
@@ -28,6 +30,10 @@ package struct SearchRequest {
     private(set) var filters: [Filter] = []
     private(set) var scoring: Scoring
     private(set) var stepLimit: Int = SearchLimits.steps
+    /// nil without a `TIMEOUT`, or if that is 0.
+    package private(set) var timeoutMilliseconds: Int?
+    /// `WITHCOUNT`. It has no effect in release 0.3.0, so it is false under its rules.
+    package private(set) var hasCount: Bool = false
     private(set) var sort: (field: [UInt8], isDescending: Bool)?
     private(set) var page: Range<Int> = 0..<10
     /// Of those with the same name, the first counts.
@@ -45,7 +51,8 @@ package struct SearchRequest {
     /// False if `FT.SEARCH` returns only keys.
     package var hasContent: Bool { returnsDocument || !columns.isEmpty }
 
-    package init(_ words: [[UInt8]], isAggregation: Bool) throws {
+    package init(_ words: [[UInt8]], isAggregation: Bool, rules: SearchRules) throws {
+        self.rules = rules
         let name: String = isAggregation ? "FT.AGGREGATE" : "FT.SEARCH"
         var arguments: Arguments = Arguments(words)
         (index, query) = (try arguments.next(for: name), try arguments.next(for: name))
@@ -75,7 +82,8 @@ package struct SearchRequest {
         guard dialect > 1 || parameters.isEmpty else { throw SearchError("PARAMS needs DIALECT 2") }
         guard isAggregation else { return }
         page = 0..<SearchLimits.results
-        plan = try AggregationPlan(steps, loaded: columns.map(\.name), parameters: parameters)
+        plan = try AggregationPlan(
+            steps, loaded: columns.map(\.name), parameters: parameters, rules)
     }
 
     private mutating func takeCommon(_ option: String, from arguments: inout Arguments) throws
@@ -110,10 +118,11 @@ package struct SearchRequest {
             }
             scoring = known
         case "TIMEOUT":
-            let steps: Int = min(try arguments.integer(for: option), 1 << 32) * 50_000
+            let milliseconds: Int = min(try arguments.integer(for: option), 1 << 32)
+            let steps: Int = milliseconds * 50_000
+            timeoutMilliseconds = milliseconds == 0 ? nil : milliseconds
             stepLimit = steps == 0 ? SearchLimits.steps : min(steps, SearchLimits.steps)
-        // Counts are always exact.
-        case "WITHCOUNT", "WITHOUTCOUNT": break
+        case "WITHCOUNT", "WITHOUTCOUNT": hasCount = option == "WITHCOUNT" && rules != .release3
         default: return false
         }
         return true

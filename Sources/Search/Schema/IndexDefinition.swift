@@ -11,7 +11,7 @@ package final class IndexDefinition {
     private(set) var options: [String] = []
     /// nil for the default ones.
     private(set) var customStopWords: [[UInt8]]?
-    private(set) var stopWords: StopWords = .standard
+    private var stopLists: (release3: StopWords, current: StopWords) = (.standard, .standard)
     private(set) var fields: [Field] = []
     /// The numbers of the fields of the type `TEXT`.
     private(set) var textFields: [Int] = []
@@ -47,6 +47,10 @@ package final class IndexDefinition {
         return result
     }
 
+    func stopWords(for rules: SearchRules) -> StopWords {
+        rules == .release3 ? stopLists.release3 : stopLists.current
+    }
+
     func number(of name: [UInt8]) -> Int? { numbers[name] }
 
     private func takeOption(from arguments: inout Arguments) throws {
@@ -64,8 +68,10 @@ package final class IndexDefinition {
         case "SCORE": score = try arguments.number(for: "SCORE", in: 0...1)
         case "LANGUAGE": try arguments.takeLanguage()
         case "STOPWORDS":
-            let words: [[UInt8]] = try arguments.list(for: "STOPWORDS").map(Tokenizer.lowercased)
-            (customStopWords, stopWords) = (words, StopWords(words))
+            let words: [[UInt8]] = try arguments.list(for: "STOPWORDS")
+            let lowered: [[UInt8]] = words.map(SearchRules.release3.folded)
+            customStopWords = lowered
+            stopLists = (StopWords(lowered), StopWords(words.map(SearchRules.current.folded)))
         // Neither changes any result.
         case "MAXTEXTFIELDS", "NOHL":
             if !options.contains(option.keyword) { options.append(option.keyword) }

@@ -6,13 +6,26 @@ enum TermPattern {
     /// The words that have this stem, and the stem itself.
     case stem([UInt8])
     case prefix([UInt8])
-    /// Bytes, with ``anyByte`` and ``anyBytes`` as wildcards.
+    /// Bytes, with ``anyByte`` or ``anyCharacter``, and ``anyBytes`` as wildcards.
     case glob([Int16])
     /// The words within an edit distance.
-    case similar([UInt8], distance: Int)
+    case similar(FuzzyWord)
 
     static var anyByte: Int16 { -1 }
     static var anyBytes: Int16 { -2 }
+    static var anyCharacter: Int16 { -3 }
+
+    /// A text in which `*` and `?` are wildcards, unless a backslash precedes them.
+    init(wildcards text: [UInt8], _ rules: SearchRules) {
+        self = .glob(
+            QueryScanner.unescape(text) { byte, isEscaped in
+                switch isEscaped ? " " : Unicode.Scalar(byte) {
+                case "*": Self.anyBytes
+                case "?": rules == .release3 ? Self.anyByte : Self.anyCharacter
+                default: Int16(byte)
+                }
+            })
+    }
 
     /// A text with or without a `*` before it and after it.
     init(_ text: [UInt8], openStart: Bool, openEnd: Bool) {
@@ -39,10 +52,7 @@ enum TermPattern {
         case .stem(let stem): return term == stem || EnglishStemmer.stem(term) == stem
         case .prefix(let text): return term.starts(with: text)
         case .glob(let parts): return Self.matches(parts, term, meter)
-        case .similar(let text, let distance):
-            guard abs(text.count - term.count) <= distance else { return false }
-            meter.charge(text.count * term.count / 8)
-            return Self.editDistance(text, term) <= distance
+        case .similar(let word): return word.matches(term, meter)
         }
     }
 
@@ -50,34 +60,27 @@ enum TermPattern {
         var (part, byte, steps): (Int, Int, Int) = (0, 0, 0)
         var retry: (part: Int, byte: Int)?
         defer { meter.charge((steps + parts.count) / 8) }
+        // A `*` must not leave a part of a character to a `?`.
+        let skipsCharacters: Bool = parts.contains(anyCharacter)
         while byte < term.count {
             steps += 1
             if part < parts.count, parts[part] == anyBytes {
                 part += 1
-                retry = (part, byte + 1)
+                retry = (part, byte)
             } else if part < parts.count, parts[part] == anyByte || parts[part] == Int16(term[byte])
             {
                 (part, byte) = (part + 1, byte + 1)
-            } else if let next = retry {
-                (part, byte, retry) = (next.part, next.byte, (next.part, next.byte + 1))
+            } else if part < parts.count, parts[part] == anyCharacter {
+                part += 1
+                _ = term.codePoint(at: &byte)
+            } else if let last = retry {
+                (part, byte) = last
+                if skipsCharacters { _ = term.codePoint(at: &byte) } else { byte += 1 }
+                retry = (part, byte)
             } else {
                 return false
             }
         }
         return parts[part...].allSatisfy { $0 == anyBytes }
-    }
-
-    private static func editDistance(_ a: [UInt8], _ b: [UInt8]) -> Int {
-        var row: [Int] = Array(0...b.count)
-        for left in a {
-            var diagonal: Int = row[0]
-            row[0] += 1
-            for column in b.indices {
-                let best: Int = min(
-                    diagonal + (left == b[column] ? 0 : 1), row[column] + 1, row[column + 1] + 1)
-                (diagonal, row[column + 1]) = (row[column + 1], best)
-            }
-        }
-        return row[b.count]
     }
 }

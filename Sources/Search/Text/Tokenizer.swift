@@ -1,20 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Splits text into words, by the rules of RediSearch.
+/// The byte-wise rules for names in queries, and for the words of release 0.3.0.
 enum Tokenizer {
     /// Letters, digits, the underscore, and all bytes beyond ASCII.
     @inline(__always)
     static func isPartOfWord(_ byte: UInt8) -> Bool {
         (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || byte == 0x5F || byte >= 0x80
-    }
-
-    /// Calls `body` with each word in lower case. A backslash makes the next byte part of a word.
-    static func forEachWord(in text: [UInt8], _ body: ([UInt8]) throws -> Void) rethrows {
-        var index: Int = 0
-        while index < text.count {
-            let word: [UInt8] = readWord(in: text, at: &index)
-            if word.isEmpty { index += 1 } else { try body(lowercased(word)) }
-        }
     }
 
     /// Reads the word at an index, without its escapes; it is empty if there is none.
@@ -34,7 +25,7 @@ enum Tokenizer {
         return word
     }
 
-    /// Lowers the Latin, Greek and Cyrillic letters. The standard library's tables change with its version, so members could differ.
+    /// Lowers the Latin, Greek and Cyrillic letters.
     static func lowercased(_ text: [UInt8]) -> [UInt8] {
         var result: [UInt8] = text
         for index in text.indices {
@@ -73,7 +64,8 @@ enum Tokenizer {
 struct StopWords: Sendable {
     /// Only looked up.
     private let words: Set<[UInt8]>
-    private let longest: Int
+    /// A bit for the signature of each word. It spares most other words the lookup.
+    private var filter: [UInt64] = Array(repeating: 0, count: 64)
 
     static let standard: StopWords = StopWords(
         """
@@ -81,7 +73,18 @@ struct StopWords: Sendable {
         then there these they this to was will with
         """.utf8.split(separator: 0x20).map(Array.init))
 
-    init(_ words: [[UInt8]]) { (self.words, longest) = (Set(words), words.map(\.count).max() ?? 0) }
+    init(_ list: [[UInt8]]) {
+        words = Set(list)
+        for bit in list.map(Self.signature) { filter[bit >> 6] |= 1 &<< UInt64(bit) }
+    }
 
-    func contains(_ word: [UInt8]) -> Bool { word.count <= longest && words.contains(word) }
+    func contains(_ word: [UInt8]) -> Bool {
+        let bit: Int = Self.signature(of: word)
+        return filter[bit >> 6] &>> UInt64(bit) & 1 == 1 && words.contains(word)
+    }
+
+    private static func signature(of word: [UInt8]) -> Int {
+        guard let first = word.first, let last = word.last else { return 0 }
+        return (word.count &* 961 &+ Int(first) &* 31 &+ Int(last)) & 4095
+    }
 }
