@@ -133,6 +133,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} holds {{ $value | humanize1024 }}B of data, over 90% of its limit"
           description: At the limit, writes that add data fail with -OOM. Delete keys, or raise `--max-memory` or `--resident-memory` on all members.
+      - alert: KvdCannotBuildIndex
+        expr: kv_indexes_blocked > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot build {{ $value }} of its indexes"
+          description: Searches of those indexes fail on this member, although it is ready. Its log names each index and the cause.
       - alert: KvdRefusesClients
         expr: increase(kv_client_rejections_total[5m]) > 0
         labels: {severity: warning}

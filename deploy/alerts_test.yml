@@ -159,3 +159,14 @@ tests:
           - {labels: '{alertname="KvdFoundDamage",instance="a"}', value: 1}
           - {labels: '{alertname="KvdHasUnrepairedDamage",instance="b"}', value: 1}
           - {labels: '{alertname="KvdScrubIsOverdue",instance="c"}', value: 1}
+  - name: an index cannot be built
+    interval: 1m
+    input_series:
+      - {series: 'kv_indexes_blocked{job="kvd",instance="a"}', values: '1x10'}
+      - {series: 'kv_indexes_blocked{job="kvd",instance="b"}', values: '0x10'}
+      - {series: 'kv_indexes_incomplete{job="kvd",instance="b"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="KvdCannotBuildIndex",instance="a"}', value: 1}

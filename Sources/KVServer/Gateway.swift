@@ -82,6 +82,12 @@ package final class Gateway {
     /// The groups whose local replicas have yet to catch up after the start of this process.
     package var startingGroups: [GroupNumber] { backEnd.member.groups?.startingGroups ?? [] }
 
+    /// True while a serving node has yet to build indexes that it had before its start.
+    package var awaitsIndexes: Bool {
+        backEnd.member.indexes.status.isRestoring
+            || !startingGroups.isEmpty && backEnd.member.node.inspect { $0.indexCount > 0 }
+    }
+
     /// True while the node refuses data commands because a new or restored cluster is creating its groups.
     package var isCreatingGroups: Bool {
         guard let agent, !backEnd.isServing else { return false }

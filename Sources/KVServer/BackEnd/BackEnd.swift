@@ -105,6 +105,7 @@ package final class BackEnd {
         member.node.status { [self] status in
             observe(status)
             hasCaughtUp = true
+            member.node.withStore { member.indexes.caughtUp($0, at: member.now) }
             nextStatusAt = member.now
             serveIfReady()
             service?.observe(status)
@@ -244,6 +245,7 @@ package final class BackEnd {
         blocked.checkAllKeys(of: store)
         clients.broadcast(.messagesLost)
         tracking.restart(store.news)
+        member.indexes.stateWasReplaced(by: store, at: member.now)
     }
 
     /// Observes a command that a halt keeps the member from applying.
@@ -267,12 +269,6 @@ package final class BackEnd {
         evictor.enforceLimit()
     }
 
-    // MARK: Figures
-
-    /// The approximate memory that is held for clients.
-    package var heldBytes: Int { memory.heldBytes }
-    var inFlightBytes: Int { inFlight.bytes }
-    var collectedBytes: Int { memory.collectedBytes }
     var view: MemberView { member.view }
     var saves: SaveRequests { operations.saves }
 
@@ -347,6 +343,7 @@ package final class BackEnd {
             }
         }
         pubSub.releaseHeldMessages()
+        if member.now >= member.indexes.nextCheck { member.reviewIndexes() }
         tracking.resume()
         admin.control.endPauseIfDue()
         locks.resume()
@@ -390,7 +387,8 @@ package final class BackEnd {
     var nextDeadline: MonotonicTime? {
         let next = min(
             memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
-            min(operations.waits.nextCheck, locks.nextCheck, subscribers.nextCheck))
+            min(operations.waits.nextCheck, locks.nextCheck, subscribers.nextCheck),
+            member.indexes.nextCheck)
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)

@@ -10,6 +10,7 @@ final class MemberState {
     var statistics = GatewayStatistics()
     var tracking = TrackingStatistics()
     let diagnostics = Diagnostics()
+    let indexes: IndexWatch = IndexWatch()
     /// The last entry whose changes and messages have been processed.
     var appliedIndex = LogIndex.zero
     var locate: (() -> [MemberPlace])?
@@ -136,8 +137,11 @@ final class MemberState {
 
     func learn(_ health: GroupHealth) { status?.health = health }
 
+    func reviewIndexes() { node.withStore { indexes.review($0, at: now) } }
+
     func learn(_ status: NodeStatus) {
         self.status = status
+        reviewIndexes()
         let version = max(status.machineVersion ?? .first, options.machineVersion)
         node.withStore { $0.report(activeVersion: version) }
         let isLeader = status.role == .leader

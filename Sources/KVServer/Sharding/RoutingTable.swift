@@ -90,12 +90,16 @@ package final class RoutingTable: Sendable {
             // A replica learns of an election before the directory does.
             let leader: MemberID? =
                 nodes.contains(node) ? own?.leader ?? group.leader : group.leader
-            nodes = nodes.filter { !offline.contains($0) } + nodes.filter(offline.contains)
             for best in [leader, node] {
                 if let index = nodes.firstIndex(where: { $0 == best }) {
                     nodes.insert(nodes.remove(at: index), at: 0)
                 }
             }
+            // A replica cannot search while it builds its indexes, as those of a starting node may be doing.
+            let isAvoided: (MemberID) -> Bool = {
+                $0 == node ? own?.indexes.isRestoring == true : offline.contains($0)
+            }
+            nodes = nodes.filter { !isAvoided($0) } + nodes.filter(isAvoided)
             groups.append(
                 Group(id: group.id, leader: leader, replicas: nodes, digest: digest(group.id)))
         }

@@ -3,9 +3,10 @@
 import KVServer
 import Raft
 
-/// Writes the metrics of degraded members, missing links and split clusters.
+/// Writes the metrics of degraded members, missing links, split clusters and incomplete indexes.
 struct HealthMetrics {
     let health: HealthSummary
+    let indexes: IndexStatus
 
     func write(to out: inout MetricsWriter) {
         let causes: [DegradedMember.Cause] = [.network, .applying, .disk]
@@ -34,5 +35,11 @@ struct HealthMetrics {
             "raft_foreign_cluster_calling",
             "1 if a member of another cluster calls this member as one of its own, else 0.",
             health.foreignCaller != nil)
+        out.add(
+            .gauge, "kv_indexes_incomplete", "Indexes that this member has not built yet.",
+            indexes.incomplete.count)
+        out.add(
+            .gauge, "kv_indexes_blocked", "Indexes that this member cannot build.",
+            indexes.blocked.count)
     }
 }

@@ -74,7 +74,9 @@ extension MemberReport {
         out.add(
             "raft_clock_alarm", "1 if this member has a clock alarm, else 0.",
             health.clockAlarm != nil)
-        HealthMetrics(health: health).write(to: &out)
+        HealthMetrics(
+            health: health, indexes: indexes.including(sharding?.replicas.map(\.report) ?? [])
+        ).write(to: &out)
         out.add(
             .gauge, "raft_halted_replicas", "Replicas on this member that are halted.", halts.count)
         out.add(

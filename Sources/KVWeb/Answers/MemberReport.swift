@@ -68,6 +68,8 @@ package struct MemberReport: Sendable {
     package var isServing: Bool = false
     /// The groups whose local replicas keep the node from being ready.
     package var startingGroups: [GroupNumber] = []
+    /// Without the node's replicas of data groups.
+    package var indexes: IndexStatus = IndexStatus()
 
     /// Creates a report with nothing in it but the status.
     package init(status: NodeStatus) { self.status = status }

@@ -55,6 +55,7 @@ extension WebSession {
             checks.append(
                 ("groups", groups.isEmpty, "replicas are catching up, in groups \(groups)"))
         }
+        if let problem = report.indexes.problem { checks.append(("indexes", false, problem)) }
         if let problem = report.health.unreadiness { checks.append(("progress", false, problem)) }
         let failed = checks.filter { !$0.1 }
         var text = failed.isEmpty ? "ok\n" : failed.map { "not ready: \($0.2)\n" }.joined()

@@ -14,7 +14,7 @@ final class LocalCluster: @unchecked Sendable {
     private var nodes: [LocalNode] = []
     private var phase = Phase.starting
     private var leaderSearchAt: UInt64 = 0
-    private let startDeadline: UInt64
+    private var startDeadline: UInt64
 
     private enum Phase: Equatable {
         /// Until all members are ready.
@@ -125,6 +125,10 @@ extension LocalCluster: TurnTaker {
         switch phase {
         case .starting:
             guard now >= startDeadline else { return Turn(deadline: startDeadline) }
+            if nodes.contains(where: isBuildingIndexes) {
+                startDeadline = now + Self.startNanoseconds
+                return Turn(deadline: startDeadline)
+            }
             let late = nodes.filter { !$0.isReady }.map { "\($0.number)" }.joined(separator: ", ")
             stop(
                 .failure,
@@ -138,6 +142,11 @@ extension LocalCluster: TurnTaker {
             return Turn(deadline: leaderSearchAt)
         case .running, .stopping: return .idle
         }
+    }
+
+    private func isBuildingIndexes(_ node: LocalNode) -> Bool {
+        MemberQuery.info("search_indexes_incomplete", at: node.clientAddress, tls: tls)
+            != MemberQuery.info("search_indexes_blocked", at: node.clientAddress, tls: tls)
     }
 
     /// Prints who is where, if one of the members leads.

@@ -7,8 +7,15 @@ import SwiftRaftPlatform
 enum MemberQuery {
     /// What `INFO raft` says the member's role is; nil if it does not answer.
     static func role(at address: String, tls: TLSContext?) -> String? {
-        guard let text = try? ask(["INFO", "raft"], at: address, tls: tls)?.text else { return nil }
-        let prefix = "raft_role:"
+        info("raft_role", at: address, tls: tls)
+    }
+
+    /// A field of `INFO raft` or `INFO search`; nil if the member does not answer.
+    static func info(_ field: String, at address: String, tls: TLSContext?) -> String? {
+        guard let text = try? ask(["INFO", "raft", "search"], at: address, tls: tls)?.text else {
+            return nil
+        }
+        let prefix: String = field + ":"
         let line = text.split { $0.isNewline }.first { $0.hasPrefix(prefix) }
         return line.map { String($0.dropFirst(prefix.count)) }
     }

@@ -78,7 +78,7 @@ final class ClientServer: @unchecked Sendable {
         loop.add(turnTakers[1], phase: .flush)
     }
 
-    /// Calls back once every front end accepts data commands.
+    /// Calls back once every front end accepts data commands, and the member can search.
     func whenServing(_ done: @escaping () -> Void) { onServing = done }
 
     /// Takes over changed settings. They apply to every command that arrives after this call.
@@ -106,6 +106,7 @@ final class ClientServer: @unchecked Sendable {
         report.groupCounters = gateway.groupCounters
         report.isCreatingGroups = gateway.isCreatingGroups
         report.startingGroups = gateway.startingGroups
+        report.indexes = backEnd.currentIndexStatus()
         report.isServing = backEnd.isServing
     }
 
@@ -138,7 +139,7 @@ final class ClientServer: @unchecked Sendable {
 
     private func flush(_ now: UInt64) -> Turn {
         gateway.flush()
-        if onServing != nil, backEnd.isServing { onServing.take()?() }
+        if onServing != nil, backEnd.isServing, !gateway.awaitsIndexes { onServing.take()?() }
         spareMemory.look(at: now) {
             node.glance { $0.statistics.allocatedBytes } + backEnd.heldBytes
         }

@@ -40,6 +40,7 @@ final class ReplicaWiring: @unchecked Sendable {
         }
         node.observeContainment { [weak self] in self?.observe($0) }
         node.observeHealth { [weak self] in self?.observe($0) }
+        backEnd.observeIndexes { [weak self] in self?.observeIndexes(from: $0, to: $1) }
         stallWatch = DiskStallWatch(node: node, loop: node.eventLoop) { [weak self] in
             self?.divertClients($0)
         }
@@ -122,6 +123,29 @@ final class ReplicaWiring: @unchecked Sendable {
                 LogRecord(
                     "the leader is missing committed entries",
                     ["index": index, "detail": HealthSummary.lostEntryAdvice]))
+        }
+    }
+
+    private func observeIndexes(from old: IndexStatus, to new: IndexStatus) {
+        if let obstacle = new.obstacle {
+            for name in new.blocked where old.obstacle != obstacle || !old.blocked.contains(name) {
+                write(
+                    .warning,
+                    LogRecord(
+                        "cannot build an index",
+                        [
+                            "name": String(decoding: name, as: UTF8.self),
+                            "cause": obstacle.rawValue, "detail": obstacle.advice,
+                        ]))
+            }
+        } else if new.isRestoring != old.isRestoring {
+            write(
+                .info,
+                new.isRestoring
+                    ? LogRecord("building indexes", ["count": new.awaited.count])
+                    : LogRecord("built the indexes"))
+        } else if old.obstacle != nil {
+            write(.info, LogRecord("no index is blocked any more"))
         }
     }
 

@@ -117,3 +117,22 @@ def lost_entries(cluster: Cluster) -> Iterator[Member]:
     cluster.end()
     revert(intact)
     cluster.start(30)
+
+
+@contextmanager
+def index_without_memory(member):
+    """Restarts the only member with an index, and with far more data than its limit allows."""
+    with member.connect(60) as connection:
+        connection.call("FT.CREATE", "i", "SCHEMA", "body", "TEXT")
+        connection.call("HSET", "document", "body", "word")
+        for number in range(70):
+            connection.call("SETRANGE", f"filler:{number}", 1_000_000, "x")
+        connection.call("CONFIG", "SET", "maxmemory", 1 << 20)
+        connection.call("KV.SNAPSHOT", "SAVE")
+    member.terminate()
+    member.environment["KVD_MAX_MEMORY"] = str(1 << 20)
+    member.start()
+    member.wait_ready(60)
+    yield
+    with member.connect(60) as connection:
+        connection.call("CONFIG", "SET", "maxmemory", 0)

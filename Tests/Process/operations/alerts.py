@@ -342,6 +342,9 @@ def check_shipping(text):
 def check_mishaps(text):
     with mishaps.use_names(with_http(Cluster())) as cluster:
         caused = check_all(cluster.start(), [({"KvdLinkIsMissing"}, mishaps.stale_name(cluster))], text)
+    with with_http(Cluster(1)) as cluster:
+        reason = mishaps.index_without_memory(cluster.members[0])
+        caused |= check_all(cluster.start(), [({"KvdCannotBuildIndex"}, reason)], text)
     with with_http(Cluster()) as cluster:
         return caused | check_all(cluster.start(), [
             ({"KvdLostCommittedEntries"}, mishaps.lost_entries(cluster)),

@@ -71,7 +71,7 @@ package struct HealthSummary {
         }.map { "messages from member \($0.sender) do not reach member \($0.receiver)" }
     }
 
-    var infoLines: [(name: String, value: String)] {
+    func infoLines(_ indexes: IndexStatus) -> [(name: String, value: String)] {
         [
             (
                 "raft_degraded",
@@ -81,7 +81,7 @@ package struct HealthSummary {
                 "raft_missing_links",
                 missingLinks.map { "\($0.sender)>\($0.receiver)" }.joined(separator: " ")
             ),
-            ("raft_problem", problem ?? ""),
+            ("raft_problem", problem ?? indexes.problem ?? ""),
         ]
     }
 }

@@ -31,6 +31,7 @@ struct InfoReport {
 
     func text(_ sections: InfoSections, of store: borrowing KVStore, for view: ClientView) -> String
     {
+        member.indexes.review(store, at: member.now)
         var parts: [String] = []
         for section in sections.all {
             let lines = lines(of: section, store, view).map { "\($0):\($1)\r\n" }
@@ -61,7 +62,7 @@ struct InfoReport {
         case .replication: member.replicationRole(for: view).infoLines
         case .cpu: cpuLines
         case .modules: ModuleList(supports: member.view.supports).infoLines
-        case .search: [("search_number_of_indexes", String(store.indexCount))]
+        case .search: [("search_number_of_indexes", String(store.indexCount))] + indexes.infoLines
         case .commandstats: member.diagnostics.statistics.commandLines
         case .errorstats: member.diagnostics.statistics.errorLines
         case .latencystats: member.diagnostics.statistics.latencyLines
@@ -75,6 +76,10 @@ struct InfoReport {
                         ("raft_groups_starting", String(member.groups?.startingGroups.count ?? 0)),
                     ] : [])
         }
+    }
+
+    private var indexes: IndexStatus {
+        member.indexes.status.including(member.groups?.reports ?? [])
     }
 
     private func serverLines(_ view: ClientView) -> [(name: String, value: String)] {
@@ -241,7 +246,7 @@ struct InfoReport {
             ),
             ("raft_halted", String(halts.count)),
         ]
-        return lines + health.infoLines + halts.flatMap(\.infoLines)
+        return lines + health.infoLines(indexes) + halts.flatMap(\.infoLines)
     }
 
     private static func list(_ members: [MemberID]) -> String {

@@ -62,4 +62,6 @@ struct ReplicaState: Codable, Sendable {
     let lastIndex: UInt64
     let keyCount: Int
     let slots: GroupSlots?
+    /// True until the replica has caught up and built its indexes. Release 0.3.0 does not send it.
+    var awaitsIndexes: Bool?
 }

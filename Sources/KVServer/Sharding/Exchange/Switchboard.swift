@@ -8,6 +8,7 @@ internal import Synchronization
 package struct GroupReport: Sendable {
     package let group: GroupNumber
     package var isServing: Bool = false
+    var indexes: IndexStatus = IndexStatus()
     /// The node of the leader that the replica knows.
     package var leader: MemberID?
     package var status: NodeStatus?

@@ -122,7 +122,9 @@ final class GroupResponder {
                 hasLeader: status.leader != nil, isServing: backEnd.isServing,
                 isTakingSnapshot: status.isTakingSnapshot, voters: status.voters,
                 lastTerm: status.lastTerm.rawValue, lastIndex: status.lastIndex.rawValue,
-                keyCount: store.totalCount, slots: store.slots)
+                keyCount: store.totalCount, slots: store.slots,
+                awaitsIndexes: !member.isHalted
+                    && (!backEnd.hasCaughtUp || member.indexes.status.isRestoring))
         }
         return .bytes(.encoding(state))
     }

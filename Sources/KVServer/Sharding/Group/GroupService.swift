@@ -115,7 +115,18 @@ final class GroupService {
         backEnd.refreshStatus()
     }
 
+    /// The node routes requests around a replica that cannot search yet.
+    private func publishIndexes() {
+        let old: IndexStatus = exchange(&report.indexes, with: backEnd.member.indexes.status)
+        guard old != report.indexes else { return }
+        switchboard.publish(report)
+        if old.isRestoring != report.indexes.isRestoring { switchboard.agent.add(.replicaChanged) }
+    }
+
     func sendReplies() {
+        if report.indexes.isRestoring != backEnd.member.indexes.status.isRestoring {
+            publishIndexes()
+        }
         if report.blockedCount != backEnd.blocked.count {
             report.blockedCount = backEnd.blocked.count
             switchboard.publish(report)
@@ -319,6 +330,7 @@ final class GroupService {
     }
 
     func observe(_ status: NodeStatus) {
+        publishIndexes()
         let isLeader: Bool = status.role == .leader
         if isLeader { ledTerm = status.term }
         let leader: MemberID? =

@@ -19,6 +19,7 @@ struct GroupSteward {
     /// When this member became the leader, or last tried to hand over; nil if it does not lead.
     private var leadsSince: UInt64?
     private var replicas: ReplicaChanger
+    private let indexes: IndexSurvey
 
     /// Longer than a command takes to be committed.
     private static var stepMilliseconds: UInt64 { 500 }
@@ -31,7 +32,8 @@ struct GroupSteward {
         writes = backEnd.writes
         changes = RecentChanges(calls, backEnd.member)
         self.switchboard = switchboard
-        replicas = ReplicaChanger(backEnd.member, changes)
+        indexes = IndexSurvey(group, backEnd.member, calls)
+        replicas = ReplicaChanger(backEnd.member, changes, indexes)
     }
 
     /// - Returns: True if something is left to do.
@@ -121,7 +123,7 @@ struct GroupSteward {
             let preferred = record.replica(on: node)
         else { return false }
         // A new leader would have to abort the move.
-        if table.map.move(involving: group)?.source != group {
+        if table.map.move(involving: group)?.source != group, indexes.areReady([node]) {
             transfer(to: [preferred.member], status)
         }
         return true

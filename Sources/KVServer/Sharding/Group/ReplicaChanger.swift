@@ -14,6 +14,7 @@ struct ReplicaChanger {
 
     private let member: MemberState
     private let changes: RecentChanges
+    private let indexes: IndexSurvey
     /// The time in milliseconds before which no further membership change starts.
     private var pausedUntil: UInt64 = 0
     /// The members that are ready to be removed, and since when.
@@ -24,8 +25,8 @@ struct ReplicaChanger {
     /// Front ends stop using a leaving replica within this time.
     private static var leavingMilliseconds: UInt64 { 300 }
 
-    init(_ member: MemberState, _ changes: RecentChanges) {
-        (self.member, self.changes) = (member, changes)
+    init(_ member: MemberState, _ changes: RecentChanges, _ indexes: IndexSurvey) {
+        (self.member, self.changes, self.indexes) = (member, changes, indexes)
     }
 
     mutating func review(_ roster: Roster) -> Need {
@@ -52,6 +53,14 @@ struct ReplicaChanger {
         if spare != leaving.members || !unmarked.isEmpty { leaving = (spare, member.now) }
         guard !spare.isEmpty else {
             return record.isSettled && roster.isComplete && !isReporting ? .nothing : .time
+        }
+        // A working replica stays until those that replace it can search.
+        if unmarked.contains(where: {
+            status.voters.contains($0.member) && roster.isRunning($0.member)
+        }),
+            !indexes.areReady(roster.planned.map(\.node))
+        {
+            return .time
         }
         guard !spare.contains(status.member) else {
             return .successor(roster.planned.map(\.member))

@@ -5,7 +5,7 @@ internal import Raft
 
 /// Decides whether this node is fit for clients.
 struct NodePresence {
-    /// The groups whose local replicas have yet to catch up after the start. Later replicas do not count.
+    /// The groups whose local replicas have yet to catch up and build their indexes after the start. Later replicas do not count.
     private(set) var startingGroups: [GroupNumber] = []
     /// True once the process is shutting down.
     var isStopping: Bool = false
@@ -33,8 +33,8 @@ struct NodePresence {
             // A group that waits for an operator must not keep the node from serving the other groups.
             startingGroups = map.groups.filter { group in
                 let report: GroupReport? = reports.first { $0.group == group.id }
+                if report?.isServing == true { return report?.indexes.isRestoring == true }
                 return group.replica(on: switchboard.node)?.state == .created
-                    && report?.isServing != true
                     && report?.status?.halt?.resolution.needsIntervention != true
                     && now < leaderlessSince[group.id, default: now] + Self.leaderTimeout
                     && group.hasMajority(without: down)

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftSearch
+
+/// The indexes that a member's store cannot search yet. It is not part of the state.
+package struct IndexHealth: Equatable, Sendable {
+    package struct Build: Equatable, Sendable {
+        package let name: [UInt8]
+        /// From 0 to 1.
+        package let progress: Double
+    }
+
+    package private(set) var builds: [Build] = []
+    /// True while the builds pause at a limit on memory.
+    package private(set) var lacksMemory: Bool = false
+
+    package init() {}
+
+    package init(of store: borrowing KVStore) {
+        guard store.search.unbuilt != nil else { return }
+        for definition in store.search.catalog.definitions {
+            guard let index = store.search.index(of: definition), !index.isBuilt else { continue }
+            builds.append(Build(name: definition.name, progress: index.progress))
+        }
+        lacksMemory = BackgroundIndexing.lacksMemory(store)
+    }
+}
