@@ -99,7 +99,7 @@ enum CommandScenarios {
         JSON.SET doc $ {document}|JSON.SET new . {document} NX|JSON.SET doc $.map.* 1|JSON.SET doc $.added {document}
         JSON.MSET doc $.list {document} new $ {document} doc $.map.CH 1|JSON.MSET {triples}|JSON.MERGE doc $ {document}
         JSON.MERGE doc $.map {deletions}|JSON.DEL doc $..on|JSON.DEL doc|JSON.FORGET doc $.list[1:]|JSON.CLEAR doc $.*
-        JSON.NUMINCRBY doc $..n 1|JSON.NUMMULTBY doc .list[-1].n 1.5|JSON.TOGGLE doc $..on|JSON.STRAPPEND doc $.map.* "x"
+        JSON.NUMINCRBY doc $..n 1|JSON.NUMMULTBY doc .list[-1].n 1.5|JSON.NUMPOWBY doc $..n 2|JSON.TOGGLE doc $..on|JSON.STRAPPEND doc $.map.* "x"
         JSON.STRLEN doc $..*|JSON.ARRAPPEND doc .list {numbers}|JSON.ARRINSERT doc $.list -1 {document}|JSON.ARRPOP doc .list
         JSON.ARRTRIM doc $.list 1 -2|JSON.ARRLEN doc $.list|JSON.ARRINDEX doc $.list {document}|JSON.GET doc
         JSON.GET doc INDENT x $.list[?(@.n>1&&@.name=~'x*9$')].n $.map|JSON.MGET doc doc {missing} $..n|JSON.TYPE doc $..*

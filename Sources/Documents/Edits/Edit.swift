@@ -25,12 +25,39 @@ package struct Edit {
     let values: ParsedValues?
 
     /// Calls `body` with the record of a splice's new node.
-    package func withRecord(_ number: Int, of splice: Splice, _ body: (ByteSpan) -> Void) {
+    package func withRecord(_ number: Int, of splice: Splice, _ body: (ByteSpan) throws -> Void)
+        rethrows
+    {
         if !splice.head.isEmpty, number == 0 {
-            return heads.withSpan { body($0.part(splice.head)) }
+            return try heads.withSpan { try body($0.part(splice.head)) }
         }
         guard let values else { return }
-        body(values.record(at: splice.tail.lowerBound + number - (splice.head.isEmpty ? 0 : 1)))
+        try body(values.record(at: splice.tail.lowerBound + number - (splice.head.isEmpty ? 0 : 1)))
+    }
+
+    /// Calls `body` with each record of the edited document, and the index of the node that it keeps or replaces, if any.
+    package func forEachRecord(
+        of document: Document, _ body: @escaping (ByteSpan, Int?) throws -> Void
+    )
+        throws -> Sliced<Void>
+    {
+        var (next, rest, inserted): (Int, ArraySlice<Splice>, Int) = (0, splices[...], 0)
+        return try document.meter.whileTrue {
+            if let splice = rest.first, splice.removed.lowerBound == next {
+                if inserted < splice.insertedCount {
+                    let replaced: Int? = inserted == 0 ? splice.removed.first : nil
+                    try withRecord(inserted, of: splice) { try body($0, replaced) }
+                    inserted += 1
+                } else {
+                    (next, rest, inserted) = (splice.removed.upperBound, rest.dropFirst(), 0)
+                }
+                return true
+            }
+            guard next < document.nodeCount else { return false }
+            try body(document.record(at: next), next)
+            next += 1
+            return true
+        }
     }
 
     func byteCount(of splice: Splice) -> Int {

@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Document {
-    /// Whether a value equals one of another document. The order of members does not matter, and 1 differs from 1.0.
-    package func equals(_ index: Int, _ otherIndex: Int, of other: Document, depth: Int = 0) throws
+    /// Whether a value equals one of another document. The order of members does not matter.
+    /// - Parameter mixesNumbers: Whether 1 equals 1.0.
+    package func equals(
+        _ index: Int, _ otherIndex: Int, of other: Document, mixesNumbers: Bool = false,
+        depth: Int = 0
+    ) throws
         -> Sliced<Bool>
     {
         let (a, b): (Node, Node) = (node(at: index), other.node(at: otherIndex))
+        if mixesNumbers, let a = Number(a), let b = Number(b) {
+            meter.charge(4)
+            return .done(!(a < b) && !(b < a))
+        }
         guard areEqual(a.body, b.body), depth <= DocumentLimits.depth else { return .done(false) }
         guard a.count > 0 else { return .done(true) }
         let first: Children = Children(of: otherIndex, b)
@@ -23,7 +31,10 @@ extension Document {
                 misses += 1
                 return .done(true)
             }
-            return try self.equals(wanted.index, candidate.index, of: other, depth: depth + 1).map {
+            return try self.equals(
+                wanted.index, candidate.index, of: other, mixesNumbers: mixesNumbers,
+                depth: depth + 1
+            ).map {
                 if $0 { (member, misses) = (mine.next(in: self), 0) }
                 return $0
             }

@@ -48,8 +48,33 @@ struct Filter {
             return .done(Values(document: Document(value, meter), locations: nil))
         case .relative(let segments): found = try selector.select(segments, from: candidate)
         case .absolute(let segments): found = try selector.select(segments, from: 0)
+        case .call(let function, let argument):
+            return try values(of: argument).map { try result(of: function, for: $0) }
         }
         return try found.map { Values(document: selector.document, locations: $0) }
+    }
+
+    private func result(of function: ValueFunction, for argument: Values) throws -> Values {
+        let nothing: Values = Values(document: selector.document, locations: 0..<0)
+        switch function {
+        case .count: return try values(of: argument.count)
+        case .value: return argument.count == 1 ? argument : nothing
+        case .length:
+            guard argument.count == 1 else { return nothing }
+            let node: Node = argument.document.node(at: index(0, of: argument))
+            if node.kind.isContainer { return try values(of: node.count) }
+            guard node.kind == .string else { return nothing }
+            meter.charge(bytes: 2 * node.text.count)
+            return try values(of: StringText.decode(node.text).count { $0 & 0xC0 != 0x80 })
+        }
+    }
+
+    private func values(of number: Int) throws -> Values {
+        meter.charge(16)
+        let value: ParsedValues = try Number.integer(Int64(number)).text.withSpan {
+            try ParsedValues(.integer, text: $0)
+        }
+        return Values(document: Document(value, meter), locations: nil)
     }
 
     private func index(_ number: Int, of values: Values) -> Int {
@@ -65,17 +90,18 @@ struct Filter {
         meter.charge(bytes: a.text.count + b.text.count)
         switch relation {
         case .equal where a.kind.isContainer:
-            return try leftDocument.equals(left, right, of: rightDocument)
+            return try leftDocument.equals(
+                left, right, of: rightDocument, mixesNumbers: selector.rules != .release3)
         case .equal: return .done(Self.order(a, b) == 0)
         case .less: return .done(Self.order(a, b) == -1)
         case .greater: return .done(Self.order(a, b) == 1)
         case .atMost: return .done(Self.order(a, b).map { $0 <= 0 } ?? false)
         case .atLeast: return .done(Self.order(a, b).map { $0 >= 0 } ?? false)
-        case .matches(let compiled):
+        case .matches(let compiled, let dialect):
             // A pattern in the document may be any string, so an invalid one is not an error.
             guard a.kind == .string, b.kind == .string,
                 let expression = compiled
-                    ?? (try? RegularExpression(StringText.decode(b.text), meter))
+                    ?? (try? RegularExpression(StringText.decode(b.text), dialect, meter))
             else { return .done(false) }
             return try expression.isFound(in: StringText.decode(a.text), meter)
         }

@@ -5,9 +5,10 @@ package struct Path {
     let segments: [Segment]
     /// True for a path without the `$`. Commands reply with one result for it, instead of an array.
     package let isLegacy: Bool
+    let rules: DocumentRules
 
     /// The legacy path `.`.
-    package static var root: Path { Path(segments: [], isLegacy: true) }
+    package static var root: Path { Path(segments: [], isLegacy: true, rules: .current) }
 
     package var isRoot: Bool { segments.isEmpty }
 
@@ -17,7 +18,7 @@ package struct Path {
             switch segment {
             case .members(let labels): labels.count == 1
             case .elements(let positions): positions.count == 1
-            case .descendants, .children, .slice, .filter: false
+            case .descendants, .children, .slice, .filter, .union: false
             }
         }
     }
@@ -25,7 +26,7 @@ package struct Path {
     /// For a path that ends with one name, that member's label and the path of its object.
     package var lastMember: (label: ByteBuffer, parent: Path)? {
         guard case .members(let labels) = segments.last, labels.count == 1 else { return nil }
-        return (labels[0], Path(segments: segments.dropLast(), isLegacy: isLegacy))
+        return (labels[0], Path(segments: segments.dropLast(), isLegacy: isLegacy, rules: rules))
     }
 }
 
@@ -38,9 +39,12 @@ enum Segment {
     case members([ByteBuffer])
     /// A negative position counts from the end.
     case elements([Int])
+    /// A negative step goes backwards.
     case slice(start: Int?, end: Int?, step: Int)
     /// The children for which a condition holds.
     case filter(Condition)
+    /// The results of several selectors in one pair of brackets, one after the other.
+    case union([Segment])
 }
 
 indirect enum Condition {
@@ -55,12 +59,18 @@ indirect enum Condition {
 enum Relation {
     case equal, less, atMost, greater, atLeast
     /// The expression is nil if the right operand comes from the document.
-    case matches(RegularExpression?)
+    case matches(RegularExpression?, RegularExpression.Dialect)
 }
 
-enum Operand {
+indirect enum Operand {
     case literal(ParsedValues)
     /// A path that starts at the value that is being tested (`@`).
     case relative([Segment])
     case absolute([Segment])
+    case call(ValueFunction, Operand)
+}
+
+/// The functions of RFC 9535 that return one value or none.
+enum ValueFunction: String, CaseIterable {
+    case length, count, value
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Path {
-    package init(_ text: ByteSpan, _ meter: WorkMeter) throws {
+    package init(_ text: ByteSpan, _ meter: WorkMeter, _ rules: DocumentRules = .release3) throws {
         guard text.count <= DocumentLimits.pathBytes else {
             throw DocumentError(limit: "the path exceeds \(DocumentLimits.pathBytes) bytes")
         }
         meter.charge(text.count)
-        var parser: PathParser = PathParser(text, meter)
+        var parser: PathParser = PathParser(text, meter, rules)
         self = try parser.readPath()
     }
 
@@ -21,23 +21,26 @@ extension Path {
     }
 }
 
-/// Parses a path. It recurses only for nested conditions, which ``DocumentLimits/pathDepth`` bounds.
+/// Parses a path. It recurses only for nested conditions and calls, which ``DocumentLimits/pathDepth`` bounds.
 private struct PathParser {
     private let text: ByteSpan
     private let meter: WorkMeter
+    private let rules: DocumentRules
     private var scanner: Scanner
     private var depth: Int = 0
     /// A path is parsed without a pause, so the work on its regular expressions is bounded.
     private let lastStep: Int
 
-    init(_ text: ByteSpan, _ meter: WorkMeter) {
+    init(_ text: ByteSpan, _ meter: WorkMeter, _ rules: DocumentRules) {
         (self.text, self.meter, scanner) = (text, meter, Scanner(text, subject: "path"))
+        self.rules = rules
+        scanner.allowsControlCharacters = rules != .release3
         lastStep = meter.total + 16 * PatternCompiler.maximumLength
     }
 
     mutating func readPath() throws -> Path {
         let isLegacy: Bool = Path.isLegacy(text)
-        if Path.isRoot(text) { return Path(segments: [], isLegacy: isLegacy) }
+        if Path.isRoot(text) { return Path(segments: [], isLegacy: isLegacy, rules: rules) }
         var segments: [Segment] = []
         if !isLegacy {
             scanner.position = 1
@@ -46,7 +49,7 @@ private struct PathParser {
         }
         segments += try readSegments()
         guard scanner.isAtEnd else { throw scanner.expected("'.' or '['") }
-        return Path(segments: segments, isLegacy: isLegacy)
+        return Path(segments: segments, isLegacy: isLegacy, rules: rules)
     }
 
     private mutating func readSegments() throws -> [Segment] {
@@ -55,6 +58,7 @@ private struct PathParser {
             scanner.skipSpace()
             guard scanner.next == UInt8(ascii: "[") || scanner.take(".") else { return segments }
             if scanner.take(".") { segments.append(.descendants) }
+            if rules != .release3 { scanner.skipSpace() }
             segments.append(try readSelector())
         }
     }
@@ -63,12 +67,16 @@ private struct PathParser {
     private mutating func readSelector() throws -> Segment {
         if scanner.take("*") { return .children }
         guard scanner.take("[") else { return .members([try readName()]) }
-        let segment: Segment =
-            if take("*") { .children } else if take("?") {
-                .filter(try readCondition())
-            } else if isAtQuote { .members(try readQuotedNames()) } else { try readPositions() }
+        var parts: [Segment] = []
+        repeat {
+            let part: Segment =
+                if take("*") { .children } else if take("?") {
+                    .filter(try readCondition())
+                } else if isAtQuote { .members(try readQuotedNames()) } else { try readPositions() }
+            parts.append(part)
+        } while rules != .release3 && take(",")
         guard take("]") else { throw scanner.expected("']'") }
-        return segment
+        return parts.count == 1 ? parts[0] : .union(parts)
     }
 
     // MARK: Names and positions
@@ -76,6 +84,14 @@ private struct PathParser {
     private var isAtQuote: Bool {
         scanner.next == UInt8(ascii: "\"") || scanner.next == UInt8(ascii: "'")
     }
+
+    private var isAtName: Bool {
+        scanner.next >= 0x80 || (scanner.next | 0x20) &- 0x61 < 26 || scanner.isAtDigit
+            || "_-$:/+#%^~`".utf8.contains(scanner.next)
+    }
+
+    /// Release 0.3.0 has lists of names and lists of indexes instead of unions.
+    private mutating func continuesList() -> Bool { rules == .release3 && take(",") }
 
     /// Takes a word after any white space.
     private mutating func take(_ word: String) -> Bool {
@@ -85,16 +101,11 @@ private struct PathParser {
 
     private mutating func readName() throws -> ByteBuffer {
         let start: Int = scanner.position
-        while true {
-            let byte: UInt8 = scanner.next
-            if byte >= 0x80 {
+        while isAtName {
+            if scanner.next >= 0x80 {
                 try scanner.skipMultibyteCharacter()
-            } else if (byte | 0x20) &- 0x61 < 26 || scanner.isAtDigit
-                || "_-$:/+#%^~`".utf8.contains(byte)
-            {
-                scanner.position += 1
             } else {
-                break
+                scanner.position += 1
             }
         }
         guard scanner.position > start else { throw scanner.expected("a name, '*' or '['") }
@@ -106,8 +117,8 @@ private struct PathParser {
         return label
     }
 
-    /// A buffer for the canonical text of any one token. Only a quote or a short number grows.
-    private var scratch: ByteBuffer { ByteBuffer(capacity: 2 * text.count + 32) }
+    /// A buffer for the canonical text of any one token. Only a quote, a control character or a short number grows.
+    private var scratch: ByteBuffer { ByteBuffer(capacity: 6 * text.count + 32) }
 
     private mutating func readQuotedNames() throws -> [ByteBuffer] {
         var labels: [ByteBuffer] = []
@@ -118,7 +129,7 @@ private struct PathParser {
             try scanner.readString(to: label)
             try label.append(UInt8(ascii: ":"))
             labels.append(ByteBuffer(label.bytes))
-        } while take(",")
+        } while continuesList()
         return labels
     }
 
@@ -127,13 +138,15 @@ private struct PathParser {
         if take(":") {
             let end: Int? = try readPosition()
             let step: Int = take(":") ? try readPosition() ?? 1 : 1
-            guard step > 0 else { throw scanner.error("the step of a slice must be positive") }
+            guard step > 0 || rules != .release3 else {
+                throw scanner.error("the step of a slice must be positive")
+            }
             return .slice(start: first, end: end, step: step)
         }
         guard var positions = first.map({ [$0] }) else {
             throw scanner.expected("an index, a slice, a name in quotes, '*' or '?'")
         }
-        while take(",") {
+        while continuesList() {
             guard let position = try readPosition() else { throw scanner.expected("an index") }
             positions.append(position)
         }
@@ -162,22 +175,28 @@ private struct PathParser {
         return alternatives.count == 1 ? alternatives[0] : .any(alternatives)
     }
 
-    private mutating func readTest() throws -> Condition {
+    private mutating func descend() throws {
         depth += 1
-        defer { depth -= 1 }
         guard depth <= DocumentLimits.pathDepth else {
             throw DocumentError(
                 limit: "the path exceeds \(DocumentLimits.pathDepth) levels of nested conditions")
         }
+    }
+
+    private mutating func readTest() throws -> Condition {
+        try descend()
+        defer { depth -= 1 }
         if take("!") { return .not(try readTest()) }
         if take("(") {
             let condition: Condition = try readCondition()
             guard take(")") else { throw scanner.expected("')'") }
             return condition
         }
+        if take(function: "match") { return try readPatternArguments(.match) }
+        if take(function: "search") { return try readPatternArguments(.search) }
         let left: Operand = try readOperand()
         if take("!=") { return .not(.compare(left, .equal, try readOperand())) }
-        if take("=~") { return try readMatch(of: left) }
+        if take("=~") { return try readMatch(of: left, rules == .release3 ? .release3 : .operator) }
         let relations: [(String, Relation)] = [
             ("==", .equal), ("<=", .atMost), (">=", .atLeast), ("<", .less), (">", .greater),
         ]
@@ -185,41 +204,84 @@ private struct PathParser {
             return .compare(left, relation, try readOperand())
         }
         guard scanner.next != UInt8(ascii: "=") else { throw scanner.expected("'==' or '=~'") }
+        if case .call(let function, _) = left {
+            throw scanner.expected("a comparison with the result of \(function.rawValue)()")
+        }
         return .exists(left)
     }
 
-    private mutating func readMatch(of subject: Operand) throws -> Condition {
+    private mutating func readMatch(of subject: Operand, _ dialect: RegularExpression.Dialect)
+        throws -> Condition
+    {
         scanner.skipSpace()
         let start: Int = scanner.position
         let pattern: Operand = try readOperand()
         guard case .literal(let value) = pattern, value.node(at: 0).kind == .string else {
-            return .compare(subject, .matches(nil), pattern)
+            return .compare(subject, .matches(nil, dialect), pattern)
         }
         guard meter.total <= lastStep else {
             throw DocumentError(limit: "the path has too many long regular expressions")
         }
         do {
             let source: [UInt8] = StringText.decode(value.node(at: 0).text)
-            return .compare(subject, .matches(try RegularExpression(source, meter)), pattern)
+            return .compare(
+                subject, .matches(try RegularExpression(source, dialect, meter), dialect), pattern)
         } catch let error as DocumentError {
             throw DocumentError(in: "path", at: start, error.message)
         }
     }
 
     private mutating func readOperand() throws -> Operand {
-        if take("@") { return .relative(try readSegments()) }
-        if take("$") { return .absolute(try readSegments()) }
+        if take("@") { return .relative(try readQuery()) }
+        if take("$") { return .absolute(try readQuery()) }
+        for function in ValueFunction.allCases where take(function: function.rawValue) {
+            return try readArgument(of: function)
+        }
         let token: ByteBuffer = scratch
         let isString: Bool = isAtQuote
         if isString { try scanner.readString(to: token) }
         guard let kind = isString ? .string : try scanner.readScalar(to: token) else {
             throw scanner.expected("'@', '$', a string, a number, true, false or null")
         }
-        let literal: ParsedValues = ParsedValues(capacity: token.count + 7)
-        try literal.beginNode()
-        try literal.endLabel()
-        try literal.records.append(token.bytes)
-        try literal.endNode(kind)
-        return .literal(literal)
+        return .literal(
+            try withExtendedLifetime(token) { try ParsedValues(kind, text: token.bytes) })
+    }
+
+    /// Reads what follows `@` or `$` in a condition. As in RedisJSON, the first dot is optional.
+    private mutating func readQuery() throws -> [Segment] {
+        let lacksDot: Bool = rules != .release3 && (isAtName || scanner.next == UInt8(ascii: "*"))
+        let first: [Segment] = lacksDot ? [try readSelector()] : []
+        return first + (try readSegments())
+    }
+
+    // MARK: Functions
+
+    private mutating func take(function name: String) -> Bool {
+        rules != .release3 && take(name + "(")
+    }
+
+    private mutating func readArgument(of function: ValueFunction) throws -> Operand {
+        try descend()
+        defer { depth -= 1 }
+        let argument: Operand = try readOperand()
+        switch argument {
+        case .relative, .absolute: break
+        case .literal, .call:
+            guard function == .length else {
+                throw scanner.error("the argument of \(function.rawValue)() must be a path")
+            }
+        }
+        guard take(")") else { throw scanner.expected("')'") }
+        return .call(function, argument)
+    }
+
+    private mutating func readPatternArguments(_ dialect: RegularExpression.Dialect) throws
+        -> Condition
+    {
+        let subject: Operand = try readOperand()
+        guard take(",") else { throw scanner.expected("',' and a regular expression") }
+        let condition: Condition = try readMatch(of: subject, dialect)
+        guard take(")") else { throw scanner.expected("')'") }
+        return condition
     }
 }

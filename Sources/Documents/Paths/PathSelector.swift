@@ -7,7 +7,7 @@ package struct Match {
     package let index: Int
     package let node: Node
     /// The number of containers around it.
-    let depth: Int
+    package let depth: Int
 }
 
 /// Finds the values of a document that paths select, and remembers the containers around each.
@@ -20,6 +20,8 @@ package final class PathSelector {
     }
 
     package let document: Document
+    /// Those of the latest path.
+    private(set) var rules: DocumentRules = .current
     private var locations: [Location] = []
     private var meter: WorkMeter { document.meter }
 
@@ -31,7 +33,8 @@ package final class PathSelector {
 
     /// - Returns: The locations of the values, for ``match(at:)``. A value that the path names twice has two.
     package func select(_ path: Path) throws -> Sliced<Range<Int>> {
-        try select(path.segments, from: 0)
+        rules = path.rules
+        return try select(path.segments, from: 0)
     }
 
     package func match(at location: Int) -> Match {
@@ -93,19 +96,49 @@ package final class PathSelector {
             }
         case .elements(let positions):
             return try meter.forEach(isArray ? positions.indices : 0..<0) {
-                let position: Int = positions[$0] + (positions[$0] < 0 ? input.node.count : 0)
+                var position: Int = positions[$0] + (positions[$0] < 0 ? input.node.count : 0)
+                // RedisJSON differs from RFC 9535 here.
+                if self.rules != .release3 { position = max(0, position) }
                 guard 0..<input.node.count ~= position else { return .done(()) }
                 return try self.addChildren(of: input, position..<position + 1, step: 1)
             }
+        case .slice(let start, let end, let step) where step < 0:
+            guard isArray else { return .done(()) }
+            return try addElements(of: input, from: start, downTo: end, step: -step)
         case .slice(let start, let end, let step):
             let count: Int = input.node.count
             func clamped(_ position: Int) -> Int {
                 position < 0 ? max(0, position + count) : min(position, count)
             }
             let (first, last): (Int, Int) = (clamped(start ?? 0), clamped(end ?? count))
-            guard isArray, first < last else { return .done(()) }
+            guard isArray, first < last, step > 0 else { return .done(()) }
             return try addChildren(of: input, first..<last, step: step)
         case .filter(let condition): return try addChildren(of: input, where: condition)
+        case .union(let parts):
+            return try meter.forEach(parts.indices) { try self.apply(parts[$0], to: input) }
+        }
+    }
+
+    /// Elements can be passed only forwards, so it reverses them afterwards.
+    private func addElements(of array: Match, from start: Int?, downTo end: Int?, step: Int) throws
+        -> Sliced<Void>
+    {
+        let count: Int = array.node.count
+        func clamped(_ position: Int) -> Int {
+            position < 0 ? max(-1, position + count) : min(position, count - 1)
+        }
+        let (highest, bound): (Int, Int) = (clamped(start ?? count), end.map(clamped) ?? -1)
+        guard bound < highest else { return .done(()) }
+        let lowest: Int = highest - (highest - bound - 1) / step * step
+        var low: Int = locations.count
+        return try addChildren(of: array, lowest..<highest + 1, step: step).then { [self] in
+            var high: Int = locations.count - 1
+            return try meter.whileTrue { [self] in
+                guard low < high else { return false }
+                locations.swapAt(low, high)
+                (low, high) = (low + 1, high - 1)
+                return true
+            }
         }
     }
 

@@ -3,24 +3,27 @@
 /// Compiles the pattern of a ``RegularExpression``. Jumps are relative, so a part can be repeated by copying it.
 struct PatternCompiler {
     typealias Program = [RegularExpression.Instruction]
-    private typealias CharacterSet = RegularExpression.CharacterSet
 
     /// The most bytes of a pattern, and the most instructions after its repetitions are written out.
     static var maximumLength: Int { 1024 }
 
     private var rest: ArraySlice<Unicode.Scalar>
     private var ignoresCase: Bool = false
+    private let dialect: RegularExpression.Dialect
     private let meter: WorkMeter
     /// Bounds the work on parts that a repetition of zero drops again.
     private let lastStep: Int
 
-    static func compile(_ pattern: [UInt8], _ meter: WorkMeter) throws -> Program {
+    static func compile(
+        _ pattern: [UInt8], _ dialect: RegularExpression.Dialect, _ meter: WorkMeter
+    ) throws -> Program {
         guard pattern.count <= maximumLength else { throw tooLong }
         meter.charge(8 + 4 * pattern.count)
         let scalars: [Unicode.Scalar] = Array(
             String(decoding: pattern, as: UTF8.self).unicodeScalars)
         var compiler: PatternCompiler = PatternCompiler(
-            rest: scalars[...], meter: meter, lastStep: meter.total + 32 * maximumLength)
+            rest: scalars[...], dialect: dialect, meter: meter,
+            lastStep: meter.total + 32 * maximumLength)
         let program: Program = try compiler.readAlternatives(depth: 0)
         guard compiler.rest.isEmpty else { throw error("has a ')' without a '('") }
         return program
@@ -89,13 +92,17 @@ struct PatternCompiler {
         if take("$") { return [.end] }
         if take("\\b") { return [.wordBoundary(true)] }
         if take("\\B") { return [.wordBoundary(false)] }
-        if take(".") { return [.character(CharacterSet(ranges: [10...10], isInverted: true))] }
+        if take(".") {
+            let ends: [ClosedRange<UInt32>] =
+                dialect == .match || dialect == .search ? [10...10, 13...13] : [10...10]
+            return [.character(CharacterSet(ranges: ends, isInverted: true))]
+        }
         if let next = rest.first, "*+?{".unicodeScalars.contains(next) {
             throw Self.error("has nothing to repeat before '\(next)'")
         }
         var set: CharacterSet =
-            take("[") ? try readClass() : CharacterSet(ranges: try readCharacters())
-        set.ignoresCase = ignoresCase
+            take("[") ? try readClass() : try readCharacters()
+        if ignoresCase { set.cases = dialect == .release3 ? .ignoredInASCII : .ignored }
         return [.character(set)]
     }
 
@@ -137,40 +144,52 @@ struct PatternCompiler {
         var set: CharacterSet = CharacterSet(ranges: [], isInverted: take("^"))
         repeat {
             guard rest.first != "[" else { throw Self.error("does not support '[' within '[…]'") }
-            var ranges: [ClosedRange<UInt32>] = try readCharacters()
-            if ranges.count == 1, ranges[0].count == 1, !rest.starts(with: "-]".unicodeScalars),
-                take("-")
-            {
-                let last: [ClosedRange<UInt32>] = try readCharacters()
-                guard last.count == 1, last[0].count == 1,
-                    ranges[0].lowerBound <= last[0].lowerBound
-                else { throw Self.error("has an invalid range in '[…]'") }
-                ranges = [ranges[0].lowerBound...last[0].lowerBound]
+            var part: CharacterSet = try readCharacters()
+            if let first = part.single, !rest.starts(with: "-]".unicodeScalars), take("-") {
+                guard let last = try readCharacters().single, first <= last else {
+                    throw Self.error("has an invalid range in '[…]'")
+                }
+                part.ranges = [first...last]
             }
-            set.ranges += ranges
+            set.ranges += part.ranges
+            set.categories |= part.categories
         } while !take("]")
         return set
     }
 
     /// Reads one character, or an escape that stands for several.
-    private mutating func readCharacters() throws -> [ClosedRange<UInt32>] {
+    private mutating func readCharacters() throws -> CharacterSet {
         let isEscaped: Bool = take("\\")
         guard let next = rest.popFirst() else { throw Self.error("ends too early") }
-        guard isEscaped, next != "_", CharacterSet.word.contains(next.value) else {
-            return [next.value...next.value]
+        guard isEscaped, next != "_", CharacterSet.asciiWord.contains(next.value) else {
+            return .only(next.value)
         }
-        let ranges: [ClosedRange<UInt32>]
+        let isASCII: Bool = dialect == .release3
+        let set: CharacterSet
         switch next {
-        case "n": return [10...10]
-        case "r": return [13...13]
-        case "t": return [9...9]
-        case "d", "D": ranges = [0x30...0x39]
-        case "s", "S": ranges = [9...13, 0x20...0x20]
-        case "w", "W": ranges = CharacterSet.word.ranges
+        case "n": return .only(10)
+        case "r": return .only(13)
+        case "t": return .only(9)
+        case "d", "D": set = isASCII ? CharacterSet(ranges: [0x30...0x39]) : .digit
+        case "s", "S": set = isASCII ? CharacterSet(ranges: [9...13, 0x20...0x20]) : .space
+        case "w", "W": set = isASCII ? .asciiWord : .word
+        case "p" where !isASCII, "P" where !isASCII: set = try readCategory()
         default: throw Self.error("does not support '\\\(next)'")
         }
-        guard next < "a" else { return ranges }
-        let starts: [UInt32] = [0] + ranges.map { $0.upperBound + 1 }
-        return zip(starts, ranges.map { $0.lowerBound - 1 } + [.max]).map { $0...$1 }
+        return next < "a" ? set.complement : set
+    }
+
+    /// Reads what follows `\p`: one letter, or a name in braces.
+    private mutating func readCategory() throws -> CharacterSet {
+        let hasBraces: Bool = take("{")
+        let name: ArraySlice<Unicode.Scalar> =
+            hasBraces ? rest.prefix { $0 != "}" } : rest.prefix(1)
+        rest.removeFirst(name.count)
+        meter.charge(16)
+        let set: CharacterSet = .of([String(String.UnicodeScalarView(name))])
+        guard !name.isEmpty, set.categories != 0, !hasBraces || take("}") else {
+            throw Self.error("supports only general categories after '\\p', such as {L} or {Lu}")
+        }
+        return set
     }
 }

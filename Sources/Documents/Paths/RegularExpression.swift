@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A regular expression for `=~`. It follows all alternatives at once, so a search takes linear time.
+/// A regular expression in a path. It follows all alternatives at once, so a search takes linear time.
 struct RegularExpression {
     enum Instruction {
         case character(CharacterSet)
@@ -11,39 +11,31 @@ struct RegularExpression {
         case wordBoundary(Bool)
     }
 
-    /// Code points, as ranges.
-    struct CharacterSet {
-        var ranges: [ClosedRange<UInt32>]
-        var isInverted: Bool = false
-        /// Only ASCII letters have another case here, so that results do not depend on a version of Unicode.
-        var ignoresCase: Bool = false
-
-        static var word: CharacterSet {
-            CharacterSet(ranges: [0x30...0x39, 0x41...0x5A, 0x5F...0x5F, 0x61...0x7A])
-        }
-
-        func contains(_ character: UInt32) -> Bool {
-            let other: UInt32 =
-                ignoresCase && (character | 0x20) &- 0x61 < 26 ? character ^ 0x20 : character
-            return ranges.contains { $0.contains(character) || $0.contains(other) } != isInverted
-        }
+    enum Dialect {
+        /// `=~` in release 0.3.0, whose classes and cases know only ASCII.
+        case release3
+        case `operator`
+        /// The functions of RFC 9535, in which `.` excludes a carriage return too. `match` covers the whole text.
+        case search, match
     }
 
     private let program: [Instruction]
+    private let word: CharacterSet
 
-    init(_ pattern: [UInt8], _ meter: WorkMeter) throws {
-        program = try PatternCompiler.compile(pattern, meter)
+    init(_ pattern: [UInt8], _ dialect: Dialect, _ meter: WorkMeter) throws {
+        let body: [Instruction] = try PatternCompiler.compile(pattern, dialect, meter)
+        program = dialect == .match ? [.start] + body + [.end] : body
+        word = dialect == .release3 ? .asciiWord : .word
     }
 
     /// Whether a part of a text matches. The text is UTF-8.
     func isFound(in text: [UInt8], _ meter: WorkMeter) throws -> Sliced<Bool> {
-        let word: CharacterSet = .word
         // For each instruction, the offset in the text at which it was last reached.
         var reached: [Int] = Array(repeating: -1, count: program.count)
         var (pending, advanced): ([Int], [Int]) = ([], [])
         var (offset, wasWord, isFound): (Int, Bool, Bool) = (0, false, false)
         meter.charge(8 + program.count / 16)
-        return try meter.whileTrue { [program] in
+        return try meter.whileTrue { [program, word] in
             let (character, length): (UInt32?, Int) = Self.character(in: text, at: offset)
             let isWord: Bool = character.map(word.contains) ?? false
             pending.append(0)
@@ -58,7 +50,7 @@ struct RegularExpression {
                 work += 1
                 switch program[index] {
                 case .character(let set):
-                    work += set.ranges.count / 8
+                    work += set.cost
                     if let character, set.contains(character) { advanced.append(index + 1) }
                 case .fork(let distance):
                     pending.append(index + distance)

@@ -31,30 +31,6 @@ package enum Number: Equatable {
 
     package var kind: Node.Kind { if case .integer = self { .integer } else { .number } }
 
-    package func adding(_ other: Number) throws -> Number {
-        try combined(with: other, { $0.addingReportingOverflow($1) }, +)
-    }
-
-    package func multiplied(by other: Number) throws -> Number {
-        try combined(with: other, { $0.multipliedReportingOverflow(by: $1) }, *)
-    }
-
-    private func combined(
-        with other: Number, _ integers: (Int64, Int64) -> (Int64, Bool),
-        _ reals: (Double, Double) -> Double
-    ) throws -> Number {
-        if case .integer(let a) = self, case .integer(let b) = other {
-            let (result, overflows): (Int64, Bool) = integers(a, b)
-            if overflows {
-                throw DocumentError("numeric overflow: the result needs more than 64 bits")
-            }
-            return .integer(result)
-        }
-        let result: Double = reals(real, other.real)
-        guard result.isFinite else { throw DocumentError("result is not a number") }
-        return .real(result)
-    }
-
     static func < (a: Number, b: Number) -> Bool {
         if case .integer(let a) = a, case .integer(let b) = b { a < b } else { a.real < b.real }
     }

@@ -17,6 +17,15 @@ package final class ParsedValues: NodePages {
 
     init(capacity: Int) { records = ByteBuffer(capacity: min(capacity, DocumentLimits.bytes)) }
 
+    /// One scalar with a canonical text.
+    convenience init(_ kind: Node.Kind, text: ByteSpan) throws {
+        self.init(capacity: text.count + 7)
+        try beginNode()
+        try endLabel()
+        try records.append(text)
+        try endNode(kind)
+    }
+
     package var nodeCount: Int { offsets.count }
     package var byteCount: Int { records.count }
 

@@ -6,6 +6,8 @@ struct Scanner {
     /// What is being read, for errors.
     private let subject: String
     var position: Int = 0
+    /// Whether a string may have control characters without escapes.
+    var allowsControlCharacters: Bool = false
 
     init(_ input: ByteSpan, subject: String) { (self.input, self.subject) = (input, subject) }
 
@@ -85,7 +87,7 @@ struct Scanner {
             guard !isAtEnd else { throw expected("a closing quote") }
             guard position < end else { return false }
             let byte: UInt8 = next
-            guard byte >= 0x20 else {
+            guard byte >= 0x20 || allowsControlCharacters else {
                 throw error("a control character in a string needs an escape")
             }
             position += 1

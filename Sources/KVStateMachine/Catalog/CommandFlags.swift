@@ -26,6 +26,8 @@ package struct CommandFlags: OptionSet, Sendable {
     package static let dangerous = CommandFlags(rawValue: 1 << 9)
     /// It may add far more data than its own length. Redis has no word for it.
     static let expands = CommandFlags(rawValue: 1 << 14)
+    /// It counts as ``denyoom`` in scripts without ``StoreFeature/release4JSON``.
+    static let denyoomInRelease3: CommandFlags = CommandFlags(rawValue: 1 << 15)
 
     /// Flags with their names, in the order Redis lists them.
     private static let names: [(CommandFlags, StaticString)] = [

@@ -138,6 +138,11 @@ package import Raft
     /// Whether the command may make the data grow, and is refused when there is no memory for that.
     package var makesDataGrow: Bool { spec.flags.contains(.denyoom) }
 
+    /// The same for a decision that all members have to make alike.
+    func addsData(under semantics: Semantics) -> Bool {
+        makesDataGrow || spec.flags.contains(.denyoomInRelease3) && semantics.lacks(.release4JSON)
+    }
+
     /// Whether it may add far more than its own length: see ``DataLimits/data``.
     package var expands: Bool { spec.flags.contains(.expands) }
 

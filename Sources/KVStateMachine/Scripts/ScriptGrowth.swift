@@ -36,13 +36,13 @@ struct ScriptGrowth {
         let hasTooManyNames: Bool = store.databases.first.hook.undo.nameBytes > limits.memory
         if hasTooManyNames { return .scriptMemory(for: "undoing the script", limits) }
         if bytes - initial > limit {
-            guard command.makesDataGrow else { return nil }
+            guard command.addsData(under: store.semantics) else { return nil }
             return KVError(
                 "TOOLARGE the script has added more than \(limit) bytes of data; write less in one script, or raise script-max-memory"
             )
         }
         if store.limits.refusesKeys(in: store.databases) {
-            return command.makesDataGrow ? .outOfMemory : nil
+            return command.addsData(under: store.semantics) ? .outOfMemory : nil
         }
         if !hasTooManyMessages { nextSteps = steps + Self.interval }
         return nil

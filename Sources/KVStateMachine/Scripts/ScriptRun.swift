@@ -244,7 +244,8 @@ struct ScriptRun: StoreWork {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")
             }
             // Who has begun to write is not stopped in the middle of it.
-            guard rights.mayAddData || hasWritten || !command.makesDataGrow else {
+            guard rights.mayAddData || hasWritten || !command.addsData(under: store.semantics)
+            else {
                 throw KVError(
                     "OOM command not allowed when used memory > 'maxmemory', or disks are full")
             }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftDocuments
+
 extension SearchRules {
     /// The form in which words, tags and sort keys are compared. It can be three times as long.
     func folded(_ text: [UInt8]) -> [UInt8] {

@@ -122,6 +122,9 @@ private final class Tree {
                 try KVCommand(words.map(\.bytes)), steps: .random(in: 1...40, using: &random))
             try #require(!StoreBench.show(reply).hasPrefix("-"), "\(words)")
             kv.settle()
+            if name == "DEL", !values.isEmpty, model.children.isEmpty {
+                try #require(try kv.show("JSON.SET k $", model.text, "NX") == "OK")
+            }
             // The digest of a collection covers every count and span.
             try kv.run("JSON.SET copy $", model.text.bytes)
             let digests = ["k", "copy"].map { key in
@@ -149,15 +152,12 @@ private final class Tree {
     ) {
         let value = Tree.random(size: .random(in: 1...12, using: &random), &random)
         let arrays = values.filter(\.isArray)
-        let inner = values.flatMap { $0.descendants.dropFirst() }
         switch Int.random(in: 0..<9, using: &random) {
         case 0, 1:
             for target in values { target.become(value) }
             return (Bool.random(using: &random) ? "SET" : "MSET", [value.text])
         case 2:
-            for target in values where !inner.contains(where: { $0 === target }) {
-                target.merge(value)
-            }
+            for target in values { target.merge(value) }
             return ("MERGE", [value.text])
         case 3:
             for tree in model.descendants {

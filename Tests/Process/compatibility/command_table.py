@@ -29,6 +29,12 @@ DIFFERENCES = {
     ("georadius", "categories"): "without STORE it only reads",
     ("georadiusbymember", "categories"): "without STORE it only reads",
 }
+#: The flags of RedisJSON 8.8, which conda-forge's Redis lacks. All have the flag "module" too.
+JSON_FLAGS = {
+    "readonly": "arrindex arrlen debug|help debug|memory get mget objkeys objlen resp strlen type",
+    "write": "arrpop arrtrim clear del forget numincrby nummultby numpowby toggle",
+    "write denyoom": "arrappend arrinsert merge mset set strappend",
+}
 #: Only Valkey or a Sentinel has these commands and their subcommands.
 NOT_IN_REDIS = {"sentinel", "commandlog", "delifeq", "client|capa"}
 #: Words that decide where keys are, and what is done with them.
@@ -103,6 +109,17 @@ def compare_tables(ours, theirs):
     return names
 
 
+def check_json(ours):
+    for flags, names in JSON_FLAGS.items():
+        # RedisJSON does not declare @slow, but stored users may rely on it.
+        categories = ["@json", "@read" if flags == "readonly" else "@write", "@slow"]
+        for name in names.split():
+            found = (ours[f"json.{name}"]["flags"], ours[f"json.{name}"]["categories"])
+            wanted = (sorted([*flags.split(), "module"]), sorted(categories))
+            expect(found == wanted, f"json.{name} has {found} instead of {wanted}")
+    say("COMMAND: the JSON commands have the flags and categories of RedisJSON")
+
+
 def random_calls(names, theirs):
     chooser = random.Random(1)
     for name in names:
@@ -153,6 +170,7 @@ def main(_):
         with cluster.members[0].connect() as kvd, wire.Wire(server.client_port) as redis:
             theirs = table(redis)
             names = compare_tables(table(kvd), theirs)
+            check_json(table(kvd))
             calls = [line.split() for line in CALLS] + list(random_calls(names, theirs))
             compare_keys(kvd, redis, calls)
             check_rules(kvd, theirs)

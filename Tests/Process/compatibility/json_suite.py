@@ -6,6 +6,7 @@ The tests run in RESP2 and RESP3. The comparison allows for these differences of
 - Its writes return the results for several values in another order.
 - JSON.ARRINSERT beyond the end returns nil instead of an error, so the index is always 0.
 - JSON.MERGE with the patch null deletes the value, which RedisJSON 2.8 and kvd set to null.
+- It keeps a key whose root JSON.DEL has emptied, which RedisJSON 8.8 and kvd delete.
 - It crashes on JSON.ARRINDEX in an empty array.
 The paths select no value twice, and none within another.
 """
@@ -162,6 +163,8 @@ def compare(ours, theirs, options):
         for connection in (ours, theirs):
             connection.call("JSON.SET", "k", "$", json.dumps(document))
             results.append((ask(connection, *command), ask(connection, "GET", "$")))
+        if command[0] == "DEL" and results[1][0] and results[1][1] in ([[]], [{}]):
+            results[1] = (results[1][0], None)
         if results[0] != results[1]:
             differences.append(f"{command} on {json.dumps(document)}: {results[0]} != {results[1]}")
     differences.sort(key=len)

@@ -23,12 +23,17 @@ enum DocumentArrays: CommandFamily {
         .documentWrite(
             622, "json.arrpop", -2, [],
             "Remove an element from arrays in a JSON document, and get it",
-            syntax: "key [path [index]]", check: answersValues
+            syntax: "key [FORMAT <STRINGS | EXPAND1 | EXPAND>] [path [index]]", check: answersValues
         ) { call, meter in
-            let (key, path): (Key, Path) = (call.key(), try call.path(meter))
+            let (key, format, path): (Key, ValueFormat, Path) = (
+                call.key(), try call.popFormat(), try call.path(meter)
+            )
+            guard format == .text || !path.isLegacy else {
+                throw KVError("ERR FORMAT EXPAND and EXPAND1 need a path that starts with '$'")
+            }
             let index: Int = call.isEmpty ? -1 : try call.arrayPosition()
             return .editing(key, path, to: "an array", meter) { planner, _ in
-                { try pop(index, from: $0, planner) }
+                { try pop(index, from: $0, as: format, planner) }
             }
         },
         .documentWrite(
@@ -96,7 +101,9 @@ enum DocumentArrays: CommandFamily {
         }
     }
 
-    private static func pop(_ position: Int, from array: Match, _ planner: EditPlanner) throws
+    private static func pop(
+        _ position: Int, from array: Match, as format: ValueFormat, _ planner: EditPlanner
+    ) throws
         -> Sliced<KVReply?>
     {
         guard array.node.kind == .array else { return .done(nil) }
@@ -105,6 +112,9 @@ enum DocumentArrays: CommandFamily {
         return try document.index(ofChild: array.nearest(to: position), in: array.index).then {
             index in
             try planner.remove(1, from: index, to: index + document.node(at: index).span, in: array)
+            guard format == .text else {
+                return try ValueReplies(document).value(at: index, as: format).map { $0 }
+            }
             let writer: TextWriter = TextWriter(limit: KVStore.maximumReplyBytes, document.meter)
             return try writer.write(index, of: document).map { .bytes(writer.text) }
         }
@@ -161,6 +171,15 @@ extension Match {
 }
 
 extension CommandCall {
+    /// Takes the `FORMAT` of `JSON.ARRPOP`. Alone or before an index, that word is a legacy path.
+    fileprivate mutating func popFormat() throws(KVError) -> ValueFormat {
+        var rest: CommandCall = self
+        guard documentRules != .release3, rest.take("FORMAT"), !rest.isEmpty,
+            (try? rest.integer()) == nil, take("FORMAT")
+        else { return .text }
+        return try ValueFormat(&self, textName: "STRINGS")
+    }
+
     /// Takes a position in an array. One that is beyond any array is reduced, so that sums cannot overflow.
     fileprivate mutating func arrayPosition() throws(KVError) -> Int {
         Int(max(-1 << 40, min(try integer(), 1 << 40)))

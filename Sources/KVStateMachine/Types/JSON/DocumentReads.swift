@@ -7,7 +7,8 @@ enum DocumentReads: CommandFamily {
     static let all: [CommandSpec] = [
         .documentRead(
             630, "json.get", -2, "Get a JSON document, or values in it",
-            syntax: "key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...]",
+            syntax:
+                "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT <STRING | EXPAND1 | EXPAND>] [path ...]",
             check: answersValues
         ) { keyspace, call, meter in
             let key: Key = call.key()
@@ -91,7 +92,10 @@ enum DocumentReads: CommandFamily {
                     return .done(.integer(Int64(selection.document.pages.byteCount(of: $0.nodes))))
                 }
             }
-        }.containing(.init("memory", -3, "readonly", [.json, .read], key: .read)),
+        }.containing(
+            .init("memory", -3, "readonly module", [.json, .read], key: .read),
+            .init("help", 2, "readonly module", [.json, .read], from: .release4JSON)
+        ).reporting(flags: "readonly"),
     ]
 }
 
@@ -101,59 +105,5 @@ extension CommandCall {
             throw KVError("ERR unknown subcommand - try `JSON.DEBUG HELP`")
         }
         guard !isEmpty else { throw .wrongArity(command) }
-    }
-}
-
-/// Builds the replies of `JSON.OBJKEYS` and `JSON.RESP`, within the limit on their size.
-private final class ValueReplies {
-    private let document: Document
-    private var size: ReplySize = ReplySize()
-
-    /// Leaves space within ``KVReply/maximumDepth`` for the arrays around the reply.
-    private static var maximumDepth: Int { 100 }
-
-    init(_ document: Document) { self.document = document }
-
-    func names(of object: Match) throws -> Sliced<KVReply?> {
-        guard object.node.kind == .object else { return .done(nil) }
-        var (members, names): (Children, [KVReply]) = (Children(of: object.index, object.node), [])
-        return try document.meter.whileTrue { [self] in
-            guard let member = members.next(in: document) else { return false }
-            names.append(try counted(.bytes(member.node.name)))
-            return true
-        }.map { .array(names) }
-    }
-
-    func value(at index: Int, _ node: Node, depth: Int = 0) throws -> Sliced<KVReply> {
-        switch node.kind {
-        case .null: return .done(try counted(.null))
-        case .boolean: return .done(try counted(.marked([UInt8](span: node.text), .status)))
-        case .integer, .number: return .done(try counted(Number(node).map(KVReply.init) ?? .null))
-        case .string: return .done(try counted(.bytes(StringText.decode(node.text))))
-        case .array, .object: break
-        }
-        guard depth < Self.maximumDepth else {
-            throw KVError(
-                "TOOLARGE JSON.RESP returns at most \(Self.maximumDepth) levels of nesting; use JSON.GET"
-            )
-        }
-        var children: Children = Children(of: index, node)
-        var items: [KVReply] = [
-            try counted(.marked([UInt8(ascii: node.kind == .array ? "[" : "{")], .status))
-        ]
-        return try document.meter.repeating { [self] in
-            guard let child = children.next(in: document) else { return .done(false) }
-            if node.kind == .object { items.append(try counted(.bytes(child.node.name))) }
-            return try value(at: child.index, child.node, depth: depth + 1).map {
-                items.append($0)
-                return true
-            }
-        }.map { .array(items) }
-    }
-
-    private func counted(_ reply: KVReply) throws(KVError) -> KVReply {
-        document.meter.charge(2 + reply.valueBytes / 128)
-        try size.add(reply.valueBytes)
-        return reply
     }
 }

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import SwiftRaftDocuments
+internal import SwiftRaftMath
 
 /// The commands for numbers, booleans and strings in a document.
 enum DocumentScalars: CommandFamily {
     static let all: [CommandSpec] = [
-        arithmetic(610, "json.numincrby", "Add to numbers in a JSON document") {
-            try $0.adding($1)
-        },
-        arithmetic(611, "json.nummultby", "Multiply numbers in a JSON document") {
-            try $0.multiplied(by: $1)
-        },
+        arithmetic(610, "json.numincrby", "Add to numbers in a JSON document", .sum),
+        arithmetic(611, "json.nummultby", "Multiply numbers in a JSON document", .product),
+        arithmetic(
+            615, "json.numpowby", "Raise numbers in a JSON document to a power",
+            .power { Maths.power($0, $1) }, from: .release4JSON),
         .documentWrite(
-            612, "json.toggle", 3, [.denyoom, .expands], since: "2.0.0",
+            612, "json.toggle", 3, [.denyoomInRelease3, .expands], since: "2.0.0",
             "Invert booleans in a JSON document",
             syntax: "key path"
         ) { call, meter in
@@ -67,21 +67,32 @@ enum DocumentScalars: CommandFamily {
 
     private static func arithmetic(
         _ number: UInt16, _ name: StaticString, _ summary: StaticString,
-        _ combine: @escaping @Sendable (Number, Number) throws -> Number
+        _ operation: Arithmetic, from feature: StoreFeature = .json
     ) -> CommandSpec {
-        .documentWrite(number, name, 4, [.expands], summary, syntax: "key path number") {
+        .documentWrite(
+            number, name, 4, [.expands], summary, syntax: "key path number", from: feature
+        ) {
             call, meter in
             let (key, path): (Key, Path) = (call.key(), try call.path(meter))
+            let rules: DocumentRules = call.documentRules
             return .editing(key, path, values: [call.jsonText()], meter) { planner, values in
-                guard let operand = Number(values.node(at: 0)) else {
+                guard Number(values.node(at: 0)) != nil else {
                     throw KVError("ERR bad input number")
                 }
                 return { match in
-                    guard let old = Number(match.node) else { return .done(nil) }
-                    meter.charge(8)
-                    let new: Number = try combine(old, operand)
+                    guard match.node.kind == .integer || match.node.kind == .number else {
+                        return .done(nil)
+                    }
+                    meter.charge(operation.steps)
+                    // RedisJSON has unsigned arithmetic only in arrays.
+                    let isElement: Bool = match.depth > 0 && match.node.label.isEmpty
+                    guard
+                        let new = try operation.apply(
+                            match.node, values.node(at: 0),
+                            allowsUnsigned: isElement && rules != .release3)
+                    else { return .done(nil) }
                     try planner.replace(match, by: new.kind, text: new.text)
-                    return .done(KVReply(new))
+                    return .done(KVReply(new.kind, text: new.text))
                 }
             } reply: { all, last in
                 if path.isLegacy {
@@ -108,8 +119,18 @@ extension KVReply {
         }
     }
 
-    /// The JSON text of an integer or a double; `null` for any other reply.
+    /// A number with a canonical text. An integer of RESP has a sign and 64 bits.
+    fileprivate init(_ kind: Node.Kind, text: [UInt8]) {
+        let string: String = String(decoding: text, as: UTF8.self)
+        let reply: KVReply? =
+            kind == .integer
+            ? Int64(string).map(KVReply.integer) : Double(string).map(KVReply.double)
+        self = reply ?? .marked(text, .bigNumber)
+    }
+
+    /// The JSON text of a number; `null` for any other reply.
     fileprivate var numberText: [UInt8] {
+        if case .marked(let digits, .bigNumber) = self { return digits }
         if case .integer(let value) = self { return Number.integer(value).text }
         if case .double(let value) = self { return Number.real(value).text }
         return Array("null".utf8)

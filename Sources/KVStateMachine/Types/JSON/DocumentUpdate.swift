@@ -59,6 +59,7 @@ final class DocumentUpdate: LongWork {
         throws(KVError)
     {
         self.planner = planner
+        call.semantics = keyspace.semantics
         do {
             stage = .starting(try planner(&call, meter))
             guard call.isEmpty || call.command.spec.keys.step > 1 else {
@@ -106,8 +107,10 @@ final class DocumentUpdate: LongWork {
             case .continuing:
                 meter.charge(16)
                 if rest?.isEmpty == false {
+                    let semantics: Semantics = keyspace.semantics
                     let next: Result<DocumentRequest, any Error>? = rest?.take { call in
-                        Result { try planner(&call, meter) }
+                        call.semantics = semantics
+                        return Result { try planner(&call, meter) }
                     }
                     if let next { stage = .starting(try next.get()) }
                 } else {

@@ -41,7 +41,9 @@ enum DocumentWrites: CommandFamily {
         .documentWrite(
             602, "json.merge", 4, [.denyoom, .expands], since: "2.6.0",
             "Apply a JSON merge patch to values", syntax: "key path json", check: { _ in .small }
-        ) { call, meter in merge(call.key(), try call.path(meter), call.jsonText(), meter) },
+        ) { call, meter in
+            merge(call.key(), try call.path(meter), call.jsonText(), call.documentRules, meter)
+        },
         delete(603, "json.del", "Delete values from a JSON document"),
         delete(604, "json.forget", "The same as JSON.DEL"),
         .documentWrite(
@@ -111,7 +113,9 @@ enum DocumentWrites: CommandFamily {
         }
     }
 
-    private static func merge(_ key: Key, _ path: Path, _ text: ByteBuffer, _ meter: WorkMeter)
+    private static func merge(
+        _ key: Key, _ path: Path, _ text: ByteBuffer, _ rules: DocumentRules, _ meter: WorkMeter
+    )
         -> DocumentRequest
     {
         DocumentRequest(key: key.bytes.bytes) { document in
@@ -126,11 +130,17 @@ enum DocumentWrites: CommandFamily {
                     }
                     let planner: EditPlanner = EditPlanner(selection.selector, values: patch.values)
                     return try selection.outermost().then { matches in
-                        try meter.forEach(matches.indices) {
+                        if matches.count < selection.locations.count, rules != .release3 {
+                            let targets: [Int] = selection.locations.map(selection.selector.index)
+                            return try NestedMerge(patch, into: targets, of: document).run().map {
+                                (.ok, .replace($0))
+                            }
+                        }
+                        return try meter.forEach(matches.indices) {
                             try patch.apply(
                                 to: selection.selector.match(at: matches[$0]), with: planner)
-                        }
-                    }.then { try planner.finish() }.map { (.ok, .edit($0)) }
+                        }.then { try planner.finish() }.map { (.ok, .edit($0)) }
+                    }
                 }
             }
         }
@@ -142,16 +152,25 @@ enum DocumentWrites: CommandFamily {
         .documentWrite(number, name, -2, [], summary, syntax: "key [path]", check: { _ in .small })
         { call, meter in
             let (key, path): (Key, Path) = (call.key(), try call.path(meter))
+            let deletesEmptyRoot: Bool = call.documentRules != .release3
             return DocumentRequest(key: key.bytes.bytes, readsDocument: !path.isRoot) { document in
                 guard let document else { return .done((.integer(0), .nothing)) }
                 if path.isRoot { return .done((.integer(1), .delete)) }
                 return try Selection.select(path, in: document).then { selection in
                     let planner: EditPlanner = EditPlanner(selection.selector)
                     return try selection.outermost().then { matches in
-                        try meter.forEach(matches.indices) {
-                            .done(try planner.remove(selection.selector.match(at: matches[$0])))
+                        var childCount: Int = 0
+                        return try meter.forEach(matches.indices) {
+                            let match: Match = selection.selector.match(at: matches[$0])
+                            if match.depth == 1 { childCount += 1 }
+                            return .done(try planner.remove(match))
                         }.then { try planner.finish() }.map {
-                            (.integer(Int64(matches.count)), .edit($0))
+                            let deletesKey: Bool =
+                                deletesEmptyRoot && childCount > 0
+                                && childCount == document.node(at: 0).count
+                            return (
+                                .integer(Int64(matches.count)), deletesKey ? .delete : .edit($0)
+                            )
                         }
                     }
                 }

@@ -33,6 +33,11 @@ extension CommandSpec {
             complexity: documentComplexity, from: .json, check: check
         ) { keyspace, call throws(KVError) in
             let meter: WorkMeter = WorkMeter()
+            // During an upgrade, a path has to select the same values for a read as for a write.
+            call.semantics =
+                call.isLogged
+                ? keyspace.semantics
+                : Semantics(max(keyspace.clock.version, keyspace.clock.reportedVersion))
             do {
                 let query: DocumentQuery = try plan(keyspace, &call, meter)
                 guard call.isEmpty else { throw KVError.wrongArity(call.command) }
@@ -50,11 +55,11 @@ extension CommandSpec {
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         since: StaticString = "1.0.0", _ summary: StaticString, syntax: StaticString,
         keys: KeyPositions = .one, check: @escaping Check = { $0.documentAnswerSize() },
-        plan: @escaping DocumentUpdate.Planner
+        from feature: StoreFeature = .json, plan: @escaping DocumentUpdate.Planner
     ) -> CommandSpec {
         .longWrite(
             number, name, arity, flags, .json, since: since, summary, syntax: syntax, keys: keys,
-            complexity: documentComplexity, from: .json, check: check
+            complexity: documentComplexity, from: feature, check: check
         ) { keyspace, call throws(KVError) in try DocumentUpdate(&call, in: keyspace, plan) }
         .notifying(
             onRemoval: .event)
@@ -79,9 +84,11 @@ extension CommandCall {
         return maySelectMany ? .values : .small
     }
 
+    var documentRules: DocumentRules { semantics.has(.release4JSON) ? .current : .release3 }
+
     /// Takes a path. If no argument is left, it is the legacy path of the root.
     mutating func path(_ meter: WorkMeter) throws -> Path {
-        isEmpty ? .root : try Path(ByteSpan(next()), meter)
+        isEmpty ? .root : try Path(ByteSpan(next()), meter, documentRules)
     }
 
     /// Takes a JSON text, which has to outlive the call.

@@ -54,23 +54,8 @@ enum DocumentBuilder {
     {
         var builder: TreeBuilder = TreeBuilder(
             .json, byteCount: max(1, edit.byteCount), in: allocator)
-        var (next, splices, inserted): (Int, ArraySlice<Edit.Splice>, Int) = (
-            0, edit.splices[...], 0
-        )
-        return try document.meter.whileTrue {
-            if let splice = splices.first, splice.removed.lowerBound == next {
-                if inserted < splice.insertedCount {
-                    edit.withRecord(inserted, of: splice) { builder.append($0, document.meter) }
-                    inserted += 1
-                } else {
-                    (next, splices, inserted) = (splice.removed.upperBound, splices.dropFirst(), 0)
-                }
-                return true
-            }
-            guard next < document.nodeCount else { return false }
-            builder.append(document.record(at: next), document.meter)
-            next += 1
-            return true
+        return try edit.forEachRecord(of: document) { record, _ in
+            builder.append(record, document.meter)
         }.map { PackedTree(root: builder.finish(), secondary: nil) }
     }
 }

@@ -9,6 +9,10 @@ struct TextRequest {
     private var paths: [[UInt8]] = []
     /// Whether several paths were given, even if they are the same. The reply is then an object with a member for each.
     private var isMap: Bool = false
+    private var format: ValueFormat = .text
+    /// The index in `paths` of each path that was given, if there are several.
+    private var order: [Int] = []
+    private let rules: DocumentRules
 
     private static var maximumPaths: Int { 4096 }
 
@@ -17,7 +21,8 @@ struct TextRequest {
             guard !call.isEmpty else { throw .wrongArity(call.command) }
             return call.next().bytes
         }
-        var known: Set<[UInt8]> = []
+        rules = call.documentRules
+        var known: [[UInt8]: Int] = [:]
         while !call.isEmpty {
             if call.take("INDENT") {
                 layout.indent = try value(&call)
@@ -26,28 +31,37 @@ struct TextRequest {
             } else if call.take("SPACE") {
                 layout.space = try value(&call)
             } else if call.take("FORMAT") {
-                throw KVError(
-                    "ERR JSON.GET does not support FORMAT; write a member of that name as $.FORMAT")
+                guard rules != .release3 else {
+                    throw KVError(
+                        "ERR JSON.GET does not support FORMAT; write a member of that name as $.FORMAT"
+                    )
+                }
+                format = try ValueFormat(&call, textName: "STRING")
             } else if !call.take("NOESCAPE") {
                 let path: [UInt8] = call.next().bytes
                 guard paths.count < Self.maximumPaths else {
                     throw KVError("TOOLARGE JSON.GET accepts at most \(Self.maximumPaths) paths")
                 }
                 isMap = !paths.isEmpty
-                if isMap, known.isEmpty { known = [paths[0]] }
-                if !isMap || known.insert(path).inserted { paths.append(path) }
+                if isMap, known.isEmpty { (known, order) = ([paths[0]: 0], [0]) }
+                let number: Int = known[path] ?? paths.count
+                if number == paths.count { paths.append(path) }
+                if isMap {
+                    known[path] = number
+                    order.append(number)
+                }
             }
         }
     }
 
     func answer(_ document: Document) throws -> Sliced<KVReply> {
+        guard format == .text else { return try expand(document) }
         let meter: WorkMeter = document.meter
         let writer: TextWriter = TextWriter(layout, limit: KVStore.maximumReplyBytes, meter)
         let isLegacy: Bool = paths.allSatisfy { $0.withSpan(Path.isLegacy) }
         if isMap { try writer.begin(.object) }
         return try meter.forEach(0..<max(1, paths.count)) { number in
-            let path: Path =
-                paths.isEmpty ? .root : try paths[number].withSpan { try Path($0, meter) }
+            let path: Path = try self.path(number, meter)
             let label: ByteBuffer? = isMap ? try StringText.label(for: paths[number]) : nil
             return try Selection.select(path, in: document).then { selection in
                 if isLegacy, selection.locations.isEmpty { throw KVError.noPath }
@@ -60,6 +74,25 @@ struct TextRequest {
             if isMap { try writer.end() }
             return .bytes(writer.text)
         }
+    }
+
+    private func path(_ number: Int, _ meter: WorkMeter) throws -> Path {
+        paths.isEmpty ? .root : try paths[number].withSpan { try Path($0, meter, rules) }
+    }
+
+    /// For each path, an array of its values.
+    private func expand(_ document: Document) throws -> Sliced<KVReply> {
+        let builder: ValueReplies = ValueReplies(document)
+        var results: [KVReply] = []
+        return try document.meter.forEach(0..<max(1, order.count)) { position in
+            let path: Path = try self.path(isMap ? order[position] : 0, document.meter)
+            var values: [KVReply] = []
+            return try Selection.select(path, in: document).then { selection in
+                try selection.forEach { match in
+                    try builder.value(at: match.index, as: format, layout).map { values.append($0) }
+                }
+            }.map { results.append(.array(values)) }
+        }.map { .array(results) }
     }
 
     /// The reply of `JSON.MGET`.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftDocuments
+
 /// Converts text to the form for Unicode's canonical caseless match: it decomposes, folds the case, and composes again (NFC).
 ///
 /// It also drops a dot above an `i`, which is what folding leaves of `İ`, so that `istanbul` equals `İstanbul`.

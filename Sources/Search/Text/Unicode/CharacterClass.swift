@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftDocuments
+
 /// What a code point means for the boundaries of words.
 enum CharacterClass: UInt8 {
     /// Also digits, connectors such as `_`, unassigned code points and invalid bytes.

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A mapping of the Unicode Character Database. The standard library's tables change with its version, so members could differ.
-struct CharacterTable: Sendable {
+package struct CharacterTable: Sendable {
     /// In ascending order.
-    private(set) var codes: [UInt32] = []
+    package private(set) var codes: [UInt32] = []
     private var starts: [Int] = [0]
     private var values: [UInt32] = []
 
     /// - Parameter text: Records of hexadecimal numbers: a code and its values. The code and the first value are relative to those of
     ///   the previous record, and `*n` repeats a record.
-    init(_ text: String) {
+    package init(_ text: String) {
         var (code, first): (Int, Int) = (0, 0)
         for record in Array(text.utf8).split(whereSeparator: { $0 <= 0x20 }) {
             var numbers: [Int] = record.split { $0 == 0x2C || $0 == 0x2A }
@@ -24,15 +24,19 @@ struct CharacterTable: Sendable {
         }
     }
 
-    subscript(code: UInt32) -> ArraySlice<UInt32>? {
+    package subscript(code: UInt32) -> ArraySlice<UInt32>? {
         let index: Int = lastIndex(upTo: code)
         return index >= 0 && codes[index] == code ? values(at: index) : nil
     }
 
-    func values(at index: Int) -> ArraySlice<UInt32> { values[starts[index]..<starts[index + 1]] }
+    package func values(at index: Int) -> ArraySlice<UInt32> {
+        values[starts[index]..<starts[index + 1]]
+    }
 
     /// The first value of the last code that is not greater.
-    func value(upTo code: UInt32) -> UInt32 { values[starts[max(0, lastIndex(upTo: code))]] }
+    package func value(upTo code: UInt32) -> UInt32 {
+        values[starts[max(0, lastIndex(upTo: code))]]
+    }
 
     private func lastIndex(upTo code: UInt32) -> Int {
         var (low, high): (Int, Int) = (0, codes.count)
