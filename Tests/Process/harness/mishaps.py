@@ -125,10 +125,13 @@ def index_without_memory(member):
     with member.connect(60) as connection:
         connection.call("FT.CREATE", "i", "SCHEMA", "body", "TEXT")
         connection.call("HSET", "document", "body", "word")
-        for number in range(70):
+        for number in range(75):
             connection.call("SETRANGE", f"filler:{number}", 1_000_000, "x")
         connection.call("CONFIG", "SET", "maxmemory", 1 << 20)
-        connection.call("KV.SNAPSHOT", "SAVE")
+        # A command that may expand data has the limit logged at once, although it then fails.
+        connection.send("JSON.NUMINCRBY", "missing", "$", 1)
+        connection.receive()
+        connection.call("SAVE")
     member.terminate()
     member.environment["KVD_MAX_MEMORY"] = str(1 << 20)
     member.start()

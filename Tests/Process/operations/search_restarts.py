@@ -110,15 +110,6 @@ def searching(cluster, hits):
     say(f"{sum(counts)} searches on ready members, and none has failed")
 
 
-def save_snapshots(cluster, member):
-    with member.connect(TIMEOUT) as connection:
-        connection.call("KV.SNAPSHOT", "SAVE")
-        for group in cluster.groups() if isinstance(cluster, Proxied) else []:
-            if member.id in group.members:
-                connection.call("KV.GROUP", "SELECT", group.id)
-                connection.call("KV.SNAPSHOT", "SAVE")
-
-
 def restart(cluster, member, lock):
     def is_back():
         signs = {
@@ -139,7 +130,7 @@ def restart(cluster, member, lock):
     member.wait_ready(TIMEOUT)
 
 
-def move_replicas(cluster, locks):
+def move_replicas(cluster):
     def is_settled():
         progress = cluster.progress()
         return progress["settled"] and not progress["steps"] and is_healthy(cluster)
@@ -150,9 +141,7 @@ def move_replicas(cluster, locks):
 
     rebalance(1)
     leaving = cluster.node(max(node for group in cluster.groups() for node in group.members))
-    with locks[leaving]:
-        cluster.kvcli("member", "remove", leaving.id)
-        leaving.wait(TIMEOUT)
+    cluster.kvcli("drain", leaving.id)
     rebalance(2)
 
 
@@ -163,10 +152,10 @@ def check(cluster, documents):
     with searching(cluster, len(range(0, documents, RARITY))) as locks:
         for member in cluster.members:
             if member is not cluster.members[0]:
-                save_snapshots(cluster, member)
+                call(member, "SAVE")
             restart(cluster, member, locks[member])
         if isinstance(cluster, Proxied):
-            move_replicas(cluster, locks)
+            move_replicas(cluster)
 
 
 def check_blocked_index():
