@@ -130,7 +130,7 @@ extension StoreBench {
         ),
         ("NUMMULTBY k .a[2] 2", "6", #"{"n":1,"s":"é","t":true,"a":[1,[2],6]}"#),
         (
-            "NUMMULTBY k $..* 4611686018427387904",
+            "NUMMULTBY k $..* 9223372036854775807",
             "-ERR numeric overflow: the result needs more than 64 bits", ""
         ),
         ("NUMMULTBY k $..* 1e308", "-ERR result is not a number", ""),
