@@ -121,7 +121,7 @@ def lost_entries(cluster: Cluster) -> Iterator[Member]:
 
 @contextmanager
 def index_without_memory(member):
-    """Restarts the only member with an index, and with far more data than its limit allows."""
+    """Restarts a member with an index, and with far more data than its limit allows."""
     with member.connect(60) as connection:
         connection.call("FT.CREATE", "i", "SCHEMA", "body", "TEXT")
         connection.call("HSET", "document", "body", "word")

@@ -176,8 +176,8 @@ def check_all(cluster, reasons, text):
     with ExitStack() as stack:
         stack.callback(prometheus.wait)
         stack.callback(prometheus.kill)
-        wait_until("all members are watched", lambda: len(
-            ask(f"{api}/query?query=raft_has_leader==1").get("result", [])) == len(cluster.members), 60, 0.2)
+        wait_until("three members are watched", lambda: len(
+            ask(f"{api}/query?query=raft_has_leader==1").get("result", [])) == 3, 60, 0.2)
         for names, reason in reasons:
             check(api, names, reason)
         wait_until("all alerts silent again", lambda: ask(f"{api}/alerts").get("alerts") == [], 60, 0.2)
@@ -342,7 +342,7 @@ def check_shipping(text):
 def check_mishaps(text):
     with mishaps.use_names(with_http(Cluster())) as cluster:
         caused = check_all(cluster.start(), [({"KvdLinkIsMissing"}, mishaps.stale_name(cluster))], text)
-    with with_http(Cluster(1)) as cluster:
+    with with_http(Cluster()) as cluster:
         reason = mishaps.index_without_memory(cluster.members[0])
         caused |= check_all(cluster.start(), [({"KvdCannotBuildIndex"}, reason)], text)
     with with_http(Cluster()) as cluster:
