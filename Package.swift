@@ -101,7 +101,9 @@ let package = Package(
         // Secondary indexes over hashes and JSON documents, and their queries. It knows nothing of Raft or the store.
         .target(
             name: "SwiftRaftSearch",
-            dependencies: ["SwiftRaftDocuments", "SwiftRaftDoubleText", "SwiftRaftMath"],
+            dependencies: [
+                "CSwiftRaftChecksum", "SwiftRaftDocuments", "SwiftRaftDoubleText", "SwiftRaftMath",
+            ],
             path: "Sources/Search", swiftSettings: strict + unchecked),
 
         // The hash slots of Redis Cluster, for the store and its client.

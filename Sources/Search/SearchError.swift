@@ -57,13 +57,11 @@ package enum SearchLimits {
     package static var expansions: Int { 1 << 18 }
     /// The results that a query sorts.
     package static var results: Int { 1_000_000 }
-    /// The results of all groups that a node merges, which it does without a pause.
-    package static var mergedResults: Int { 1 << 16 }
     /// The memory of the results and the groups of one query.
     package static var heldBytes: Int { 256 << 20 }
     /// The steps of one query. A step takes about 20 ns.
     package static var steps: Int { 1 << 28 }
-    /// The steps for one candidate, or for one merge. These run without a pause.
+    /// The steps for one candidate. They run without a pause.
     package static var unslicedSteps: Int { 1 << 23 }
 }
 

@@ -47,5 +47,8 @@ struct CursorFormats {
 
 extension KVStore {
     /// Tells reads which machine version is active. The store itself learns that only from its next command.
-    package func report(activeVersion: MachineVersion) { clock.reportedVersion = activeVersion }
+    package func report(activeVersion: MachineVersion) {
+        clock.reportedVersion = activeVersion
+        search.followRules(of: databases.first)
+    }
 }

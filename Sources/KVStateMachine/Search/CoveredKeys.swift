@@ -70,11 +70,13 @@ extension Keyspace {
     }
 
     /// Those of the first keys whose cold values are loaded together.
-    func batch(of keys: some Sequence<[UInt8]>, _ definition: IndexDefinition) -> [Entry?] {
-        var (entries, bytes): ([Entry?], Int) = ([], 0)
+    func batch(of keys: some Sequence<[UInt8]>, _ document: ([UInt8]) -> Entry?) -> [(
+        key: [UInt8], entry: Entry?
+    )] {
+        var (entries, bytes): ([(key: [UInt8], entry: Entry?)], Int) = ([], 0)
         for key in keys.prefix(Self.batchLength) where bytes < allocator.cache?.loadBytes ?? .max {
-            let entry: Entry? = document(key, of: definition)
-            entries.append(entry)
+            let entry: Entry? = document(key)
+            entries.append((key, entry))
             bytes += entry?.contentBytes ?? 0
         }
         return entries

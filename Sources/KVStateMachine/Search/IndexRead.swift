@@ -5,30 +5,41 @@ internal import SwiftRaftDocuments
 internal import SwiftRaftSearch
 
 /// Answers `FT.SEARCH`, `FT.AGGREGATE` or `FT.INFO` in slices. It first brings the index up to date.
-final class IndexRead {
-    private let index: SearchIndexes.Index
+///
+/// Outside the log, it can be detached as soon as it has a version of the index. Before that, the detached read only does the indexing
+/// that the command has to wait for.
+final class IndexRead: DetachedRead {
+    private var index: MaintainedIndex
     /// nil for `FT.INFO`.
     private let request: SearchRequest?
     /// True if the reply is part of the state. The read then waits for a complete index.
     private let isReplicated: Bool
     private let isInScript: Bool
+    /// A member may replace its store while the read is detached.
+    private weak var owner: SearchIndexes?
     private var due: DueKeys
-    private var search: (run: SearchRun, reply: SearchReply)?
+    private var search: (query: OpenQuery, reply: SearchReply)?
     /// True until a slice has run that nobody could prepare, and that has done nothing.
     private var skipsSlice: Bool
+    /// Set if the reply was found while the read was being detached.
+    private var earlyReply: KVReply?
+    private var lease: ValueLease?
 
-    /// How many of a query's steps make one of a slice.
-    private static var scale: Int { 16 }
+    /// The indexing that a read does before it is detached. More would hold up writes.
+    private static var attachedSteps: Int { 256 }
 
     private init(
-        _ index: SearchIndexes.Index, _ request: SearchRequest?, _ call: CommandCall,
+        _ index: MaintainedIndex, _ request: SearchRequest?, _ call: CommandCall,
         _ store: borrowing KVStore
     ) {
-        (self.index, self.request, isInScript) = (index, request, call.turn > 0)
+        (self.request, isInScript, owner) = (request, call.turn > 0, store.search)
         isReplicated = call.isLogged && (call.isInTransaction || isInScript)
+        self.index = isReplicated ? index.successor ?? index : index
         due = DueKeys(in: store)
         skipsSlice = isInScript || store.isTiered
     }
+
+    deinit { close() }
 
     static func answer(
         _ request: SearchRequest?, on definition: IndexDefinition, _ call: CommandCall,
@@ -38,45 +49,53 @@ final class IndexRead {
             preconditionFailure("an index of the catalog has no contents")
         }
         let read: IndexRead = IndexRead(index, request, call, store)
-        return .inParts(ofStore: store) {
-            read.proceed(&$1, in: $0).map(KVAnswer.reply)
+        let answer: KVAnswer = .inParts(ofStore: store) {
+            read.proceedAttached(&$1, in: $0).map(KVAnswer.reply)
         } isReady: { store, _ in
             read.isReady(in: store)
         } takePrefix: {
             .items([])
         }
+        if !call.isLogged, case .later(let rest) = answer {
+            rest.detach = { read.detach(from: $0) }
+        }
+        return answer
     }
+
+    /// Runs work of a ``SearchMeter``, whose steps are shorter than those of a slice.
+    static func scaling(_ steps: inout Int, _ body: (inout Int) throws -> Bool) rethrows -> Bool {
+        let length: Int = 16 * min(max(1, steps), 1 << 32)
+        var left: Int = length
+        defer { steps -= max(1, (length - left) / 16) }
+        return try body(&left)
+    }
+
+    // MARK: While the store does not change
 
     private func isReady(in store: borrowing KVStore) -> Bool {
         skipsSlice = false
-        guard let run = search?.run else {
-            return store.prepareSlice(keeping: .nothing) {
-                store.search.probe(building: index, in: store.databases.first)
-            }
-        }
-        // A document that has been begun must not be evicted.
-        guard let keys = run.upcomingKeys(atMost: Keyspace.batchLength) else { return true }
-        return store.prepareSlice(keeping: .nothing) {
-            for case let entry? in store.databases.first.batch(of: keys, index.contents.definition)
-            where entry.contentBytes <= KVStore.maximumReplyBytes {
-                entry.requireAll()
-            }
-        }
+        followSuccessor()
+        // A document that has been begun is not evicted.
+        guard search?.query.isWithinDocument != true else { return true }
+        return store.prepareSlice(keeping: .nothing) { probe(in: store) }
     }
 
-    private func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVReply? {
+    private func proceedAttached(_ steps: inout Int, in store: borrowing KVStore) -> KVReply? {
         guard !exchange(&skipsSlice, with: false) else { return nil }
+        followSuccessor()
         let length: Int = min(max(steps, store.isTiered ? 256 : 1), 1 << 32)
         var (left, isLimited): (Int, Bool) = (length, false)
         let reply: KVReply?
         do {
-            reply = try work(&left, in: store)
+            reply =
+                try (search == nil ? begin(&left, in: store) : nil) ?? runQuery(&left, in: store)
         } catch {
             let failure: KVError = KVError(search: error)
             isLimited = failure.message.hasPrefix("TOOLARGE")
             // Members may reach different limits first.
             reply = .error(isLimited && isReplicated ? .searchTooLarge : failure)
         }
+        defer { if reply != nil { close() } }
         guard isInScript else {
             steps -= length - left
             return reply
@@ -85,50 +104,110 @@ final class IndexRead {
         store.lookups.handledBytes &+= max(1, length - left) &* Semantics.bytesPerStep
         guard reply != nil else { return nil }
         let limit: Int = search == nil ? SearchLimits.unslicedSteps / 4 : SearchLimits.steps
-        let total: Int = isLimited ? limit : search?.run.meter.total ?? 0
+        let total: Int = isLimited ? limit : search?.query.run?.meter.total ?? 0
         steps -= 200 + total / 2 + store.search.takeMarkedBytes() / 4
         return reply
     }
 
-    private func work(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
-        if search == nil {
-            guard try catchUp(&steps, in: store) else { return nil }
-            guard let request else { return SearchReply.information(about: index, in: store) }
-            guard index.isBuilt else { throw incomplete(in: store) }
-            let isPartial: Bool = store.isSharded
-            search = (
-                try SearchRun(request, in: index.contents, isPartial: isPartial),
-                SearchReply(request, isPartial: isPartial)
-            )
-        }
-        guard let (run, reply) = search else { return nil }
-        let definition: IndexDefinition = index.contents.definition
-        var (left, documentCount): (Int, Int) = (steps * Self.scale, .max)
-        if store.databases.first.hasColdValues {
-            let keys: [[UInt8]] = run.upcomingKeys(atMost: Keyspace.batchLength) ?? []
-            documentCount = store.databases.first.batch(of: keys, definition).count
-        }
-        defer { steps = min(steps - 1, left / Self.scale) }
-        let isDone: Bool = try run.proceed(&left, documentCount: documentCount) { key in
-            store.databases.first.document(key, of: definition).map {
-                store.databases.first.content(of: $0)
+    /// Starts again if background work has replaced the index by one with other rules.
+    private func followSuccessor() {
+        if search?.query.run == nil { close() }
+        if !index.isKept { index = owner?.index(of: index.contents.definition) ?? index }
+    }
+
+    // MARK: While it changes
+
+    var timeoutMilliseconds: Int? { request?.timeoutMilliseconds }
+
+    var heldBytes: Int { search.map { $0.reply.heldBytes + ($0.query.run?.heldBytes ?? 0) } ?? 0 }
+
+    private func detach(from store: borrowing KVStore) -> (any DetachedRead)? {
+        followSuccessor()
+        if search == nil, store.isLoaded(lease: &lease, { probe(in: store) }) {
+            var steps: Int = Self.attachedSteps
+            do { earlyReply = try begin(&steps, in: store) } catch {
+                earlyReply = .error(KVError(search: error))
             }
         }
+        search?.query.run?.meter.ignoreTimeout()
+        return due.isDone ? self : nil
+    }
+
+    func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress {
+        if let earlyReply { return .done(earlyReply) }
+        guard owner === store.search, index.isKept else { return .outdated }
+        if let query = search?.query, query.run == nil || query.hasLostDocument { return .outdated }
+        if !store.isLoaded(lease: &lease, { probe(in: store) }), let lease {
+            return lease.hasFailed ? .done(.error(store.unreadableError)) : .loading(lease)
+        }
+        do {
+            guard let query = search?.query else {
+                lease = nil
+                return try catchUp(&steps, in: store) ? .prepared : .paused
+            }
+            let reply: KVReply? = try runQuery(&steps, in: store)
+            // Other reads of cold values may be waiting for the memory of the lease.
+            if query.awaitedKey != nil || !query.hasReadDocument && !query.isWithinDocument {
+                lease = nil
+            }
+            return reply.map(DetachedProgress.done) ?? .paused
+        } catch {
+            return .done(.error(KVError(search: error)))
+        }
+    }
+
+    // MARK: The work
+
+    private func close() { if let (query, reply) = search.take() { owner?.close(query, reply) } }
+
+    private func probe(in store: borrowing KVStore) {
+        guard let query = search?.query else {
+            return store.search.probe(.all(building: index), in: store)
+        }
+        query.probe(in: store.databases.first)
+    }
+
+    /// Opens the query, once the index is up to date.
+    /// - Returns: The reply of `FT.INFO`, if it is known.
+    private func begin(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
+        if !due.isDone {
+            while !due.isDone, steps > 0 { due.proceed(&steps, in: store) }
+            // The marked keys have not been probed.
+            guard due.isDone, !store.databases.first.hasColdValues else { return nil }
+        }
+        guard try catchUp(&steps, in: store) else { return nil }
+        guard let request else { return SearchReply.information(about: index, in: store) }
+        guard index.isBuilt else { throw incomplete(in: store) }
+        let run: SearchRun = try SearchRun(
+            request, in: index.contents,
+            store.isSharded ? .partial : isReplicated ? .replicated : .local)
+        let query: OpenQuery = OpenQuery(run, on: index, in: store.databases.first)
+        store.search.queries.add(query)
+        search = (query, SearchReply(request))
+        return nil
+    }
+
+    private func runQuery(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
+        guard let (query, reply) = search, let run = query.run else { return nil }
+        let isDone: Bool = try Self.scaling(&steps) {
+            try query.proceed(&$0, in: store.databases.first)
+        }
         for row in run.takeRows() { try reply.add(row) }
+        guard run.partialBytes <= KVStore.maximumReplyBytes else { throw KVError.replyTooLarge }
         guard isDone else { return nil }
-        return store.isSharded
-            ? reply.partial(run.header(definition: SearchReply.digest(of: definition)))
-            : reply.whole(total: run.total)
+        guard store.isSharded else { return reply.whole(total: run.total) }
+        return .bytes(
+            run.takePartialResult(definition: SearchReply.digest(of: index.contents.definition))
+                ?? [])
     }
 
     /// - Returns: False if the slice has ended first.
     private func catchUp(_ steps: inout Int, in store: borrowing KVStore) throws -> Bool {
-        while store.search.hasChanges || !due.isDone {
-            guard store.search.update(building: nil, &steps, in: store.databases.first) else {
-                return false
-            }
-            if !due.isDone { due.proceed(&steps, in: store) }
-            guard steps > 0, !store.isTiered else { return false }
+        if store.search.hasMarkedKeys {
+            // The keys of the build have not been probed.
+            guard store.search.update(.all(building: nil), &steps, in: store),
+                index.isBuilt || !store.isTiered
+            else { return false }
         }
         let mayBuild: Bool =
             !index.isBuilt && index.buildBudget > 0 && !BackgroundIndexing.lacksMemory(store)
@@ -136,7 +215,7 @@ final class IndexRead {
         let before: Int = steps
         defer { if mayBuild { index.buildBudget -= before - steps } }
         try checkSize(in: store)
-        let isBuilt: Bool = store.search.update(building: index, &steps, in: store.databases.first)
+        let isBuilt: Bool = store.search.update(.all(building: index), &steps, in: store)
         try checkSize(in: store)
         return isBuilt
     }

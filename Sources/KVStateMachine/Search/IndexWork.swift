@@ -15,7 +15,7 @@ struct IndexUpdate: StoreWork {
         let update: IndexUpdate = IndexUpdate(reply: reply)
         var left: Int = max(1, steps)
         guard store.isReady(for: update, left) else { return update }
-        let isDone: Bool = store.search.update(building: nil, &left, in: store.databases.first)
+        let isDone: Bool = store.search.update(.changes, &left, in: store)
         // Many commands in a row that each fit one slice do not fit one together.
         store.lookups.handledBytes &+= (max(1, steps) - left) &* Semantics.bytesPerStep
         return isDone ? nil : update
@@ -23,12 +23,12 @@ struct IndexUpdate: StoreWork {
 
     func isReady(for _: Int, in store: borrowing KVStore) -> Bool {
         store.prepareSlice(keeping: .nothing) {
-            store.search.probe(building: nil, in: store.databases.first)
+            store.search.probe(.changes, in: store)
         }
     }
 
     func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        store.search.update(building: nil, &steps, in: store.databases.first) ? reply : nil
+        store.search.update(.changes, &steps, in: store) ? reply : nil
     }
 }
 
@@ -46,7 +46,7 @@ enum BackgroundIndexing {
     static func proceed(_ steps: Int, in store: borrowing KVStore) {
         var left: Int = steps
         if !store.isTiered {
-            _ = store.search.update(building: target(in: store), &left, in: store.databases.first)
+            _ = store.search.update(.all(building: target(in: store)), &left, in: store)
         }
         left = steps
         store.search.collectGarbage(&left)
@@ -62,13 +62,13 @@ enum BackgroundIndexing {
             search.collectGarbage(&left)
             return false
         }
-        let target: SearchIndexes.Index? = target(in: store)
-        guard cache.isReady(&lease, { search.probe(building: target, in: store.databases.first) })
+        let target: MaintainedIndex? = target(in: store)
+        guard cache.isReady(&lease, { search.probe(.all(building: target), in: store) })
         else {
             search.lease = lease
             return false
         }
-        _ = search.update(building: target, &left, in: store.databases.first)
+        _ = search.update(.all(building: target), &left, in: store)
         return true
     }
 
@@ -84,11 +84,13 @@ enum BackgroundIndexing {
     }
 
     private static func hasKeysToRead(in store: borrowing KVStore) -> Bool {
-        store.search.hasChanges || target(in: store) != nil
+        store.search.hasMarkedKeys || target(in: store) != nil
     }
 
-    private static func target(in store: borrowing KVStore) -> SearchIndexes.Index? {
-        guard let index = store.search.unbuilt, !lacksMemory(store) else { return nil }
+    private static func target(in store: borrowing KVStore) -> MaintainedIndex? {
+        guard let index = store.search.unbuilt, !lacksMemory(store) else {
+            return store.search.unbuiltSuccessor
+        }
         return index
     }
 }
@@ -123,7 +125,7 @@ struct DueKeys {
             positions += [2 * position + 1, 2 * position + 2]
             // A hash may have further fields that have become due.
             if shard == Shards.count || deadline > store.search.hiddenUntil {
-                store.search.mark(entry.key)
+                store.search.mark(entry.key, isDeferred: true)
             }
         }
         steps -= 16

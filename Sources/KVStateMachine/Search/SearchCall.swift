@@ -7,7 +7,7 @@ internal import SwiftRaftSearch
 /// The keys of an index follow from the state, so a gateway cannot check the permission for them. It sends the user's name along, as
 /// it does for a script.
 struct SearchCall {
-    private(set) var words: [[UInt8]] = []
+    var words: [[UInt8]] = []
     /// The rules by which it is checked before it runs. It runs by those of the store.
     let checkedRules: SearchRules
     private let command: CommandID

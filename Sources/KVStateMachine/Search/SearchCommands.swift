@@ -145,7 +145,8 @@ enum SearchCommands: CommandFamily {
                 "O(N) where N is the number of keys that match the narrowest required condition.",
             check: { _ = try $0.request($0.checkedRules) }
         ) { call, context, store in
-            let request: SearchRequest = try call.request(SearchRules(store.semantics))
+            let request: SearchRequest =
+                try store.isSharded ? call.routedRequest() : call.request(store.clock.searchRules)
             let definition: IndexDefinition = try call.definition(named: request.index, in: store)
             return IndexRead.answer(request, on: definition, context, in: store)
         }.routed(.readsAll)

@@ -8,27 +8,15 @@ internal import SwiftRaftSearch
 /// Only the catalog is part of the state. The contents follow from it and from the keys, so each member builds its own, and snapshots
 /// do not have them. The write hook marks the keys that change, and they are read again before the command's reply is released.
 final class SearchIndexes: WriteObserver {
-    /// One index, and what it lacks.
-    final class Index {
-        let contents: SearchIndex
-        /// The steps that reads may still spend on building it, instead of failing.
-        var buildBudget: Int = 500_000
-        fileprivate let changed: KeyQueue = KeyQueue()
-        /// The keys that the first build has found, and not read yet.
-        fileprivate let found: KeyQueue = KeyQueue()
-        fileprivate var walk: CoveredKeys = CoveredKeys()
-        fileprivate var isKept: Bool = true
-
-        fileprivate init(_ definition: IndexDefinition, _ secret: PlaceSecret) {
-            contents = SearchIndex(definition) {
-                $0.withView { secret.place(of: Key($0)).rawValue }
-            }
-        }
-
-        var isBuilt: Bool { walk.place == nil && found.keys.isEmpty }
-        var progress: Double { isBuilt ? 1 : min(0.999_999, walk.progress) }
+    /// The keys that an update reads.
+    enum Scope {
+        /// Those that the reply of a command waits for.
+        case changes
+        /// All marked keys, and then those of an index that is being built.
+        case all(building: MaintainedIndex?)
     }
 
+    let queries: OpenQueries = OpenQueries()
     private(set) var catalog: IndexCatalog = IndexCatalog()
     /// The catalog's contribution to the state hash; 0 if it is empty.
     private(set) var digest: UInt64 = 0
@@ -47,18 +35,29 @@ final class SearchIndexes: WriteObserver {
     /// Keeps the cold values of the next keys of a build.
     var lease: ValueLease?
 
-    private var indexes: [Index] = []
-    private var discarded: [SearchIndex] = []
+    private var indexes: [MaintainedIndex] = []
+    /// The same, and then their successors.
+    private var maintained: [MaintainedIndex] = []
+    private var discarded: [MaintainedIndex] = []
     /// The catalog and the indexes at the ``Savepoint``, if they have been replaced since.
-    private var saved: (catalog: IndexCatalog, indexes: [Index])?
+    private var saved: (catalog: IndexCatalog, indexes: [MaintainedIndex])?
 
-    func index(of definition: IndexDefinition) -> Index? {
+    func index(of definition: IndexDefinition) -> MaintainedIndex? {
         indexes.first { $0.contents.definition === definition }
     }
 
     /// The first index that is being built.
-    var unbuilt: Index? { indexes.first { !$0.isBuilt } }
-    var hasGarbage: Bool { !discarded.isEmpty }
+    var unbuilt: MaintainedIndex? { indexes.first { !$0.isBuilt } }
+    var unbuiltSuccessor: MaintainedIndex? { maintained[indexes.count...].first { !$0.isBuilt } }
+    private var hasBuiltSuccessor: Bool { maintained[indexes.count...].contains(where: \.isBuilt) }
+    var hasMarkedKeys: Bool { mayHaveWork && nextQueue(in: .all(building: nil)) != nil }
+
+    var hasGarbage: Bool {
+        !discarded.isEmpty || !queries.garbage.isEmpty || hasBuiltSuccessor
+            || maintained.contains {
+                $0.hiddenCursor != nil || $0.contents.hasUnusedTerms && !$0.contents.isUpdating
+            }
+    }
 
     // MARK: The catalog
 
@@ -70,12 +69,12 @@ final class SearchIndexes: WriteObserver {
         catalog = new
         digest = new.isEmpty ? 0 : new.encoded.withView { ValueDigest($0).rawValue | 1 }
         // Only looked up.
-        var old: [[UInt8]: Index] = [:]
+        var old: [[UInt8]: MaintainedIndex] = [:]
         for index in indexes { old[index.contents.definition.name] = index }
         replaceIndexes(
             by: new.definitions.map { definition in
                 old[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
-                    ?? Index(definition, keyspace.secret)
+                    ?? MaintainedIndex(definition, keyspace.clock.searchRules, keyspace.secret)
             })
     }
 
@@ -87,18 +86,40 @@ final class SearchIndexes: WriteObserver {
     func endSavepoint(undoing isUndone: Bool, in keyspace: borrowing Keyspace) {
         guard let old = saved.take(), isUndone else { return }
         replaceIndexes(by: old.indexes)
-        discarded.removeAll { contents in old.indexes.contains { $0.contents === contents } }
         replaceCatalog(by: old.catalog, in: keyspace)
         hiddenUntil = -1
     }
 
-    private func replaceIndexes(by new: [Index]) {
-        for index in indexes { index.isKept = false }
-        for index in new { index.isKept = true }
-        discarded += indexes.filter { !$0.isKept }.map(\.contents)
+    /// Begins to build the indexes again if the machine version has other rules. The complete ones keep answering meanwhile.
+    @inline(never)
+    func followRules(of keyspace: borrowing Keyspace) {
+        let rules: SearchRules = keyspace.clock.searchRules
+        guard indexes.contains(where: { ($0.successor ?? $0).contents.rules != rules }) else {
+            return
+        }
+        replaceIndexes(
+            by: indexes.map { index in
+                if index.successor?.contents.rules != rules { index.successor = nil }
+                guard (index.successor ?? index).contents.rules != rules else { return index }
+                let new: MaintainedIndex = MaintainedIndex(
+                    index.contents.definition, keyspace.clock.searchRules, keyspace.secret)
+                guard index.isBuilt else { return new }
+                index.successor = new
+                return index
+            })
+    }
+
+    private func replaceIndexes(by new: [MaintainedIndex]) {
+        let old: [MaintainedIndex] = exchange(&maintained, with: new + new.compactMap(\.successor))
+        for index in old { index.isKept = false }
+        for (position, index) in maintained.enumerated() {
+            (index.isKept, index.isSuccessor) = (true, position >= new.count)
+        }
+        queries.close { !$0.index.isKept }
+        discarded = (discarded + old).filter { !$0.isKept }
         indexes = new
         byteCount = new.reduce(0) { $0 + $1.contents.byteCount }
-        hasChanges = new.contains { !$0.changed.keys.isEmpty }
+        hasChanges = maintained.contains { !$0.changed.isEmpty }
         (mayHaveWork, lease) = (true, nil)
     }
 
@@ -108,7 +129,13 @@ final class SearchIndexes: WriteObserver {
         -> Bool
     {
         guard database == 0 else { return false }
-        let count: Int = mark(key)
+        if let entry { queries.willChange(entry) }
+        let hasMoved: Bool =
+            switch cause {
+            case .slotArrival, .slotDeparture: true
+            case .command, .expiry, .fieldExpiry, .eviction: false
+            }
+        let count: Int = mark(key, isDeferred: hasMoved)
         if count > 0, case .command = cause, markedKey?.withView({ $0 == key }) != true {
             markedKey = key.bytes
             markedBytes += count * min(entry?.contentBytes ?? 0, SearchLimits.documentBytes)
@@ -122,7 +149,10 @@ final class SearchIndexes: WriteObserver {
     func didReplaceKeys(of keyspace: borrowing Keyspace) {
         guard keyspace.number == 0 else { return }
         save(in: keyspace)
-        replaceIndexes(by: catalog.definitions.map { Index($0, keyspace.secret) })
+        replaceIndexes(
+            by: catalog.definitions.map {
+                MaintainedIndex($0, keyspace.clock.searchRules, keyspace.secret)
+            })
     }
 
     func takeMarkedBytes() -> Int {
@@ -137,105 +167,116 @@ final class SearchIndexes: WriteObserver {
     }
 
     /// Has a key read again.
+    /// - Parameter isDeferred: True if no command has to wait for that.
     /// - Returns: The number of indexes that cover it.
     @discardableResult
-    func mark(_ key: ByteView) -> Int {
+    func mark(_ key: ByteView, isDeferred: Bool) -> Int {
         var count: Int = 0
-        for index in indexes where index.contents.definition.covers(key) {
-            index.changed.add(key.bytes)
-            (hasChanges, mayHaveWork, count) = (true, true, count + 1)
+        for index in maintained where index.contents.definition.covers(key) {
+            (isDeferred ? index.deferred : index.changed).add(key.bytes)
+            (hasChanges, mayHaveWork) = (hasChanges || !isDeferred, true)
+            if !index.isSuccessor { count += 1 }
         }
         return count
     }
 
+    /// Has the hidden documents of a move removed, unless they have arrived.
+    func endMove() {
+        for index in maintained { (index.hiddenCursor, mayHaveWork) = (0, true) }
+    }
+
+    func close(_ query: OpenQuery, _ reply: SearchReply) {
+        queries.close { $0 === query }
+        reply.discard(into: &queries.garbage)
+        if !queries.garbage.isEmpty || query.index.contents.hasUnusedTerms { mayHaveWork = true }
+    }
+
     // MARK: Work
 
-    /// Reaches for the cold values that ``update(building:_:in:)`` reads next.
-    func probe(building target: Index?, in keyspace: borrowing Keyspace) {
-        guard let (index, queue) = nextQueue(building: target) else { return }
-        for case let entry? in keyspace.batch(of: queue.keys.reversed(), index.contents.definition)
-        {
+    /// Reaches for the cold values that ``update(_:_:in:)`` reads next.
+    func probe(_ scope: Scope, in store: borrowing KVStore) {
+        guard let (index, queue) = nextQueue(in: scope) else { return }
+        for case (let key, let entry?) in index.batch(of: queue, in: store) {
             if entry.isTree {
-                index.contents.probe(keyspace.content(of: entry))
+                index.contents.probe(store.databases.first.content(of: entry), of: key)
             } else {
                 entry.requireAll()
             }
         }
     }
 
-    /// Reads the changed keys of all indexes, and then continues to build one. With cold values, it stops after one batch.
-    /// - Returns: Whether all that is done.
-    func update(building target: Index?, _ steps: inout Int, in keyspace: borrowing Keyspace)
-        -> Bool
-    {
-        let isCold: Bool = keyspace.hasColdValues
+    /// Reads keys into the indexes. With cold values, it stops after one batch.
+    /// - Returns: Whether all keys of the scope have been read.
+    func update(_ scope: Scope, _ steps: inout Int, in store: borrowing KVStore) -> Bool {
         var left: Int = .max
-        if isCold {
-            left = 0
-            if let (index, queue) = nextQueue(building: target) {
-                left = keyspace.batch(of: queue.keys.reversed(), index.contents.definition).count
-            }
+        if store.databases.first.hasColdValues {
+            left = nextQueue(in: scope).map { $0.batch(of: $1, in: store).count } ?? 0
         }
+        defer { queries.enforceLimit() }
         while true {
-            if let (index, queue) = nextQueue(building: target) {
-                guard steps > 0, left > 0, let key = queue.removeLast() else { return false }
-                steps -= read(key, into: index.contents, from: keyspace)
-                left -= 1
-            } else if let target, !target.isBuilt {
+            if let (index, queue) = nextQueue(in: scope) {
                 guard steps > 0 else { return false }
-                for key in target.walk.next(for: target.contents.definition, &steps, in: keyspace) {
-                    target.found.add(key)
+                let before: Int = index.contents.byteCount
+                if !index.contents.isUpdating {
+                    guard left > 0, let key = queue.removeLast() else { return false }
+                    index.begin(key, of: queue, &steps, in: store)
+                    left -= 1
                 }
-                if isCold { left = 0 }
+                index.proceed(&steps)
+                if !index.isSuccessor { byteCount += index.contents.byteCount - before }
+            } else if case .all(let target?) = scope, !target.isBuilt {
+                guard steps > 0 else { return false }
+                target.found.add(
+                    distinct: target.walk.next(
+                        for: target.contents.definition, &steps, in: store.databases.first))
+                if store.databases.first.hasColdValues { left = 0 }
             } else {
                 return true
             }
         }
     }
 
-    /// Frees some of the memory of dropped indexes.
+    /// Frees some of the memory of dropped and replaced indexes, ended queries and ended moves.
     func collectGarbage(_ steps: inout Int) {
-        while saved == nil, discarded.last?.dismantle(&steps) == true { discarded.removeLast() }
-        mayHaveWork = hasChanges || hasGarbage || unbuilt != nil
+        if saved == nil, hasBuiltSuccessor {
+            replaceIndexes(
+                by: indexes.map { $0.successor?.isBuilt == true ? $0.successor ?? $0 : $0 })
+        }
+        queries.garbage.collect(&steps)
+        for index in maintained {
+            if !index.contents.isUpdating { index.proceed(&steps) }
+            while steps > 0, var cursor = index.hiddenCursor.take(),
+                let key = index.contents.hiddenKey(at: &cursor)
+            {
+                index.deferred.add(key)
+                (index.hiddenCursor, steps) = (cursor, steps - 1)
+            }
+        }
+        while saved == nil, discarded.last?.contents.dismantle(&steps) == true {
+            discarded.removeLast()
+        }
+        mayHaveWork = hasMarkedKeys || hasGarbage || maintained.contains { !$0.isBuilt }
     }
 
-    private func nextQueue(building target: Index?) -> (Index, KeyQueue)? {
-        if hasChanges, let index = indexes.first(where: { !$0.changed.keys.isEmpty }) {
+    private func nextQueue(in scope: Scope) -> (MaintainedIndex, KeyQueue)? {
+        if hasChanges, let index = maintained.first(where: { !$0.changed.isEmpty }) {
             return (index, index.changed)
         }
         hasChanges = false
-        return target.flatMap { $0.found.keys.isEmpty ? nil : ($0, $0.found) }
-    }
-
-    private func read(_ key: [UInt8], into index: SearchIndex, from keyspace: borrowing Keyspace)
-        -> Int
-    {
-        let entry: Entry? = keyspace.document(key, of: index.definition)
-        let content: Content? = entry.map { keyspace.content(of: $0) }
-        byteCount -= index.byteCount
-        defer { byteCount += index.byteCount }
-        return index.update(key, to: content, revision: entry?.revision ?? 0)
+        guard case .all(let target) = scope else { return nil }
+        if let index = maintained.first(where: { !$0.deferred.isEmpty }) {
+            return (index, index.deferred)
+        }
+        return target.flatMap { $0.found.isEmpty ? nil : ($0, $0.found) }
     }
 }
 
-/// Keys that wait to be read. A key that is added again is mostly not repeated.
-private final class KeyQueue {
-    private(set) var keys: [[UInt8]] = []
-    /// All keys but the first few. Only looked up.
-    private var known: Set<[UInt8]> = []
-
-    func add(_ key: [UInt8]) {
-        guard !keys.prefix(4).contains(key), keys.count < 4 || known.insert(key).inserted else {
-            return
-        }
-        keys.append(key)
-    }
-
-    func removeLast() -> [UInt8]? {
-        guard let key = keys.popLast() else { return nil }
-        if keys.count >= 4 { known.remove(key) }
-        if keys.isEmpty, keys.capacity > 1024 { (keys, known) = ([], []) }
-        return key
+extension LogClock {
+    /// A restored store learns its version only from its next command, which is also the first that could depend on the rules.
+    var searchRules: SearchRules {
+        let known: Semantics = Semantics(
+            Semantics(version).has(.search) ? version : reportedVersion)
+        return known.has(.search) ? SearchRules(known) : .current
     }
 }
 

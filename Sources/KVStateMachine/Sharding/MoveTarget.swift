@@ -79,6 +79,7 @@ struct MoveTarget {
                 $0.noteSwap(at: LogIndex(min(handover.revision, handover.swappedAt ?? 0)))
             }
         }
+        store.search.endMove()
         return SlotAdoption(slots: handover.slots[...])
     }
 
@@ -92,6 +93,7 @@ struct MoveTarget {
 
     func clear(_ store: inout KVStore) {
         store.databases.flush(Databases.staging)
+        store.search.endMove()
         state.partialRecord = []
         state.incomingRetries = []
     }
@@ -112,6 +114,12 @@ struct MoveTarget {
             guard let kind = SlotExport.RecordKind(rawValue: kind) else {
                 throw DecodingFailure("a kind of record, not \(kind)", at: header.position)
             }
+            if store.indexCount > 0, state.slots.incoming?.database == nil {
+                // The key is indexed now, and hidden until the handover.
+                (try? Self.key(of: kind, in: record))?.withView {
+                    _ = store.search.mark($0, isDeferred: false)
+                }
+            }
             try store.databases.change(Databases.staging) { staging throws(DecodingFailure) in
                 try staging.withStorage { shards throws(DecodingFailure) in
                     try stage(kind, from: &record, into: &shards)
@@ -119,6 +127,19 @@ struct MoveTarget {
             }
             try record.finish()
         }
+    }
+
+    /// The key that a record adds or changes.
+    private static func key(of kind: SlotExport.RecordKind, in record: ByteReader)
+        throws(DecodingFailure) -> [UInt8]?
+    {
+        var reader: ByteReader = record
+        switch kind {
+        case .key: try SnapshotCodec.skipToKey(&reader)
+        case .edit: break
+        case .removal, .database, .retries: return nil
+        }
+        return try reader.readCounted()
     }
 
     private func stage(

@@ -112,7 +112,9 @@ extension KVStore {
     mutating func arrive(at context: ApplyContext) {
         if clock.time < context.now { advance(to: context.now) }
         clock.index = LogIndex(context.index.rawValue &+ revisionOffset)
+        guard clock.version != context.version else { return }
         clock.version = context.version
+        search.followRules(of: databases.first)
     }
 
     /// - Parameters:

@@ -266,7 +266,7 @@ enum SnapshotCodec {
         throws(DecodingFailure)
     {
         var ahead: ByteReader = reader
-        _ = try ahead.skip(try ahead.read(UInt8.self) & 1 == 0 ? 4 : 12)
+        try skipToKey(&ahead)
         let key: Range<Int> = try ahead.readCountedRange()
         let isNew: Bool = unsafe ahead.withBytes(in: key) { bytes in
             let key: Key = unsafe Key(ByteView(bytes))
@@ -276,6 +276,11 @@ enum SnapshotCodec {
             throw DecodingFailure("a key that is not staged yet", at: key.lowerBound)
         }
         _ = try restoreKey(from: &reader, after: nil, into: &shards)
+    }
+
+    /// Skips the flags, the revision and the deadline of an entry.
+    static func skipToKey(_ reader: inout ByteReader) throws(DecodingFailure) {
+        _ = try reader.skip(try reader.read(UInt8.self) & 1 == 0 ? 4 : 12)
     }
 
     /// Adds one key, which must come after `last`.

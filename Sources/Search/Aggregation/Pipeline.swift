@@ -23,21 +23,37 @@ final class Pipeline {
     private let meter: SearchMeter
     /// The stages before this one have passed on all their rows.
     private var finishedCount: Int = 0
+    private var outputCount: Int = 0
 
-    init(_ plan: AggregationPlan, _ meter: SearchMeter) {
-        (stages, self.meter) = (plan.steps.map(Stage.init), meter)
+    init(_ steps: [AggregationPlan.Step], _ meter: SearchMeter) {
+        (stages, self.meter) = (steps.map(Stage.init), meter)
         for stage in stages {
             guard case .sort(let keys, let limit) = stage.step else { continue }
-            stage.ranking = Ranking(capacity: limit) { a, b in
-                for (index, key) in keys.enumerated() {
-                    if let result = a.keys[index].precedes(
-                        b.keys[index], isDescending: key.isDescending)
-                    {
-                        return result
-                    }
-                }
-                return a.number < b.number
+            stage.ranking = Ranking(capacity: limit) {
+                $0.keys.precede($1.keys, by: keys) ?? ($0.number < $1.number)
             }
+        }
+    }
+
+    /// The number that starts the reply: that of its rows, or with `WITHCOUNT` that of the rows before the limit.
+    /// - Parameter skipped: The rows that the first sort or limit would have dropped, and that were not passed in.
+    func total(withCount: Bool, skipped: Int) -> Int {
+        var (limited, unseen): (Int?, Int) = (nil, skipped)
+        for stage in stages where withCount {
+            switch stage.step {
+            case .apply, .filter: break
+            case .group: (limited, unseen) = (nil, 0)
+            case .sort, .page: limited = limited ?? stage.rowCount + unseen
+            }
+        }
+        return limited ?? outputCount
+    }
+
+    func discard(into garbage: inout Garbage) {
+        for stage in stages {
+            stage.ranking?.discard(into: &garbage)
+            garbage.take(&stage.sorted)
+            garbage.take(&stage.groups)
         }
     }
 
@@ -106,6 +122,7 @@ final class Pipeline {
         meter.charge(row.byteCount / 32)
         try meter.hold(row.byteCount)
         output.append(row)
+        outputCount += 1
     }
 
     private func add(_ row: Row, toGroupOf names: [[UInt8]], _ reducers: [Reducer], in stage: Stage)

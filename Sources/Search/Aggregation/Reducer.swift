@@ -32,8 +32,8 @@ struct Reducer {
     let name: [UInt8]
     private(set) var inputs: [[UInt8]] = []
     /// The quantile, or the size of the sample.
-    private var amount: Double = 0
-    private var isDescending: Bool = false
+    private(set) var amount: Double = 0
+    private(set) var isDescending: Bool = false
 
     init(from outer: inout Arguments) throws {
         let word: [UInt8] = try outer.next(for: "REDUCE")

@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Checks a condition against the record of one document. The indexes only choose which documents are checked.
-struct Evaluator {
+final class Evaluator {
     let definition: IndexDefinition
     /// nil if the query needs no scores.
     let scorer: Scorer?
     let meter: SearchMeter
+    private let version: IndexVersion
+
+    init(_ version: IndexVersion, scorer: Scorer?, _ meter: SearchMeter) {
+        (definition, self.version) = (version.index.definition, version)
+        (self.scorer, self.meter) = (scorer, meter)
+    }
 
     /// The positions that lie between two values of a field.
     private static var gapWidth: Int { 100 }
 
     /// - Returns: The condition's share of the score; nil unless it holds.
-    func score(_ condition: Condition, _ record: Record, id: UInt32) -> Double? {
+    func score(_ condition: Condition, _ record: Record, id: Int) -> Double? {
         guard meter.affords(1) else { return nil }
         return unweightedScore(condition, record, id: id).map { $0 * condition.weight }
     }
 
     @inline(__always)
-    private func unweightedScore(_ condition: Condition, _ record: Record, id: UInt32) -> Double? {
+    private func unweightedScore(_ condition: Condition, _ record: Record, id: Int) -> Double? {
         switch condition.kind {
         case .everything: return 1
         case .nothing: return nil
@@ -40,52 +46,57 @@ struct Evaluator {
             return sum
         case .not(let part): return score(part, record, id: id) == nil ? 0 : nil
         case .optional(let part): return scorer == nil ? 0 : score(part, record, id: id) ?? 0
-        case .terms(let set): return score(set, record)
-        case .phrase(let sets): return score(phrase: sets, record)
+        case .terms(let set): return score(set, record, id: id)
+        case .phrase(let sets): return score(phrase: sets, record, id: id)
         case .range(let field, let numbers):
-            let words: Range<Int> = record.range(of: field)
-            meter.charge(words.count / 16)
-            return stride(from: words.lowerBound, to: words.upperBound, by: 2)
-                .contains { numbers.contains(record.number(at: $0)) } ? 0 : nil
+            let section: Section = record[field]
+            meter.charge(section.numberCount / 8)
+            return (0..<section.numberCount).contains { numbers.contains(section.number($0)) }
+                ? 0 : nil
         case .circle(let field, let circle):
-            let words: Range<Int> = record.range(of: field)
-            meter.charge(words.count / 16)
-            return stride(from: words.lowerBound, to: words.upperBound, by: 4).contains {
+            let section: Section = record[field]
+            meter.charge(section.numberCount / 8)
+            return stride(from: 0, to: section.numberCount, by: 2).contains {
                 circle.contains(
-                    GeoPoint(longitude: record.number(at: $0 + 2), latitude: record.number(at: $0)),
-                    meter)
+                    GeoPoint(longitude: section.number($0 + 1), latitude: section.number($0)), meter
+                )
             } ? 0 : nil
         case .near(let vector, let radius):
             return vector.distance(to: record, meter).flatMap { $0 <= radius ? 0 : nil }
-        case .missing(let field): return record.range(of: field).isEmpty ? 0 : nil
+        case .missing(let field): return record[field].body.isEmpty ? 0 : nil
         case .among(let ids):
             let index: Int = partition(ids.count) { ids[$0] < id }
             return index < ids.count && ids[index] == id ? 0 : nil
         }
     }
 
-    private func score(_ set: TermSet, _ record: Record) -> Double? {
-        let frequency: Int = set.frequency(in: record, meter)
+    private func score(_ set: TermSet, _ record: Record, id: Int) -> Double? {
+        let frequency: Int = set.frequency(in: record, id: id, version, meter)
         guard frequency > 0 else { return nil }
         guard let scorer else { return 0 }
         meter.charge(1 + definition.textFields.count / 4)
         return scorer.score(of: set, frequency: frequency, in: record)
     }
 
-    private func score(phrase sets: [TermSet], _ record: Record) -> Double? {
+    private func score(phrase sets: [TermSet], _ record: Record, id: Int) -> Double? {
         var sum: Double = 0
         for set in sets {
-            guard let score = score(set, record) else { return nil }
+            guard let score = score(set, record, id: id) else { return nil }
             sum += score
         }
-        let text: Range<Int> = record.sequence(of: sets[0].field)
-        let terms: [UInt32] = sets.map { $0.ids[0] }
+        var text: TermSequence = record[sets[0].field].terms
+        let first: Int = sets[0].ids[0]
         meter.charge(4 + text.count / 16)
-        let isFound: Bool = text.dropLast(terms.count - 1).contains { start in
-            record.words[start] == terms[0] && meter.affords(1 + terms.count / 16)
-                && record.words[start..<start + terms.count].elementsEqual(terms)
+        meter.pass(uncharged: text.count / 8)
+        for _ in 0..<max(0, text.count - sets.count + 1) where text.next() == first {
+            var rest: TermSequence = text
+            if meter.affords(1 + sets.count / 16),
+                sets.dropFirst().allSatisfy({ $0.ids[0] == rest.next() })
+            {
+                return sum
+            }
         }
-        return isFound ? sum : nil
+        return nil
     }
 
     // MARK: Proximity
@@ -130,16 +141,16 @@ struct Evaluator {
 
     private func positions(of set: TermSet, in record: Record) -> [Int] {
         guard definition.fields[set.field].isText,
-            meter.affords(4 + definition.textFields.count + 2 * record.terms(of: set.field).count)
+            meter.affords(4 + definition.textFields.count + 2 * record[set.field].terms.count)
         else { return [] }
         var position: Int = definition.textFields.prefix { $0 < set.field }.reduce(0) {
             sum, field in
-            let terms: Range<Int> = record.terms(of: field)
-            return sum + terms.count + Self.gapWidth * record.frequency(of: Record.gap, in: terms)
+            let terms: TermSequence = record[field].terms
+            return sum + terms.count + Self.gapWidth * terms.gapCount
         }
         var found: [Int] = []
-        for term in record.words[record.sequence(of: set.field)] {
-            position += term == Record.gap ? 1 + Self.gapWidth : 1
+        for term in record[set.field].terms {
+            position += term == TermSequence.gap ? 1 + Self.gapWidth : 1
             if set.contains(term) { found.append(position) }
         }
         return found

@@ -1,135 +1,151 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The rows that one group of a sharded cluster has found, on their way to the node that merges them.
+/// What one group of a sharded cluster has found, on its way to the node that merges the results.
 ///
-/// Numbers have 8 bytes and are little-endian. The header has the digest of the definition, the total, and the count of `KNN` or -1.
-/// Each row has its key, score, revision, distance and sort value, the number of its fields, and the name and value of each.
-/// Bytes follow their count. A value starts with a number for its kind.
-package struct PartialResult {
-    private let bytes: ArraySlice<UInt8>
-    private var offset: Int
-
-    static func header(definition digest: UInt64, total: Int, nearestCount: Int?) -> [UInt8] {
-        var bytes: [UInt8] = []
-        for word in [digest, UInt64(total), nearestCount.map(UInt64.init) ?? .max] {
-            append(word, to: &bytes)
-        }
-        return bytes
+/// Numbers have 8 bytes and are little-endian. Bytes follow their count. A value starts with a number for its kind.
+///
+/// | Part | Contents |
+/// | --- | --- |
+/// | Header | The digest of the definition, the total, and the count of `KNN` or -1 |
+/// | Row | Its key, score, revision, distance and sort value, the number of its fields, and the name and value of each |
+/// | ``GroupPart`` | Varints for its reducer plus 1, count, revision and number of values; its key after a varint; the values |
+///
+/// Parts of groups take the place of the rows if the ``StreamingPlan`` has a grouping, from machine version 16 on. They follow the
+/// secret for their hash table.
+enum PartialResult {
+    struct Header {
+        let definition: UInt64
+        let total: Int
+        let nearestCount: Int?
     }
 
-    package static func append(_ row: Row, to bytes: inout [UInt8]) {
-        append(row.hit.key, to: &bytes)
-        for word in [
-            row.hit.score.bitPattern, UInt64(row.hit.revision), row.hit.distance.bitPattern,
-        ] {
-            append(word, to: &bytes)
-        }
-        append(row.hit.sortValue, to: &bytes)
-        append(UInt64(row.fields.count), to: &bytes)
-        for (name, value) in row.fields {
-            append(name, to: &bytes)
-            append(value, to: &bytes)
-        }
-    }
+    struct Writer {
+        private(set) var bytes: [UInt8] = Array(repeating: 0, count: 24)
 
-    /// Combines the results of all groups, without a pause.
-    package static func merge(_ parts: [ArraySlice<UInt8>], for request: SearchRequest) throws -> (
-        total: Int, rows: [Row]
-    ) {
-        var (total, rows): (Int, [Row]) = (0, [])
-        var (definition, nearestCount): (UInt64?, Int?) = (nil, nil)
-        guard parts.reduce(0, { $0 + $1.count }) <= SearchLimits.heldBytes / 4 else {
-            throw SearchError.tooMuchData
+        mutating func finish(_ header: Header) -> [UInt8] {
+            var start: Writer = Writer(bytes: [])
+            start.append(header.definition)
+            start.append(UInt64(header.total))
+            start.append(header.nearestCount.map(UInt64.init) ?? .max)
+            bytes.replaceSubrange(start.bytes.indices, with: start.bytes)
+            return exchange(&bytes, with: [])
         }
-        for part in parts {
-            var reader: PartialResult = PartialResult(bytes: part, offset: part.startIndex)
-            let digest: UInt64 = try reader.word()
-            guard digest == definition ?? digest else { throw DefinitionsDiffer() }
-            total &+= Int(truncatingIfNeeded: try reader.word())
-            (definition, nearestCount) = (digest, Int(exactly: try reader.word()))
-            while reader.offset < part.endIndex {
-                rows.append(try reader.row())
-                guard rows.count <= SearchLimits.mergedResults else {
-                    throw SearchError.tooMuchWork
-                }
+
+        mutating func append(_ row: Row) {
+            append(row.hit.key)
+            append(row.hit.score.bitPattern)
+            append(UInt64(row.hit.revision))
+            append(row.hit.distance.bitPattern)
+            append(row.hit.sortValue)
+            append(UInt64(row.fields.count))
+            for (name, value) in row.fields {
+                append(name)
+                append(value)
             }
         }
-        if let nearestCount {
-            rows = Array(
-                rows.sorted { HitOrder.distance.precedes($0.hit, $1.hit) }.prefix(nearestCount))
-            total = rows.count
+
+        mutating func append(_ part: GroupPart) {
+            bytes.append(varint: (part.reducer ?? -1) + 1)
+            bytes.append(varint: part.count)
+            bytes.append(varint: Int(part.rank.revision))
+            bytes.append(varint: part.values.count)
+            bytes.append(counted: part.rank.key)
+            for value in part.values { append(value) }
         }
-        let order: HitOrder = HitOrder(request, hasNearest: nearestCount != nil)
-        rows.sort { order.precedes($0.hit, $1.hit) }
-        guard let plan = request.plan else {
-            return (total, Array(rows[request.page.clamped(to: rows.indices)]))
+
+        mutating func append(_ word: UInt64) { bytes.append(bitsOf: word.littleEndian) }
+
+        private mutating func append(_ text: [UInt8]) {
+            append(UInt64(text.count))
+            bytes += text
         }
-        let meter: SearchMeter = SearchMeter(
-            limit: min(request.stepLimit, 2 * SearchLimits.unslicedSteps))
-        let pipeline: Pipeline = Pipeline(plan, meter)
-        var output: [Row] = []
-        for row in rows where try meter.beginStep() { try pipeline.accept(row, output: &output) }
-        _ = try pipeline.finish(output: &output)
-        try meter.check()
-        return (total, output)
-    }
 
-    /// The groups have searched different versions of an index.
-    package struct DefinitionsDiffer: Error {}
-
-    private static func append(_ word: UInt64, to bytes: inout [UInt8]) {
-        for index in 0..<8 { bytes.append(UInt8(truncatingIfNeeded: word &>> (8 * UInt64(index)))) }
-    }
-
-    private static func append(_ text: [UInt8], to bytes: inout [UInt8]) {
-        append(UInt64(text.count), to: &bytes)
-        bytes += text
-    }
-
-    private static func append(_ value: Value, to bytes: inout [UInt8]) {
-        let (number, text): (Double?, [UInt8]?) =
+        private mutating func append(_ value: Value) {
             switch value {
-            // Only an aggregation makes lists, and that follows the merge.
-            case .null, .list: (nil, nil)
-            case .number(let number): (number, nil)
-            case .numeral(let number, let text): (number, text)
-            case .text(let text): (nil, text)
+            case .null: append(0)
+            case .number(let number):
+                append(1)
+                append(number.bitPattern)
+            case .text(let text):
+                append(2)
+                append(text)
+            case .numeral(let number, let text):
+                append(3)
+                append(number.bitPattern)
+                append(text)
+            case .list(let values):
+                append(4)
+                append(UInt64(values.count))
+                for value in values { append(value) }
             }
-        append(UInt64((number == nil ? 0 : 1) + (text == nil ? 0 : 2)), to: &bytes)
-        if let number { append(number.bitPattern, to: &bytes) }
-        if let text { append(text, to: &bytes) }
-    }
-
-    private mutating func take(_ count: UInt64) throws -> ArraySlice<UInt8> {
-        guard count <= bytes.endIndex - offset else {
-            throw SearchError("the result of a group is incomplete")
-        }
-        defer { offset += Int(count) }
-        return bytes[offset..<offset + Int(count)]
-    }
-
-    private mutating func word() throws -> UInt64 {
-        try take(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }
-    }
-
-    private mutating func text() throws -> [UInt8] { Array(try take(try word())) }
-
-    private mutating func value() throws -> Value {
-        switch try word() {
-        case 1: Value(Double(bitPattern: try word()))
-        case 2: .text(try text())
-        case 3: .numeral(Double(bitPattern: try word()), try text())
-        default: .null
         }
     }
 
-    private mutating func row() throws -> Row {
-        var row: Row = Row(
-            hit: Hit(
-                key: try text(), score: Double(bitPattern: try word()),
-                revision: UInt32(truncatingIfNeeded: try word()),
-                distance: Double(bitPattern: try word()), sortValue: try value()))
-        for _ in 0..<(try word()) { row.fields.append((try text(), try value())) }
-        return row
+    struct Reader {
+        private(set) var bytes: ArraySlice<UInt8>
+
+        static var malformed: SearchError { SearchError("the result of a group is malformed") }
+
+        mutating func header() throws -> Header {
+            Header(
+                definition: try word(), total: Int(UInt32(truncatingIfNeeded: try word())),
+                nearestCount: Int(exactly: try word()))
+        }
+
+        mutating func row() throws -> Row {
+            var row: Row = Row(
+                hit: Hit(
+                    key: try text(), score: Double(bitPattern: try word()),
+                    revision: UInt32(truncatingIfNeeded: try word()),
+                    distance: Double(bitPattern: try word()), sortValue: try value()))
+            for _ in 0..<(try word()) { row.fields.append((try text(), try value())) }
+            return row
+        }
+
+        mutating func groupPart() throws -> GroupPart {
+            let (reducer, count): (Int, Int) = (try varint() - 1, try varint())
+            let (revision, valueCount): (Int, Int) = (try varint(), try varint())
+            let key: [UInt8] = Array(try take(UInt64(try varint())))
+            var part: GroupPart = GroupPart(
+                reducer: reducer < 0 ? nil : reducer, count: count,
+                rank: RowRank(revision: UInt32(truncatingIfNeeded: revision), key: key))
+            for _ in 0..<valueCount { part.values.append(try value()) }
+            return part
+        }
+
+        private mutating func take(_ count: UInt64) throws -> ArraySlice<UInt8> {
+            guard count <= bytes.count else { throw Self.malformed }
+            defer { bytes = bytes.dropFirst(Int(count)) }
+            return bytes.prefix(Int(count))
+        }
+
+        mutating func word() throws -> UInt64 {
+            try take(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }
+        }
+
+        private mutating func varint() throws -> Int {
+            var (number, shift): (Int, Int) = (0, 0)
+            while shift < 35, let byte = bytes.popFirst() {
+                (number, shift) = (number | Int(byte & 0x7F) << shift, shift + 7)
+                if byte < 0x80 { return number }
+            }
+            throw Self.malformed
+        }
+
+        private mutating func text() throws -> [UInt8] { Array(try take(try word())) }
+
+        private mutating func value(depth: Int = 0) throws -> Value {
+            switch try word() {
+            case 0: return .null
+            case 1: return Value(Double(bitPattern: try word()))
+            case 2: return .text(try text())
+            case 3: return .numeral(Double(bitPattern: try word()), try text())
+            case 4 where depth < SearchLimits.depth:
+                var values: [Value] = []
+                for _ in 0..<(try word()) { values.append(try value(depth: depth + 1)) }
+                return .list(values)
+            default: throw Self.malformed
+            }
+        }
     }
 }

@@ -54,7 +54,7 @@ struct Ranking<Element> {
     /// A binary heap, with the last element of the order on top.
     private var heap: [Element] = []
     private var sorted: [Element] = []
-    private let capacity: Int
+    let capacity: Int
     private let precedes: (Element, Element) -> Bool
 
     /// - Parameter precedes: A total order, so that the result does not depend on the order of arrival.
@@ -71,7 +71,9 @@ struct Ranking<Element> {
     /// The steps for adding or removing one element.
     var steps: Int { 2 * (Int.bitWidth - heap.count.leadingZeroBitCount) }
 
-    mutating func offer(_ element: Element) {
+    /// - Returns: The element that is dropped, which may be the new one.
+    @discardableResult
+    mutating func offer(_ element: Element) -> Element? {
         guard isFull else {
             var index: Int = heap.count
             heap.append(element)
@@ -79,11 +81,28 @@ struct Ranking<Element> {
                 heap.swapAt(index, (index - 1) / 2)
                 index = (index - 1) / 2
             }
-            return
+            return nil
         }
-        guard let last, precedes(element, last) else { return }
+        guard let last, precedes(element, last) else { return element }
         heap[0] = element
         siftDown()
+        return last
+    }
+
+    /// Removes the last element of the order.
+    mutating func popLast() -> Element? {
+        guard !heap.isEmpty else { return nil }
+        heap.swapAt(0, heap.count - 1)
+        defer { siftDown() }
+        return heap.removeLast()
+    }
+
+    /// Removes an element in constant time.
+    mutating func popAny() -> Element? { heap.popLast() }
+
+    mutating func discard(into garbage: inout Garbage) {
+        garbage.take(&heap)
+        garbage.take(&sorted)
     }
 
     /// Removes all elements.
@@ -92,9 +111,7 @@ struct Ranking<Element> {
         while !heap.isEmpty {
             guard try meter.beginStep() else { return nil }
             meter.charge(2 * steps)
-            heap.swapAt(0, heap.count - 1)
-            sorted.append(heap.removeLast())
-            siftDown()
+            if let last = popLast() { sorted.append(last) }
         }
         defer { sorted = [] }
         return sorted

@@ -13,19 +13,24 @@ final class RowLoader {
     }
 
     private var columns: [(name: [UInt8], source: Source)] = []
+    /// The columns that records may have, by name. Only looked up.
+    private var indexedValues: [[UInt8]: IndexedValue] = [:]
+    /// The same in the order of the columns.
+    private lazy var indexedColumns: [IndexedValue?] = columns.map { indexedValues[$0.name] }
     /// The length of the longest value, and of all values of one document.
     private static var maximumBytes: Int { 64 << 20 }
 
-    private let index: SearchIndex
+    private let version: IndexVersion
+    private var index: SearchIndex { version.index }
     private let meter: SearchMeter
     /// The meter of the document that is being read.
     private var pathMeter: WorkMeter = WorkMeter()
     private var paused: Sliced<Row>?
 
-    init(_ request: SearchRequest, _ query: Query, _ index: SearchIndex, _ meter: SearchMeter)
+    init(_ request: SearchRequest, _ query: Query, _ version: IndexVersion, _ meter: SearchMeter)
         throws
     {
-        (self.index, self.meter) = (index, meter)
+        (self.version, self.meter) = (version, meter)
         if request.isAggregation || request.returnsDocument {
             for vector in query.vectors {
                 if let alias = vector.alias { columns.append((alias, .distance(vector))) }
@@ -48,17 +53,42 @@ final class RowLoader {
         columns.append(([UInt8]("$"), index.definition.isJSON ? .path(.root) : .wholeHash))
     }
 
+    /// Reads one field of the schema.
+    init(field number: Int, _ version: IndexVersion, _ meter: SearchMeter) {
+        (self.version, self.meter) = (version, meter)
+        add(field: number, as: [])
+    }
+
+    /// Reads only some of the properties of another loader.
+    init(_ names: Set<[UInt8]>, of other: RowLoader) {
+        (version, meter, indexedValues) = (other.version, other.meter, other.indexedValues)
+        let hasAll: Bool = names.isSubset(of: other.columns.map(\.name))
+        columns = other.columns.filter {
+            if case .wholeHash = $0.source, !hasAll { true } else { names.contains($0.name) }
+        }
+    }
+
+    func indexedValue(named name: [UInt8]) -> IndexedValue? { indexedValues[name] }
+
+    private func add(field number: Int, as name: [UInt8]) {
+        let field: Field = index.definition.fields[number]
+        columns.append(
+            (
+                name,
+                field.path.map(Source.path) ?? .field(field.identifier, isNumeric: field.isNumeric)
+            ))
+        indexedValues[name] = IndexedValue(field: number, of: index)
+    }
+
     private func add(_ text: [UInt8], as name: [UInt8], _ query: Query) throws {
-        let field: Field? = index.definition.number(of: text).map { index.definition.fields[$0] }
         if let vector = query.vector(named: text) {
             columns.append((name, .distance(vector)))
         } else if text == [UInt8]("__key") {
             columns.append((name, .key))
+        } else if let number = index.definition.number(of: text) {
+            add(field: number, as: name)
         } else if !index.definition.isJSON {
-            columns.append(
-                (name, .field(field?.identifier ?? text, isNumeric: field?.isNumeric == true)))
-        } else if let path = field?.path {
-            columns.append((name, .path(path)))
+            columns.append((name, .field(text, isNumeric: false)))
         } else if text.first == UInt8(ascii: "$") {
             guard meter.affords(8 * text.count) else { throw SearchError.tooMuchWork }
             columns.append((name, .path(try text.withSpan { try Path($0, pathMeter) })))
@@ -75,11 +105,21 @@ final class RowLoader {
         }
     }
 
-    /// True if a document has been begun. It has to stay where it is until ``resume()`` returns its row.
-    var isPaused: Bool { paused != nil }
-
-    /// - Returns: nil if the slice has ended first.
-    func load(_ hit: Hit, from content: Content?) throws -> Row? {
+    /// - Returns: nil if the slice has ended first. The next call must then be for the same hit.
+    func load(_ keyless: Hit, _ source: DocumentSource) throws -> Row? {
+        guard paused == nil else {
+            let row: Row? = try slice { try paused?.resume() }
+            if row != nil { paused = nil }
+            return row
+        }
+        let record: Record = version[Int(keyless.id)]
+        if !meter.isReplicated, let row = read(keyless, from: record) { return row }
+        var hit: Hit = keyless
+        if hit.key.isEmpty { hit.key = record.key.array }
+        guard case .found(let content) = needsDocuments ? source(hit.key) : .found(nil) else {
+            return nil
+        }
+        meter.charge(40 + hit.key.count / 16)
         pathMeter = WorkMeter()
         return try slice {
             let work: Sliced<Row> = try read(hit, content)
@@ -88,9 +128,14 @@ final class RowLoader {
         }
     }
 
-    func resume() throws -> Row? {
-        let row: Row? = try slice { try paused?.resume() }
-        if row != nil { paused = nil }
+    /// - Returns: nil unless the record has all values.
+    private func read(_ hit: Hit, from record: Record) -> Row? {
+        var row: Row = Row(hit: hit)
+        for (number, column) in indexedColumns.enumerated() {
+            guard let value = column?.read(from: record) else { return nil }
+            if value != .null { row.fields.append((columns[number].name, value)) }
+        }
+        meter.charge(8 + 4 * columns.count)
         return row
     }
 
@@ -114,7 +159,7 @@ final class RowLoader {
         // These cannot pause, so they all belong to the step that begins the document.
         let distances: [Double?] = columns.map {
             guard case .distance(let vector) = $0.source else { return nil }
-            return vector.distance(to: index.records[Int(hit.id)], meter)
+            return vector.distance(to: version[Int(hit.id)], meter)
         }
         return try pathMeter.forEach(columns.indices) { [self] number in
             let (name, source): ([UInt8], Source) = columns[number]

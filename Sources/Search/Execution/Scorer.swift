@@ -17,25 +17,44 @@ enum Scoring: String {
 
 /// Computes the relevance of words in documents.
 struct Scorer {
+    /// The formula for one word in one field.
+    struct BM25 {
+        fileprivate let (rarity, weight, averageLength): (Double, Double, Double)
+
+        @inline(__always)
+        func score(_ count: Int, length: UInt32) -> Double {
+            let (frequency, relativeLength): (Double, Double) = (
+                Double(count) * weight, Double(length) / averageLength
+            )
+            return rarity * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * relativeLength))
+        }
+    }
+
     let scoring: Scoring
     private let index: SearchIndex
+    private let documentCount: Int
     private let averageLength: Double
 
-    init(_ scoring: Scoring, _ index: SearchIndex) {
-        (self.scoring, self.index) = (scoring, index)
-        averageLength = Double(max(1, index.wordCount)) / Double(max(1, index.documentCount))
+    init(_ scoring: Scoring, _ version: IndexVersion) {
+        (self.scoring, index, documentCount) = (scoring, version.index, version.documents.count)
+        averageLength = Double(max(1, version.wordCount)) / Double(max(1, documentCount))
+    }
+
+    func bm25(for set: TermSet) -> BM25 {
+        let rarity: Double = set.word.rarity ?? rarity(of: set.word)
+        set.word.rarity = rarity
+        return BM25(
+            rarity: rarity, weight: index.definition.fields[set.field].weight,
+            averageLength: averageLength)
     }
 
     /// The share of a set's terms in a document's score.
     func score(of set: TermSet, frequency count: Int, in record: Record) -> Double {
         guard index.definition.fields[set.field].isText else { return 0 }
-        let frequency: Double = Double(count) * index.definition.fields[set.field].weight
-        let rarity: Double = set.word.rarity ?? rarity(of: set.word)
-        set.word.rarity = rarity
+        let formula: BM25 = bm25(for: set)
+        let (frequency, rarity): (Double, Double) = (Double(count) * formula.weight, formula.rarity)
         switch scoring {
-        case .bm25:
-            let relativeLength: Double = Double(index.length(of: record)) / averageLength
-            return rarity * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * relativeLength))
+        case .bm25: return formula.score(count, length: record.length)
         case .legacyBM25:
             return rarity * frequency
                 / (frequency + Double(Float(1.2)) * (0.5 + 0.5 * averageLength))
@@ -54,12 +73,12 @@ struct Scorer {
         case .bm25, .legacyBM25: break
         case .tfidf, .tfidfByLength:
             for field in index.definition.textFields where sum > 0 {
-                let terms: Range<Int> = record.terms(of: field)
+                let terms: TermSequence = record[field].terms
                 let weight: Double = index.definition.fields[field].weight
                 meter.charge(1 + terms.count / 8)
                 divisor =
                     scoring == .tfidf
-                    ? max(divisor, weight * Double(longestRun(record.words[terms])))
+                    ? max(divisor, weight * Double(terms.highestFrequency))
                     : divisor + weight * Double(terms.count)
             }
         }
@@ -69,18 +88,9 @@ struct Scorer {
 
     /// The inverse document frequency.
     private func rarity(of word: TermSet.Word) -> Double {
-        let all: Double = Double(index.documentCount)
-        let some: Double = Double(max(1, min(word.postingCount, index.documentCount)))
+        let all: Double = Double(documentCount)
+        let some: Double = Double(max(1, min(word.postingCount, documentCount)))
         guard scoring == .bm25 else { return Double((1 + all / some).exponent) }
         return Maths.log(1 + (all - some + 0.5) / (some + 0.5))
-    }
-
-    private func longestRun(_ terms: ArraySlice<UInt32>) -> Int {
-        var (longest, length, last): (Int, Int, UInt32) = (0, 0, Record.gap)
-        for term in terms where term != Record.gap {
-            (length, last) = (term == last ? length + 1 : 1, term)
-            longest = max(longest, length)
-        }
-        return longest
     }
 }

@@ -2,19 +2,23 @@
 
 /// Counts the steps and the memory of one query, and ends its slices.
 ///
-/// The total of a query that succeeds depends only on the query and the documents. So all members agree on whether it exceeds a limit.
+/// The total of a replicated query that succeeds depends only on the query and the documents. So all members agree on whether it exceeds a limit.
 package final class SearchMeter {
     package private(set) var total: Int = 0
-    private let limit: Int
+    let isReplicated: Bool
+    private var limit: Int
     /// The steps of work that differs between members, and that only counts towards a pause.
     private var unchargedSteps: Int = 0
     private var sliceEnd: Int = .max
     /// Where the work that cannot pause has to end.
     private var stepEnd: Int = .max
     private var expansionCount: Int = 0
-    private var heldBytes: Int = 0
+    private(set) var heldBytes: Int = 0
 
-    init(limit: Int) { self.limit = limit }
+    init(limit: Int, isReplicated: Bool) { (self.limit, self.isReplicated) = (limit, isReplicated) }
+
+    /// Stops counting `TIMEOUT` in steps, because the caller has a clock.
+    package func ignoreTimeout() { limit = SearchLimits.steps }
 
     /// Begins a slice.
     func allow(_ steps: Int) { sliceEnd = total + unchargedSteps + min(steps, 1 << 40) }
@@ -27,6 +31,12 @@ package final class SearchMeter {
 
     /// Charges for work that pauses by itself. The length of its slices differs between members, so it must not use up the current step.
     func charge(sliced steps: Int) { (total, stepEnd) = (total &+ steps, stepEnd &+ steps) }
+
+    /// Charges for work of later slices, without ending this one.
+    func prepay(_ steps: Int) {
+        charge(sliced: steps)
+        unchargedSteps -= steps
+    }
 
     func pass(uncharged steps: Int) { unchargedSteps += steps }
 

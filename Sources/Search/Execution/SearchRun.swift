@@ -1,88 +1,171 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One query on one index, in slices. The index must not change until it has ended.
+/// Turns the matches of a query into the hits whose rows the result needs.
+protocol MatchConsumer: AnyObject {
+    /// The number of rows that there would be without a limit.
+    var total: Int { get }
+    /// Its memory, as far as the meter does not count it.
+    var heldBytes: Int { get }
+
+    func begin(with matches: DocumentSet)
+    /// - Returns: The hits from the last to the first; nil if the slice has ended before that.
+    func proceed(_ source: DocumentSource) throws -> [Hit]?
+    /// The documents that it may read after the current one.
+    func upcomingIDs(atMost count: Int) -> [Int]
+    func discard(into garbage: inout Garbage)
+}
+
+/// One query on a fixed version of an index, in slices. The index may change between them.
 package final class SearchRun {
+    /// Where a query runs.
+    package enum Mode {
+        case local
+        /// On all members. Its steps are the same everywhere, so it takes no shortcuts.
+        case replicated
+        /// In one group of a sharded cluster. The result is a ``PartialResult``.
+        case partial
+    }
+
     package let meter: SearchMeter
 
-    private let matcher: Matcher
-    private let loader: RowLoader
-    private let pipeline: Pipeline?
-    private let page: Range<Int>?
+    private let version: IndexVersion
+    private let request: SearchRequest
     private let nearestCount: Int?
+    private var matcher: Matcher?
+    private let consumer: any MatchConsumer
+    private let loader: RowLoader
+    private let groups: GroupTable?
+    private let pipeline: Pipeline?
+    private var partial: PartialResult.Writer?
     /// The hits that are left to load, from the last to the first; nil while they are being found.
     private var hits: [Hit]?
+    /// The rows that were left out before the pipeline, because its limit would drop them.
+    private var skippedCount: Int = 0
+    /// The documents that the query may still read; nil for all.
+    private var needed: DocumentSet?
     private var rows: [Row] = []
 
-    /// - Parameter isPartial: True if the rows go into a ``PartialResult``. They are then neither paged nor aggregated.
-    package init(_ request: SearchRequest, in index: SearchIndex, isPartial: Bool) throws {
-        meter = SearchMeter(limit: request.stepLimit)
+    /// Call ``close(into:)`` at the end.
+    package init(_ request: SearchRequest, in index: SearchIndex, _ mode: Mode) throws {
+        let meter: SearchMeter = SearchMeter(
+            limit: request.stepLimit, isReplicated: mode == .replicated)
         _ = try meter.beginStep()
         let query: Query = try QueryParser.parse(request, for: index)
         meter.charge(200 + request.query.count + 16 * query.termSets.count)
-        matcher = try Matcher(query, request, in: index, isPartial: isPartial, meter)
-        loader = try RowLoader(request, query, index, meter)
-        pipeline = isPartial ? nil : request.plan.map { [meter] in Pipeline($0, meter) }
-        page = isPartial ? nil : request.page
-        nearestCount = query.nearest?.count
+        let version: IndexVersion = IndexVersion(of: index)
+        (self.version, self.request, self.meter) = (version, request, meter)
+        (nearestCount, matcher) = (query.nearest?.count, Matcher(query, in: version, meter))
+        // The nodes of release 0.3.0 expect all rows of an aggregation.
+        let mayStream: Bool = mode == .local || mode == .partial && request.rules == .current
+        let plan: StreamingPlan? =
+            mayStream && nearestCount == nil ? request.plan.map(StreamingPlan.init) : nil
+        let keepsAll: Bool = request.isAggregation || mode == .partial && nearestCount != nil
+        let ranker: Ranker = try Ranker(
+            query, request,
+            capacity: plan?.capacity
+                ?? (keepsAll ? .max : request.page.isEmpty ? 0 : request.page.upperBound),
+            in: version, meter)
+        loader = try RowLoader(request, query, version, meter)
+        groups = plan?.grouping.map { GroupTable($0, index.hash, meter) }
+        if let plan, plan.needsRows {
+            consumer = RowStream(plan, groups, request, query, loader, version, meter)
+        } else {
+            consumer = ranker
+        }
+        partial = mode == .partial ? PartialResult.Writer() : nil
+        pipeline =
+            mode == .partial
+            ? nil : (plan?.finalSteps ?? request.plan?.steps).map { Pipeline($0, meter) }
+        if groups != nil { partial?.append(index.hash.secret) }
+        version.open()
     }
 
-    /// The number of matches, once the run has ended.
-    package var total: Int { matcher.total }
+    package func close(into garbage: inout Garbage) {
+        version.close(into: &garbage)
+        consumer.discard(into: &garbage)
+        groups?.discard(into: &garbage)
+        pipeline?.discard(into: &garbage)
+        if var rest = hits.take() { garbage.take(&rest) }
+    }
 
-    /// The keys whose documents are needed next, in that order; nil in the middle of a document.
-    package func upcomingKeys(atMost count: Int) -> [[UInt8]]? {
-        guard !loader.isPaused else { return nil }
-        guard let hits, loader.needsDocuments else { return [] }
-        return hits.suffix(count).reversed().map(\.key)
+    /// The number that starts the reply, once the run has ended.
+    package var total: Int {
+        pipeline?.total(withCount: request.hasCount, skipped: skippedCount) ?? consumer.total
+    }
+
+    /// The memory of its rows and groups.
+    package var heldBytes: Int { meter.heldBytes + consumer.heldBytes + partialBytes }
+    /// The memory of the old records and terms that it keeps.
+    package var versionBytes: Int { version.heldBytes }
+    package var partialBytes: Int { partial?.bytes.count ?? 0 }
+
+    /// Whether it may still read the document that a key has had since the query began.
+    package func mayRead(_ key: [UInt8]) -> Bool {
+        guard loader.needsDocuments || request.sort != nil else { return false }
+        // The index drops a key that is due, and may reuse its id, before the store purges the key.
+        guard let id = version.index.id(of: key).map(Int.init) else { return true }
+        return version.changed.contains(id) || (needed ?? version.documents).contains(id)
+    }
+
+    /// The keys of the documents that it is likely to read next, in that order.
+    package func upcomingKeys(atMost count: Int) -> [[UInt8]] {
+        hits?.suffix(count).reversed().map(\.key)
+            ?? consumer.upcomingIDs(atMost: count).map { version[$0].key.array }
     }
 
     /// Removes the rows that are complete.
-    package func takeRows() -> [Row] {
-        defer { rows = [] }
-        return rows
-    }
+    package func takeRows() -> [Row] { exchange(&rows, with: []) }
 
-    /// The start of this run's ``PartialResult``, once it has ended.
-    package func header(definition digest: UInt64) -> [UInt8] {
-        PartialResult.header(definition: digest, total: total, nearestCount: nearestCount)
+    /// Removes the ``PartialResult`` of a run that has ended; nil in the other modes.
+    package func takePartialResult(definition digest: UInt64) -> [UInt8]? {
+        partial?.finish(
+            PartialResult.Header(definition: digest, total: total, nearestCount: nearestCount))
     }
 
     /// Runs one slice.
-    /// - Parameters:
-    ///   - steps: Its length. What is left of it remains.
-    ///   - documentCount: The most documents that it may read.
-    ///   - content: Returns the value of a key.
+    /// - Parameter steps: Its length. What is left of it remains.
     /// - Returns: Whether the run has ended.
-    package func proceed(_ steps: inout Int, documentCount: Int, content: ([UInt8]) -> Content?)
-        throws -> Bool
-    {
+    package func proceed(_ steps: inout Int, _ source: DocumentSource) throws -> Bool {
         meter.allow(steps)
         defer { steps = meter.stepsLeft }
-        if hits == nil {
-            guard var found = try matcher.proceed() else { return false }
-            found.removeLast(min(found.count, page?.lowerBound ?? 0))
-            hits = found
-        }
-        var left: Int = documentCount
-        while loader.isPaused || hits?.isEmpty == false && pipeline?.isSatisfied != true {
-            guard try meter.beginStep() else { return false }
-            if !loader.isPaused, loader.needsDocuments {
-                guard left > 0 else { return false }
-                left -= 1
+        guard try hits != nil || findHits(source) else { return false }
+        while let hit = hits?.last, request.hasCount || pipeline?.isSatisfied != true {
+            guard try meter.beginStep(), let row = try loader.load(hit, source) else {
+                return false
             }
-            guard let row = try nextRow(content) else { return false }
+            hits?.removeLast()
             _ = try meter.beginStep()
-            guard try pipeline?.accept(row, output: &rows) == nil else { continue }
-            rows.append(row)
+            try emit(row)
+        }
+        if let groups {
+            let isDone: Bool =
+                partial == nil ? try groups.finish(emit) : try groups.export { partial?.append($0) }
+            guard isDone else { return false }
         }
         guard try pipeline?.finish(output: &rows) ?? true else { return false }
         try meter.check()
         return true
     }
 
-    private func nextRow(_ content: ([UInt8]) -> Content?) throws -> Row? {
-        guard !loader.isPaused, let hit = hits?.popLast() else { return try loader.resume() }
-        meter.charge(40 + hit.key.count / 16)
-        return try loader.load(hit, from: loader.needsDocuments ? content(hit.key) : nil)
+    private func findHits(_ source: DocumentSource) throws -> Bool {
+        if let finder = matcher {
+            guard let matches = try finder.proceed() else { return false }
+            consumer.begin(with: matches)
+            (matcher, needed) = (nil, matches)
+        }
+        guard var found = try consumer.proceed(source) else { return false }
+        if groups == nil {
+            skippedCount = consumer.total - found.count
+        } else {
+            needed = DocumentSet()
+        }
+        if partial == nil { found.removeLast(min(found.count, request.page.lowerBound)) }
+        hits = found
+        return true
+    }
+
+    private func emit(_ row: Row) throws {
+        if let pipeline { return try pipeline.accept(row, output: &rows) }
+        if partial?.append(row) == nil { rows.append(row) }
     }
 }

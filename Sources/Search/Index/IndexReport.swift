@@ -30,17 +30,19 @@ package enum IndexReport {
                 index.fields.reduce(0) { $0 + figure($1) }
             }
             counts = [
-                index.documentCount, sum(\.order.count), sum(\.postings.count), index.wordCount,
-                index.failureCount, sum(\.byteCount), index.recordBytes, index.keyTableBytes,
+                index.documentCount, sum(\.termCount), sum(\.postingCount),
+                index.documents.wordCount,
+                index.failures.count, index.postingBytes, index.recordBytes, index.keyTableBytes,
                 Int(progress * 1e6), 1,
             ]
-            failure = index.firstFailure
+            failure = index.failures.first
         }
 
         subscript(count: Count) -> Int { counts[count.rawValue] }
     }
 
-    package init(_ definition: IndexDefinition, _ figures: Figures) {
+    package init(_ definition: IndexDefinition, _ figures: Figures, _ rules: SearchRules) {
+        let wordBytes: Int = rules == .release3 ? 4 : 2
         func megabytes(_ bytes: Int) -> IndexReport { .number(Double(bytes) / 0x1p20) }
         func ratio(_ a: Int, _ b: Int) -> IndexReport { .number(Double(a) / Double(max(1, b))) }
         let progress: Double =
@@ -65,8 +67,8 @@ package enum IndexReport {
             ("num_terms", .integer(figures[.terms])),
             ("num_records", .integer(figures[.postings])),
             ("inverted_sz_mb", megabytes(figures[.postingBytes])),
-            ("offset_vectors_sz_mb", megabytes(4 &* figures[.words])),
-            ("doc_table_size_mb", megabytes(figures[.recordBytes] &- 4 &* figures[.words])),
+            ("offset_vectors_sz_mb", megabytes(wordBytes &* figures[.words])),
+            ("doc_table_size_mb", megabytes(figures[.recordBytes] &- wordBytes &* figures[.words])),
             ("key_table_size_mb", megabytes(figures[.keyTableBytes])),
             (
                 "total_index_memory_sz_mb",
@@ -76,7 +78,10 @@ package enum IndexReport {
             ("records_per_doc_avg", ratio(figures[.postings], figures[.documents])),
             ("bytes_per_record_avg", ratio(figures[.postingBytes], figures[.postings])),
             ("offsets_per_term_avg", ratio(figures[.words], figures[.postings])),
-            ("offset_bits_per_record_avg", .number(figures[.words] > 0 ? 32 : 0)),
+            (
+                "offset_bits_per_record_avg",
+                .number(figures[.words] > 0 ? Double(8 * wordBytes) : 0)
+            ),
             ("hash_indexing_failures", .integer(figures[.failures])),
             ("indexing", .integer(progress < 1 ? 1 : 0)),
             ("percent_indexed", .number(progress)),

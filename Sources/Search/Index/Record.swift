@@ -1,110 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an index keeps of one document, in one allocation. Conditions are checked against it, and so a query needs a document
-/// itself only to return it.
+/// What an index keeps of one document. Conditions are checked against it, so a query needs a document only to return it.
+/// It is valid until the index changes.
 ///
-/// | Words | Contents |
+/// | Bytes | Contents |
 /// | --- | --- |
-/// | 1 | The revision |
-/// | 1 for each field, and 1 more | Where each field starts, and where the last one ends |
-/// | | The key, as packed bytes |
-/// | | The fields. A missing one has no words. |
-///
-/// | Type | Words of a field |
-/// | --- | --- |
-/// | `TEXT` | n, the n term ids in ascending order, the same in the order of the text, and packed bytes for sorting |
-/// | `TAG` | n, the n term ids in ascending order, the first tag's id, and packed bytes if it is `SORTABLE` |
-/// | `NUMERIC` | Two for each number |
-/// | `GEO` | Four for each point: the latitude and the longitude |
-/// | `VECTOR` | One for each element of each vector |
-///
-/// Packed bytes start with their count.
-struct Record {
-    /// Empty for an unused document id.
-    var words: [UInt32] = []
+/// | 1 | The width of an offset: 1, 2 or 4 |
+/// | An offset for each part, and one more | Where each part starts, and where the last one ends |
+/// | | The parts: the key, and a ``Section`` for each field |
+@safe struct Record {
+    @unsafe private let start: UnsafeMutableRawPointer
+    var revision: UInt32
+    /// The number of words in the document's texts.
+    let length: UInt32
 
-    /// Takes the place of a term id between two values of a field.
-    static var gap: UInt32 { .max }
-
-    var isUnused: Bool { words.isEmpty }
-    var revision: UInt32 { words[0] }
-
-    @inline(__always)
-    func range(of field: Int) -> Range<Int> { Int(words[field + 1])..<Int(words[field + 2]) }
-
-    func key(fieldCount: Int) -> [UInt8] { bytes(at: fieldCount + 2) }
-
-    func bytes(at start: Int) -> [UInt8] {
-        (0..<Int(words[start])).map {
-            UInt8(truncatingIfNeeded: words[start + 1 + $0 / 4] &>> (8 * UInt32($0 % 4)))
-        }
-    }
-
-    @inline(__always)
-    func number(at index: Int) -> Double {
-        Double(bitPattern: UInt64(words[index]) | UInt64(words[index + 1]) << 32)
-    }
-
-    /// Where the ascending term ids of a field are.
-    @inline(__always)
-    func terms(of field: Int) -> Range<Int> {
-        let all: Range<Int> = range(of: field)
-        guard !all.isEmpty else { return all }
-        return all.lowerBound + 1..<all.lowerBound + 1 + Int(words[all.lowerBound])
-    }
-
-    /// Where the term ids of a text are, in the order of the text.
-    func sequence(of field: Int) -> Range<Int> {
-        let sorted: Range<Int> = terms(of: field)
-        return sorted.upperBound..<sorted.upperBound + sorted.count
-    }
-
-    /// How often a term occurs among some ascending ids.
-    @inline(__always)
-    func frequency(of term: UInt32, in sorted: Range<Int>) -> Int {
-        let start: Int = sorted.lowerBound
-        let first: Int = start + partition(sorted.count) { words[start + $0] < term }
-        guard first < sorted.upperBound, words[first] == term else { return 0 }
-        return partition(sorted.upperBound - first) { words[first + $0] == term }
-    }
-
-    /// The keys under which a ``FieldIndex`` lists the document, in ascending order.
-    func postingKeys(of number: Int, _ field: Field) -> [UInt64] {
-        guard !isUnused else { return [] }
-        let all: Range<Int> = range(of: number)
-        var keys: [UInt64] = []
-        switch field.kind {
-        case .text, .tag:
-            for term in words[terms(of: number)] where term != Self.gap && keys.last != UInt64(term)
-            {
-                keys.append(UInt64(term))
+    /// Allocates a record, which ``free()`` returns.
+    /// - Parameter ends: Where each part ends in `parts`.
+    init(parts: RawBytes, ends: [Int], revision: UInt32, length: Int) {
+        let least: Int = 2 + ends.count + parts.count
+        let width: Int = least < 1 << 8 ? 1 : least + ends.count + 1 < 1 << 16 ? 2 : 4
+        let header: Int = 1 + width * (ends.count + 1)
+        let bytes: RawBytes = RawBytes(allocating: header + parts.count)
+        bytes.store(UInt8(width), at: 0)
+        for index in 0...ends.count {
+            let offset: Int = header + (index == 0 ? 0 : ends[index - 1])
+            switch width {
+            case 1: bytes.store(UInt8(offset), at: 1 + index)
+            case 2: bytes.store(UInt16(offset), at: 1 + 2 * index)
+            default: bytes.store(UInt32(offset), at: 1 + 4 * index)
             }
-        case .numeric, .geo:
-            let step: Int = field.isNumeric ? 2 : 4
-            keys = stride(from: all.lowerBound, to: all.upperBound, by: step).map {
-                self.number(at: $0).orderKey
-            }
-            guard keys.count > 1 else { break }
-            keys.sort()
-            keys = keys.indices.filter { $0 == 0 || keys[$0] != keys[$0 - 1] }.map { keys[$0] }
-        case .vector: break
         }
-        return keys
-    }
-}
-
-extension [UInt32] {
-    mutating func append(packed bytes: [UInt8]) {
-        append(UInt32(bytes.count))
-        let start: Int = count
-        append(contentsOf: repeatElement(0, count: (bytes.count + 3) / 4))
-        for index in bytes.indices {
-            self[start + index / 4] |= UInt32(bytes[index]) &<< (8 * UInt32(index % 4))
-        }
+        bytes.copy(parts, to: header)
+        unsafe start = bytes.start
+        (self.revision, self.length) = (revision, UInt32(length))
     }
 
-    mutating func append(number: Double) {
-        append(UInt32(truncatingIfNeeded: number.bitPattern))
-        append(UInt32(number.bitPattern >> 32))
+    init(copying other: Record) {
+        let bytes: RawBytes = RawBytes(allocating: other.byteCount)
+        bytes.copy(unsafe RawBytes(other.start, count: bytes.count), to: 0)
+        unsafe start = bytes.start
+        (revision, length) = (other.revision, other.length)
+    }
+
+    func free() { unsafe start.deallocate() }
+
+    var byteCount: Int { offset((offset(0) - 1) / width - 1) }
+    var key: RawBytes { part(0) }
+
+    @inline(__always)
+    subscript(field: Int) -> Section { Section(part(field &+ 1)) }
+
+    @inline(__always)
+    func prefetch() { unsafe RawBytes(start, count: 128).prefetch() }
+
+    private var width: Int { unsafe Int(start.load(as: UInt8.self)) }
+
+    @inline(__always)
+    private func offset(_ index: Int) -> Int {
+        switch width {
+        case 1: unsafe Int(start.load(fromByteOffset: 1 &+ index, as: UInt8.self))
+        case 2: unsafe Int(start.loadUnaligned(fromByteOffset: 1 &+ 2 &* index, as: UInt16.self))
+        default: unsafe Int(start.loadUnaligned(fromByteOffset: 1 &+ 4 &* index, as: UInt32.self))
+        }
+    }
+
+    @inline(__always)
+    private func part(_ index: Int) -> RawBytes {
+        precondition(index >= 0 && 1 &+ width &* (index &+ 1) < offset(0))
+        return unsafe RawBytes(start + offset(index), count: offset(index &+ 1) &- offset(index))
     }
 }

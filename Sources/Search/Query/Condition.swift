@@ -48,7 +48,7 @@ final class VectorQuery {
     /// The name under which results show their distance; nil if they do not.
     var alias: [UInt8]?
     private let format: VectorFormat
-    private let vector: [UInt32]
+    let vector: [UInt8]
 
     init(_ blob: [UInt8], field: Int, _ format: VectorFormat) throws {
         (self.field, self.format, vector) = (field, format, try format.vector(fromBlob: blob))
@@ -56,11 +56,13 @@ final class VectorQuery {
 
     /// The distance to the nearest of a document's vectors; nil if it has none.
     func distance(to record: Record, _ meter: SearchMeter) -> Double? {
-        let words: Range<Int> = record.range(of: field)
-        guard !words.isEmpty, meter.affords(2 + words.count / 64) else { return nil }
+        let all: RawBytes = record[field].vectors
+        guard !all.isEmpty, meter.affords(2 + all.count / 256) else { return nil }
         var nearest: Double = .infinity
-        for start in stride(from: words.lowerBound, to: words.upperBound, by: format.dimensions) {
-            nearest = min(nearest, format.distance(from: vector, to: record.words, at: start))
+        for start in stride(from: 0, to: all.count, by: vector.count) {
+            nearest = min(
+                nearest,
+                vector.withRaw { format.distance(from: $0, to: all[start..<start + $0.count]) })
         }
         return nearest
     }

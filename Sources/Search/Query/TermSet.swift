@@ -10,16 +10,16 @@ final class TermSet {
     }
 
     let field: Int
-    private(set) var ids: [UInt32] = []
+    private(set) var ids: [Int] = []
     /// The sum of the terms' document counts.
     private(set) var postingCount: Int = 0
     let word: Word
 
-    /// The same as `ids`, if there are more than a few. Only looked up.
-    private var members: Set<UInt32> = []
+    /// The positions in `ids`, if there are more than a few.
+    private var members: IDTable = IDTable()
     private var patterns: ArraySlice<TermPattern>
-    /// The progress in the vocabulary for the first of the patterns.
-    private var scan: (position: SortedPairs.Position, prefix: [UInt8])?
+    /// The term at which the scan for the first of the patterns continues.
+    private var nextTerm: [UInt8]?
 
     private static var few: Int { 4 }
 
@@ -29,66 +29,82 @@ final class TermSet {
 
     /// Finds the terms.
     /// - Returns: False if the slice has ended first.
-    func expand(in index: FieldIndex, _ meter: SearchMeter) throws -> Bool {
+    func expand(in version: IndexVersion, _ meter: SearchMeter) throws -> Bool {
+        let vocabulary: Vocabulary = version.index.fields[field].vocabulary
         while let pattern = patterns.first {
             guard try meter.beginStep() else { return false }
             switch pattern {
-            case .exact(let term): try add(index.id(of: term), index, meter)
+            case .exact(let term): try add(term.withRaw(vocabulary.id), version, meter)
             case .stem(let stem):
-                try add(index.id(of: stem), index, meter)
-                var found: [UInt32] = []
-                _ = index.stems.firstID(of: FieldIndex.hash(ofStem: stem)) { id in
-                    if pattern.matches(index.terms[Int(id)], meter) { found.append(id) }
-                    return false
+                try add(stem.withRaw(vocabulary.id), version, meter)
+                for id in vocabulary.ids(withStem: stem)
+                where version.documentCount(of: id, in: field) > 0
+                    && pattern.matches(vocabulary.terms[id], meter)
+                {
+                    try add(id, version, meter)
                 }
-                for id in found { try add(id, index, meter) }
             case .prefix, .glob, .similar:
-                if try scanNext(for: pattern, in: index, meter) { continue }
+                guard try scan(vocabulary, for: pattern, version, meter) else { return false }
             }
             patterns.removeFirst()
-            scan = nil
         }
         return true
     }
 
-    func contains(_ term: UInt32) -> Bool {
-        members.isEmpty ? ids.contains(term) : members.contains(term)
+    func contains(_ term: Int) -> Bool {
+        members.count == 0
+            ? ids.contains(term)
+            : members.find(UInt64(truncatingIfNeeded: term)) { ids[$0] == term } != nil
     }
 
     /// How often the terms occur in a document.
-    func frequency(in record: Record, _ meter: SearchMeter) -> Int {
-        let sorted: Range<Int> = record.terms(of: field)
-        var count: Int = 0
-        if members.isEmpty || 4 * ids.count < sorted.count {
-            meter.charge(ids.count * (sorted.count > 16 ? 4 : 1))
-            for id in ids { count += record.frequency(of: id, in: sorted) }
-        } else {
-            meter.charge(sorted.count)
-            for index in sorted where members.contains(record.words[index]) { count += 1 }
+    func frequency(in record: Record, id: Int, _ version: IndexVersion, _ meter: SearchMeter) -> Int
+    {
+        let text: TermSequence = record[field].terms
+        let isSmall: Bool = ids.count <= Self.few || 4 * ids.count < text.count
+        meter.charge(isSmall ? ids.count * (text.count > 16 ? 4 : 1) : text.count)
+        guard ids.count <= Self.few || 32 * ids.count < text.count else {
+            meter.pass(uncharged: text.count / 4)
+            return text.count(where: contains)
         }
-        return count
+        return ids.reduce(0) {
+            $0 + version.frequency(of: $1, in: text, field: field, id: id, meter)
+        }
     }
 
-    /// - Returns: False at the end of the terms that may match.
-    private func scanNext(for pattern: TermPattern, in index: FieldIndex, _ meter: SearchMeter)
-        throws -> Bool
-    {
-        var (position, prefix): (SortedPairs.Position, [UInt8]) =
-            scan ?? (index.position(of: pattern.commonPrefix), pattern.commonPrefix)
-        guard let id = index.order.next(&position)?.id, index.terms[Int(id)].starts(with: prefix)
-        else { return false }
-        scan = (position, prefix)
-        if pattern.matches(index.terms[Int(id)], meter) { try add(id, index, meter) }
+    /// - Returns: False if the slice has ended before the last term that may match.
+    private func scan(
+        _ vocabulary: Vocabulary, for pattern: TermPattern, _ version: IndexVersion,
+        _ meter: SearchMeter
+    ) throws -> Bool {
+        let prefix: [UInt8] = pattern.commonPrefix
+        var position: SortedPairs.Position = vocabulary.position(of: nextTerm.take() ?? prefix)
+        while let pair = vocabulary.order.next(&position) {
+            let (id, term): (Int, [UInt8]) = (Int(pair.id), vocabulary.terms[Int(pair.id)])
+            guard term.starts(with: prefix) else { break }
+            guard try meter.beginStep() else {
+                nextTerm = term
+                return false
+            }
+            meter.pass(uncharged: 1)
+            if version.documentCount(of: id, in: field) > 0, pattern.matches(term, meter) {
+                try add(id, version, meter)
+            }
+        }
         return true
     }
 
-    private func add(_ id: UInt32?, _ index: FieldIndex, _ meter: SearchMeter) throws {
+    private func add(_ id: Int?, _ version: IndexVersion, _ meter: SearchMeter) throws {
         meter.charge(24)
-        guard let id, !contains(id) else { return }
+        guard let id, case let count = version.documentCount(of: id, in: field), count > 0,
+            !contains(id)
+        else { return }
         try meter.countExpansion()
         ids.append(id)
-        postingCount += Int(index.documentCounts[Int(id)])
-        word.postingCount += Int(index.documentCounts[Int(id)])
-        if ids.count > Self.few { members.formUnion(members.isEmpty ? ids : [id]) }
+        postingCount += count
+        word.postingCount += count
+        while ids.count > Self.few, members.count < ids.count {
+            _ = members.add(UInt64(ids[members.count]))
+        }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The attributes of a `VECTOR` field. Every vector is kept as the bit patterns of 32-bit floats.
+/// The attributes of a `VECTOR` field. Every vector is kept as the bytes of 32-bit floats.
 struct VectorFormat {
     enum Element: String, CaseIterable {
         case float32 = "FLOAT32"
@@ -86,46 +86,46 @@ struct VectorFormat {
     }
 
     /// Converts the little-endian elements of a hash's value or of a parameter.
-    func vector(fromBlob blob: [UInt8]) throws -> [UInt32] {
+    func vector(fromBlob blob: [UInt8]) throws -> [UInt8] {
         let size: Int = element.byteCount
         guard blob.count == size * dimensions else {
             throw SearchError("a vector has \(blob.count) bytes instead of \(size * dimensions)")
         }
         return try vector(
-            from: (0..<dimensions).map { index in
-                var bits: UInt64 = 0
-                for byte in 0..<size { bits |= UInt64(blob[index * size + byte]) &<< (8 * byte) }
-                return element.value(bits)
+            from: blob.withRaw { bytes in
+                (0..<dimensions).map {
+                    element.value(bytes[$0 * size..<$0 * size + size].word(at: 0))
+                }
             })
     }
 
-    /// For the cosine, the result has the length 1.
-    func vector(from values: [Float]) throws -> [UInt32] {
-        guard values.count == dimensions else {
-            throw SearchError("a vector has \(values.count) elements instead of \(dimensions)")
+    func check(elementCount count: Int) throws {
+        guard count == dimensions else {
+            throw SearchError("a vector has \(count) elements instead of \(dimensions)")
         }
+    }
+
+    /// For the cosine, the result has the length 1.
+    func vector(from values: [Float]) throws -> [UInt8] {
         let squares: Double = values.reduce(0) { $0 + Double($1) * Double($1) }
         guard squares.isFinite else {
             throw SearchError("a vector has an element that is not a finite 32-bit number")
         }
-        guard metric == .cosine, squares > 0 else { return values.map(\.bitPattern) }
         let length: Double = squares.squareRoot()
-        return values.map { Float(Double($0) / length).bitPattern }
+        let scaled: [Float] =
+            metric == .cosine && squares > 0 ? values.map { Float(Double($0) / length) } : values
+        return unsafe scaled.withUnsafeBytes { unsafe Array($0) }
     }
 
-    /// The distance from a query to the vector that starts at an index of some words.
+    /// The distance between two vectors.
     ///
     /// The order of the additions is fixed, and none is fused with a multiplication, so every processor gets the same bits.
-    func distance(from query: [UInt32], to words: [UInt32], at start: Int) -> Double {
-        precondition(query.count == dimensions && start >= 0 && start + dimensions <= words.count)
-        let sum: Float = unsafe query.withUnsafeBytes { left in
-            unsafe words.withUnsafeBytes { all in
-                let right = unsafe UnsafeRawBufferPointer(rebasing: all[(4 * start)...])
-                return metric == .euclidean
-                    ? unsafe Self.sum(left, right) { ($0 - $1) * ($0 - $1) }
-                    : unsafe Self.sum(left, right) { $0 * $1 }
-            }
-        }
+    func distance(from query: RawBytes, to other: RawBytes) -> Double {
+        precondition(query.count == other.count)
+        let sum: Float =
+            metric == .euclidean
+            ? unsafe Self.sum(query.buffer, other.buffer) { ($0 - $1) * ($0 - $1) }
+            : unsafe Self.sum(query.buffer, other.buffer) { $0 * $1 }
         return sum.isNaN ? .infinity : Double(metric == .euclidean ? sum : 1 - sum)
     }
 

@@ -153,7 +153,7 @@ import Testing
             let context = ApplyContext(
                 index: LogIndex(9), term: Term(1), now: kv.store.clusterTime, version: kv.version,
                 steps: steps)
-            var reply = kv.store.begin(try KVCommand(words), context)
+            var reply = kv.store.begin(try SearchCorpus.script(words), context)
             while reply == nil { reply = kv.store.proceed(steps) }
             return reply.map(StoreBench.show)?.hasPrefix("-TOOLARGE") == false
         }

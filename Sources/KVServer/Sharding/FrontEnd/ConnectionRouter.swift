@@ -131,6 +131,11 @@ final class ConnectionRouter {
             reply: request.reply, version: request.version, body: request.body, details: details,
             bytes: bytes, target: next.target, isForwarded: next.isForwarded)
         next = (.directory, false)
+        if case .read(let id, _) = request.body, id.spec.usesIndexes,
+            connection.context.view.routing?.supportsDatabases == true
+        {
+            RoutedQuery.mark(&routed.bytes, of: id)
+        }
         if case .keys = routed.target { routed.findSlots(in: connection.context.view.routing) }
         if routed.isLong { longReplies.latest = routed.reply }
         if backlog.isEmpty, operation == nil, mayFollowThoseInFlight(routed),

@@ -52,6 +52,16 @@ struct SortedPairs {
         return pair
     }
 
+    /// Moves a position back, and returns the pair there; nil at the start.
+    func previous(_ position: inout Position) -> Pair? {
+        if position.offset == 0 {
+            guard position.chunk > 0 else { return nil }
+            position = Position(chunk: position.chunk - 1, offset: chunks[position.chunk - 1].count)
+        }
+        position.offset -= 1
+        return chunks[position.chunk][position.offset]
+    }
+
     mutating func insert(_ pair: Pair, at position: Position) {
         count += 1
         var (chunk, offset): (Int, Int) = (position.chunk, position.offset)
@@ -123,12 +133,22 @@ extension SortedPairs {
         position { $0.key < key || $0.key == key && $0.id < id }
     }
 
+    /// It does nothing if the pair exists.
     mutating func insert(_ key: UInt64, _ id: UInt32) {
-        insert(Pair(key, id), at: position(of: key, id))
+        let position: Position = position(of: key, id)
+        if !has(key, id, at: position) { insert(Pair(key, id), at: position) }
     }
 
-    /// The pair must exist.
-    mutating func remove(_ key: UInt64, _ id: UInt32) { remove(at: position(of: key, id)) }
+    /// It does nothing unless the pair exists.
+    mutating func remove(_ key: UInt64, _ id: UInt32) {
+        let position: Position = position(of: key, id)
+        if has(key, id, at: position) { remove(at: position) }
+    }
+
+    private func has(_ key: UInt64, _ id: UInt32, at start: Position) -> Bool {
+        var position: Position = start
+        return next(&position).map { $0.key == key && $0.id == id } ?? false
+    }
 
     /// - Complexity: O(log n + k / 128) for k pairs in the range.
     func count(in keys: ClosedRange<UInt64>) -> Int {

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftSearch
+
+/// One index, and the keys that it has yet to read.
+final class MaintainedIndex {
+    let contents: SearchIndex
+    /// The steps that reads may still spend on building it, instead of failing.
+    var buildBudget: Int = 500_000
+    /// The keys that commands have changed. Their replies wait for them.
+    let changed: KeyQueue = KeyQueue()
+    /// The keys that have moved or are due. Only searches wait for them.
+    let deferred: KeyQueue = KeyQueue()
+    /// The keys that the first build has found.
+    let found: KeyQueue = KeyQueue()
+    var walk: CoveredKeys = CoveredKeys()
+    /// Set while the hidden documents are checked, because their move has ended.
+    var hiddenCursor: Int?
+    /// The same index by the rules of a new machine version. It takes over when it is built.
+    var successor: MaintainedIndex?
+    var isSuccessor: Bool = false
+    var isKept: Bool = true
+
+    init(_ definition: IndexDefinition, _ rules: SearchRules, _ secret: PlaceSecret) {
+        contents = SearchIndex(definition, rules, secret: secret.rawValue) {
+            $0.withView { secret.place(of: Key($0)).rawValue }
+        }
+    }
+
+    var isBuilt: Bool { walk.place == nil && found.isEmpty }
+    var progress: Double { isBuilt ? 1 : min(0.999_999, walk.progress) }
+
+    /// Begins to read a key that was taken from one of its queues.
+    func begin(_ key: [UInt8], of queue: KeyQueue, _ steps: inout Int, in store: borrowing KVStore)
+    {
+        let document: (entry: Entry, isStaged: Bool)? = document(key, in: store)
+        queue.isReading = true
+        contents.beginUpdate(
+            of: key, to: document.map { store.databases.first.content(of: $0.entry) },
+            revision: document?.entry.revision ?? 0, isVisible: document?.isStaged == false, &steps)
+    }
+
+    /// Continues the key that it has begun.
+    func proceed(_ steps: inout Int) {
+        guard contents.continueUpdate(&steps) else { return }
+        (changed.isReading, deferred.isReading, found.isReading) = (false, false, false)
+    }
+
+    /// The next keys of a queue whose cold values are loaded together.
+    func batch(of queue: KeyQueue, in store: borrowing KVStore) -> [(key: [UInt8], entry: Entry?)] {
+        store.databases.first.batch(of: queue.keys.reversed()) { document($0, in: store)?.entry }
+    }
+
+    private func document(_ key: [UInt8], in store: borrowing KVStore) -> (
+        entry: Entry, isStaged: Bool
+    )? {
+        if let entry = store.databases.first.document(key, of: contents.definition) {
+            return (entry, false)
+        }
+        guard let move = store.sharding?.slots.incoming, move.isOpen, move.database == nil else {
+            return nil
+        }
+        return store.databases.read(Databases.staging) { $0.document(key, of: contents.definition) }
+            .map { ($0, true) }
+    }
+}
+
+/// Keys that wait to be read. A key that is added again is mostly not repeated.
+final class KeyQueue {
+    private(set) var keys: [[UInt8]] = []
+    /// True until the last key that was removed has been read completely.
+    fileprivate var isReading: Bool = false
+    /// All keys but the first few. Only looked up.
+    private var known: Set<[UInt8]> = []
+
+    var isEmpty: Bool { keys.isEmpty && !isReading }
+
+    func add(_ key: [UInt8]) {
+        guard !keys.prefix(4).contains(key), keys.count < 4 || known.insert(key).inserted else {
+            return
+        }
+        keys.append(key)
+    }
+
+    func add(distinct more: [[UInt8]]) { keys += more }
+
+    func removeLast() -> [UInt8]? {
+        guard let key = keys.popLast() else { return nil }
+        if keys.count >= 4, !known.isEmpty { known.remove(key) }
+        if keys.isEmpty, keys.capacity > 1024 { (keys, known) = ([], []) }
+        return key
+    }
+}
