@@ -146,6 +146,8 @@ import Testing
         _ = try kv.show("HSET", "d", "b", String(repeating: "x", count: 65536))
         _ = try kv.show("HSET", "d", "c", String(repeating: "x", count: 2 << 20))
         func fits(_ length: Int, steps: Int) throws -> Bool {
+            // After a script that was too large, the next ones are stopped early for a while.
+            kv.pass(3_600_000)
             let filter = String(repeating: "strlen(@b)+", count: 965) + "strlen($p)<0"
             let words =
                 "FT.AGGREGATE i * LOAD 2 c b LOAD * DIALECT 2 FILTER \(filter) PARAMS 2 p".words
@@ -155,7 +157,7 @@ import Testing
                 steps: steps)
             var reply = kv.store.begin(try SearchCorpus.script(words), context)
             while reply == nil { reply = kv.store.proceed(steps) }
-            return reply.map(StoreBench.show)?.hasPrefix("-TOOLARGE") == false
+            return reply.map(StoreBench.show) == "(0)"
         }
         var (low, high) = (131_072, 147_456)
         try #require(try fits(low, steps: 1) && !fits(high, steps: 1))
