@@ -25,12 +25,17 @@ final class Pipeline {
     private var finishedCount: Int = 0
     private var outputCount: Int = 0
 
-    init(_ steps: [AggregationPlan.Step], _ meter: SearchMeter) {
+    /// - Parameter isInputOrdered: False if the first step is a sort, and has to order equal rows by their hits.
+    init(_ steps: [AggregationPlan.Step], isInputOrdered: Bool = true, _ meter: SearchMeter) {
         (stages, self.meter) = (steps.map(Stage.init), meter)
         for stage in stages {
             guard case .sort(let keys, let limit) = stage.step else { continue }
+            let isOrdered: Bool = isInputOrdered || stage !== stages.first
             stage.ranking = Ranking(capacity: limit) {
-                $0.keys.precede($1.keys, by: keys) ?? ($0.number < $1.number)
+                $0.keys.precede($1.keys, by: keys)
+                    ?? (isOrdered
+                        ? $0.number < $1.number
+                        : HitOrder.lastChange.precedes($0.row.hit, $1.row.hit))
             }
         }
     }

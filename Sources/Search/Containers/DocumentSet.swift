@@ -35,6 +35,15 @@ struct DocumentSet {
         count &-= 1
     }
 
+    /// Keeps only the ids of the masks, of which there is one for each word.
+    @inline(__always)
+    mutating func keep(_ mask: (_ word: Int) -> UInt64) {
+        for index in words.indices where words[index] != 0 {
+            count &-= (words[index] & ~mask(index)).nonzeroBitCount
+            words[index] &= mask(index)
+        }
+    }
+
     /// The lowest id that is not below `start`.
     @inline(__always)
     func first(from start: Int) -> Int? {

@@ -2,7 +2,7 @@
 
 /// Assigns small ids to items, and finds them by their hashes. The caller keeps the items.
 ///
-/// It uses linear hashing: each insertion splits at most one bucket, so the table never rehashes all items at once.
+/// It uses linear hashing: each insertion splits at most two buckets, so the table never rehashes all items at once.
 package struct IDTable {
     private(set) var count: Int = 0
     private var buckets: [UInt32] = []
@@ -11,7 +11,7 @@ package struct IDTable {
     private var firstUnused: UInt32 = IDTable.end
 
     private static var end: UInt32 { .max }
-    static var bytesPerItem: Int { 12 }
+    static var bytesPerItem: Int { 16 }
 
     package init() {}
 
@@ -30,7 +30,8 @@ package struct IDTable {
     /// - Returns: An id that was removed, or else the lowest that has never been used.
     package mutating func add(_ hash: UInt64) -> Int {
         count += 1
-        if count > buckets.count { split() }
+        // With two buckets for each item, most lookups follow no link.
+        while 2 * count > buckets.count { split() }
         let id: Int = firstUnused == Self.end ? links.count : Int(firstUnused)
         if id == links.count { links.append((0, Self.end)) }
         (firstUnused, links[id].hash) = (links[id].next, Self.shortened(hash))

@@ -13,6 +13,10 @@ struct PostingList {
     var isEmpty: Bool { tail.used == 0 }
     var blockCount: Int { blocks.count + 1 }
 
+    /// Fetches the memory to which the next posting is appended.
+    @inline(__always)
+    func prefetch() { unsafe RawBytes(tail.memory.start + Int(tail.used), count: 1).prefetch() }
+
     func free() {
         for block in blocks { block.memory.free() }
         tail.memory.free()

@@ -45,7 +45,12 @@ final class Candidates {
             case .documents: sum + 1
             }
         }
-        meter.prepay((meter.isReplicated ? 4 : 1) * (plan.count + stops))
+        meter.prepay(meter.isReplicated ? 4 * (plan.count + stops) : plan.count / 4 + stops)
+    }
+
+    /// The number of postings that give exactly the documents of a condition; nil if there are no such postings.
+    static func exactCount(for condition: Condition, in index: SearchIndex) -> Int? {
+        plan(condition, index).flatMap { $0.isExact ? $0.count : nil }
     }
 
     /// - Returns: nil for all documents.

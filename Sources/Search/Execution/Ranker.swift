@@ -104,11 +104,8 @@ final class Ranker: MatchConsumer {
         case .exhausted: shortlist = nil
         case .complete:
             // The shortlist has followed the current index, which says nothing about the old values of these.
-            var changed: DocumentSet = DocumentSet()
-            for index in 0..<version.changed.bound / 64 {
-                changed.insert(version.changed.word(index) & documents.word(index), inWord: index)
-            }
-            (documents, shortlist) = (changed, nil)
+            documents.keep(version.changed.word)
+            shortlist = nil
         }
     }
 

@@ -31,7 +31,9 @@ package final class ResultMerge {
             plan?.grouping == nil ? 0 : try all.indices.map { try all[$0].word() }.first ?? 0
         (self.request, readers) = (request, all)
         groups = plan?.grouping.map { [meter] in GroupTable($0, KeyedHash(secret: secret), meter) }
-        pipeline = (plan?.finalSteps ?? request.plan?.steps).map { [meter] in Pipeline($0, meter) }
+        pipeline = request.plan.map { [meter] in
+            plan?.finalPipeline(meter) ?? Pipeline($0.steps, meter)
+        }
         matchCount = min(nearestCount ?? .max, headers.reduce(0) { $0 + $1.total })
         if let nearestCount {
             rankings.append(

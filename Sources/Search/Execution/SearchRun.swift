@@ -75,7 +75,7 @@ package final class SearchRun {
         partial = mode == .partial ? PartialResult.Writer() : nil
         pipeline =
             mode == .partial
-            ? nil : (plan?.finalSteps ?? request.plan?.steps).map { Pipeline($0, meter) }
+            ? nil : plan?.finalPipeline(meter) ?? request.plan.map { Pipeline($0.steps, meter) }
         if groups != nil { partial?.append(index.hash.secret) }
         version.open()
     }

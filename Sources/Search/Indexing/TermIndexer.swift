@@ -9,6 +9,8 @@ final class TermIndexer {
         var oldTerms: TermSequence?
         var (textIndex, offset): (Int, Int) = (0, 0)
         var hasBegunText: Bool = false
+        /// The bytes of `sequence` whose terms have been counted.
+        var countedBytes: Int = 0
         var postedCount: Int = 0
         /// The header of the new ``TermSequence``.
         var (count, gapCount, highestFrequency): (Int, Int, Int) = (0, 0, 0)
@@ -51,6 +53,12 @@ final class TermIndexer {
             guard isDone else { return false }
             (progress.offset, progress.hasBegunText) = (0, false)
             progress.textIndex += 1
+        }
+        // Each pass prefetches the memory for the next one.
+        while progress.countedBytes < sequence.count {
+            guard budget.spend(1) else { return false }
+            let id: Int = sequence.withRaw { $0.varint(at: &progress.countedBytes) } &- 1
+            if id != TermSequence.gap { touch(id, old: 0, new: 1, in: index) }
         }
         while progress.postedCount < touched.count {
             guard budget.spend(old.count == 0 || new.isUnchanged ? 1 : IndexingBudget.posting)
@@ -122,7 +130,7 @@ final class TermIndexer {
 
     @inline(__always)
     private func append(_ id: Int, in index: FieldIndex) {
-        touch(id, old: 0, new: 1, in: index)
+        index.prefetch(term: id)
         sequence.append(varint: id &+ 1)
         progress.count &+= 1
     }
@@ -130,6 +138,7 @@ final class TermIndexer {
     @inline(__always)
     private func touch(_ id: Int, old: UInt32, new: UInt32, in index: FieldIndex) {
         let before: (old: UInt32, new: UInt32) = index.terms[id].frequencies
+        index.terms[id].postings.prefetch()
         if before == (0, 0) { touched.append(UInt32(id)) }
         index.terms[id].frequencies = (before.old &+ old, before.new &+ new)
     }

@@ -23,19 +23,16 @@ struct WordReader {
     /// Reads the first word at or after an offset, and moves the offset past it.
     /// - Returns: False if there is none.
     mutating func next(in text: ByteSpan, at offset: inout Int) -> Bool {
+        let (bytes, table): (RawBytes, [UInt8]) = (RawBytes(text), table)
         var end: Int = offset
-        while end < text.endIndex, table[Int(text[end])] == 0 { end &+= 1 }
+        while end < bytes.count, table[Int(bytes.load(UInt8.self, at: end))] == 0 { end &+= 1 }
         start = end
+        while end < bytes.count, table[Int(bytes.load(UInt8.self, at: end))] > 1 { end &+= 1 }
         word.removeAll(keepingCapacity: true)
-        while end < text.endIndex {
-            let byte: UInt8 = table[Int(text[end])]
-            guard byte > 1 else {
-                guard byte == 1 else { break }
-                end = rules == .release3 ? readBytes(text, from: end) : readUnicode(text, from: end)
-                break
-            }
-            word.append(byte)
-            end &+= 1
+        word.append(raw: bytes[start..<end])
+        for index in word.indices where word[index] &- 0x41 < 26 { word[index] |= 0x20 }
+        if end < bytes.count, table[Int(bytes.load(UInt8.self, at: end))] == 1 {
+            end = rules == .release3 ? readBytes(text, from: end) : readUnicode(text, from: end)
         }
         offset = end
         return !word.isEmpty

@@ -44,6 +44,12 @@ struct SearchCorpus {
 
     static let queries = searches + aggregations
 
+    /// Their postings are intersected.
+    static let conjunctions = [
+        "fox_dog_@n:[0_8]", "@g:{a}_-run_-(fox_cat)", "-zebra", "dog_~cat_(fox|@g:{b})",
+    ]
+    .map { arguments("FT.SEARCH i \($0) WITHSCORES NOCONTENT DIALECT 2") }
+
     init(seed: UInt64, keyCount: Int = 40, isJSON: Bool = false) {
         (random, self.keyCount, self.isJSON) = (SplitMix64(seed: seed), keyCount, isJSON)
     }

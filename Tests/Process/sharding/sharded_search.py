@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A search of a sharded cluster equals that of one member, also while slots move and after a restart.
 
-It also checks users, the warning of an export, and what a sharded cluster refuses.
+It also checks users, results of many rows, the warning of an export, and what a sharded cluster refuses.
 """
 
 # [test]
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 40
 # settings = ["io-threads", "cold"]
 
 import random
@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 import _harness  # noqa: F401
 from cluster import Cluster, expect, wait_until
 from script import run, say
-from sharded import TIMEOUT, Sharded, expect_equal, expect_error, expect_reply
+from sharded import TIMEOUT, Sharded, expect_equal, expect_error, expect_reply, pipeline
 
 COUNT = 600
 SCHEMA = "n NUMERIC g TAG v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
@@ -60,6 +60,26 @@ def check_users(cluster):
             expect_error(proxy, "FT.DROPINDEX i", "NOPERM")
 
 
+def check_many_documents(proxy, count=70_000):
+    expect_reply(proxy, "FT.CREATE many PREFIX 1 m: SCHEMA n NUMERIC", "OK")
+    for start in range(0, count, 1000):
+        pipeline(proxy, [["HSET", f"m:{n}", "n", n] for n in range(start, start + 1000)])
+    total = str(count).encode()
+    for steps, reply in [
+        ("GROUPBY 0 REDUCE COUNT 0 AS c", [1, [b"c", total]]),
+        ("GROUPBY 0 REDUCE COUNT_DISTINCT 1 @n AS c", [1, [b"c", total]]),
+        ("GROUPBY 1 @n GROUPBY 0 REDUCE COUNT 0 AS c", [1, [b"c", total]]),
+        ("LIMIT 0 1", [1, []]),
+        ("WITHCOUNT LIMIT 0 0", [count]),
+        ("APPLY abs(@n-777) AS d LIMIT 0 1 SORTBY 1 @d", [1, [b"n", b"777", b"d", b"0"]]),
+    ]:
+        expect_reply(proxy, f"FT.AGGREGATE many * {steps}", reply)
+    keys = proxy.call("FT.SEARCH", "many", "*", "NOCONTENT", "SORTBY", "n", "LIMIT", 0, count)
+    expect(keys[1:] == [b"m:%d" % n for n in range(count)], "the keys are not all in order")
+    expect_reply(proxy, "FT.DROPINDEX many DD", "OK")
+    expect_reply(proxy, "DBSIZE", COUNT)
+
+
 def body(_):
     with Cluster(1) as single, single.start().leader().connect() as connection:
         fill(connection)
@@ -78,6 +98,7 @@ def body(_):
             info = proxy.call("FT.INFO", "i")
             expect_equal(info[info.index(b"num_docs") + 1], COUNT, "num_docs")
             expect_error(proxy, ["EVAL", "return redis.call('FT.SEARCH','i','*')", 1, "k"], "ERR")
+            check_many_documents(proxy)
         check_users(cluster)
 
         cluster.kill(*(member.id for member in cluster.members))

@@ -24,6 +24,7 @@ final class GroupTable {
 
     private let names: [[UInt8]]
     private let reducers: [Reducer]
+    private let isSortedNext: Bool
     private let hash: KeyedHash
     private let meter: SearchMeter
     private var groups: [Group] = []
@@ -37,6 +38,7 @@ final class GroupTable {
 
     init(_ grouping: StreamingPlan.Grouping, _ hash: KeyedHash, _ meter: SearchMeter) {
         (names, reducers, self.hash, self.meter) = (grouping.names, grouping.reducers, hash, meter)
+        isSortedNext = grouping.isSortedNext
     }
 
     func discard(into garbage: inout Garbage) {
@@ -81,16 +83,16 @@ final class GroupTable {
         }
     }
 
-    /// Passes on a row for each group, in the order of their first rows.
+    /// Passes on a row for each group, in the order of their first rows unless a sort follows.
     /// - Returns: False if the slice has ended first.
     func finish(_ emit: (Row) throws -> Void) throws -> Bool {
         while try meter.beginStep() {
             defer { meter.pass(uncharged: 8 + order.steps) }
-            if let group = groups.popLast() {
+            if !isSortedNext, let group = groups.popLast() {
                 order.offer(group)
                 continue
             }
-            guard let group = leaving ?? order.popLast() else { return true }
+            guard let group = leaving ?? order.popLast() ?? groups.popLast() else { return true }
             leaving = group
             guard results.count == reducers.count else {
                 guard let result = try group.accumulators[results.count].result(meter) else {
@@ -104,7 +106,8 @@ final class GroupTable {
             ).map { ($0, $1) }
             (leaving, results) = (nil, [])
             try meter.hold(-byteCount(of: group))
-            try emit(Row(fields: fields))
+            try emit(
+                Row(hit: Hit(key: group.rank.key, revision: group.rank.revision), fields: fields))
         }
         return false
     }

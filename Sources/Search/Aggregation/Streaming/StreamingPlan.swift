@@ -4,7 +4,7 @@
 ///
 /// They are any `APPLY` and `FILTER` steps, and then one grouping, sort or limit.
 struct StreamingPlan {
-    typealias Grouping = (names: [[UInt8]], reducers: [Reducer])
+    typealias Grouping = (names: [[UInt8]], reducers: [Reducer], isSortedNext: Bool)
 
     /// The leading `APPLY` and `FILTER` steps. A filter has no name.
     private(set) var expressions: [(expression: Expression, name: [UInt8]?)] = []
@@ -22,7 +22,9 @@ struct StreamingPlan {
             case .apply(let expression, let name): expressions.append((expression, name))
             case .filter(let expression): expressions.append((expression, nil))
             case .group(let names, let reducers):
-                (grouping, finalSteps) = ((names, reducers), Array(plan.steps[(index + 1)...]))
+                finalSteps = Array(plan.steps[(index + 1)...])
+                let isSorted: Bool = if case .sort? = finalSteps.first { true } else { false }
+                grouping = (names, reducers, isSorted)
                 return
             case .sort(let keys, let limit):
                 if limit < .max { (sortKeys, capacity) = (keys, limit) }
@@ -32,6 +34,10 @@ struct StreamingPlan {
                 return
             }
         }
+    }
+
+    func finalPipeline(_ meter: SearchMeter) -> Pipeline {
+        Pipeline(finalSteps, isInputOrdered: grouping?.isSortedNext != true, meter)
     }
 
     /// False if the first matches in the order of their last changes are the rows of the result.
