@@ -10,6 +10,7 @@ Afterwards it follows the Unicode rules, without being created again.
 # needs = ["binaries"]
 # seconds = 30
 # timeout = 3600
+# no_sharded_setting = "It starts a sharded cluster itself."
 
 import _harness  # noqa: F401
 from cluster import Cluster, binary, wait_until
