@@ -47,7 +47,7 @@ HEAVY: dict[str, Command] = {
     "two common terms": ["FT.SEARCH", "d", f"{WORDS[1]} {WORDS[2]}"],
     "a phrase": ["FT.SEARCH", "d", f'"{WORDS[0]} {WORDS[1]}"'],
     "20 fuzzy words": ["FT.SEARCH", "d", "|".join(f"%%{word}%%" for word in WORDS[100:120])],
-    "an expression of the text": ["FT.AGGREGATE", "d", "*", "APPLY", "strlen(@t)", "AS", "g", *GROUPING],
+    "an expression": ["FT.AGGREGATE", "d", "*", "APPLY", "strlen(@t)", "AS", "g", *GROUPING],
 }
 FAISS = """
 import sys, time, faiss, numpy
@@ -79,7 +79,9 @@ def write_latency(member: Member, searchers: int) -> float:
 
     times = []
     with ThreadPoolExecutor(8) as pool, member.connect(120) as connection:
-        searches = [pool.submit(search, command) for command in [*HEAVY.values()] * (searchers // 4)]
+        searches = [
+            pool.submit(search, command) for command in [*HEAVY.values()] * (searchers // 4)
+        ]
         try:
             for command in repeated(["SET", "other", "value"], 8):
                 start = time.monotonic()
