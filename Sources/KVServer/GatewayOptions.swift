@@ -58,6 +58,7 @@ package struct GatewayOptions: Sendable {
     package var proxyOrder: ProxyOrder = .connection
     package var dataset = DatasetOptions()
     package var region: RegionOptions = RegionOptions()
+    package var longReads: LongReadOptions = LongReadOptions()
     package var moves = MoveLimits()
     package var parameters: ConfiguredParameters = ConfiguredParameters()
 
@@ -95,6 +96,23 @@ package struct GatewayOptions: Sendable {
 
     /// The bytes of the tracking table above which its least recently read keys are invalidated.
     var trackingLimit: Int { clientMemory / 8 }
+}
+
+/// How long reads share the event loop with other commands. A step takes about a microsecond.
+package struct LongReadOptions: Sendable {
+    /// The steps of all long reads in one iteration. The first slices of a batch's queries get as many.
+    package var iterationSteps: Int = 250
+    /// The steps of one read before the next gets its turn.
+    package var sliceSteps: Int = 64
+    /// The most steps of a read before it counts as long.
+    package var firstSteps: Int = 1024
+    /// How many reads run beside writes. Further ones wait.
+    package var maximumCount: Int = 256
+    /// The least time between two iterations with slices. Work takes no time in the simulator, so it sets this.
+    package var pauseMilliseconds: UInt64 = 0
+
+    /// How long a query may run for a client that has closed its side of the connection, and has probably left.
+    static var abandonedMilliseconds: UInt64 { 500 }
 }
 
 /// The limit on the data, and what happens when it is reached.

@@ -22,6 +22,7 @@ package struct ProcessServices: Sendable {
 
     package var usage: (@Sendable () -> Usage)?
     /// Reads the monotonic clock. A front end calls it once per reply batch, because one iteration can take long.
+    /// It also ends the slices of long reads.
     package var currentTime: (@Sendable () -> MonotonicTime)?
     /// Starts to return free memory to the system, and does not wait for that.
     package var releaseMemory: (@Sendable () -> Void)?

@@ -76,7 +76,8 @@ final class FakeNode: GroupNode {
     ) {
         let call = Read(
             consistency: read.consistency, count: read.count, answer: body, fail: failure)
-        if read.count == 0 { probes.append(call) } else { reads.append(call) }
+        let isProbe: Bool = read.count == 0 && read.consistency != .stale
+        if isProbe { probes.append(call) } else { reads.append(call) }
     }
 
     func status(_ body: @escaping (NodeStatus) -> Void) { statusRequests.append(body) }

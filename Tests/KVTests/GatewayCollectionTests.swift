@@ -76,7 +76,7 @@ import Testing
         }
         client.ask("LRANGE l 0 -1", "LLEN l")
         harness.turn()
-        let turns = harness.confirm()
+        let turns = harness.confirmAll()
         #expect(turns >= 3)
         harness.run()
         client.takeAll(20)
@@ -97,17 +97,17 @@ import Testing
 }
 
 @Suite struct `Answers that take long to find` {
-    @Test func `are given up when the state that they are about goes`() {
+    @Test func `start again when the state that they are about goes`() {
         let harness = GatewayHarness()
         let client = harness.connect()
         _ = client.call("MSET " + (0..<4000).map(String.init).joined(separator: " "))
         client.ask("KEYS *")
         harness.turn()
-        let isDone = harness.reads.removeFirst().answer(
-            harness.node.applier.machine, harness.node.applier.index)
+        harness.confirm()
         harness.backEnd.applied(harness.node.applier.machine, at: harness.node.applier.index)
         harness.turn()
-        #expect(!isDone && client.answer.hasPrefix("-CLUSTERDOWN"))
+        #expect(harness.node.reads.map(\.consistency) == [.linearizable] && client.answer == "")
+        #expect(client.call().hasPrefix("*2000|"))
     }
 
     @Test(.slow, arguments: ["SUNION a b", "ZUNION 2 a b", "SINTER a a", "KEYS *"])
@@ -121,7 +121,7 @@ import Testing
         }
         client.ask(line)
         harness.turn()
-        let turns = harness.confirm()
+        let turns = harness.confirmAll()
         #expect(turns > 1)
         harness.run()
         let answer = client.answer

@@ -293,6 +293,16 @@ import KVStateMachine
         return slices
     }
 
+    /// Answers reads until none is left, and returns the number of iterations that they took.
+    func confirmAll() -> Int {
+        var count: Int = 0
+        while !node.reads.isEmpty {
+            count += confirm()
+            turn()
+        }
+        return count
+    }
+
     func fail(_ error: ReadError) { node.reads.removeFirst().fail(error) }
 
     /// Ends the oldest search for a leader.

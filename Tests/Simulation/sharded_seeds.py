@@ -28,6 +28,11 @@
 # arguments.release = "--profile transactions --first {seed} --seeds 120"
 # arguments.soak = "--profile transactions --first {seed} --seeds 200"
 #
+# [variant.queries]
+# arguments.nightly = "--profile queries --first {seed} --seeds 100"
+# arguments.release = "--profile queries --first {seed} --seeds 200"
+# arguments.soak = "--profile queries --first {seed} --seeds 200"
+#
 # [variant.regions]
 # arguments.nightly = "--profile regions --first {seed} --seeds 200"
 # arguments.release = "--profile regions --first {seed} --seeds 200"
@@ -92,6 +97,10 @@ def body(options: argparse.Namespace) -> None:
     if not options.profile:
         simulate("scale")
     profile = ["--profile", options.profile] if options.profile else []
+    if options.profile == "queries":
+        # It also fails unless writes were applied during each kind of read.
+        simulate("coverage", *profile, "--seeds", seed_range(options))
+        return
     summary = simulate("run", *profile, "--seeds", seed_range(options))
     counts = dict(field.split("=") for field in summary.split())
     per_seed = PER_PROFILE.get(options.profile, PER_SEED)

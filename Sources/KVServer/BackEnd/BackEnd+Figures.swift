@@ -4,6 +4,9 @@
 extension BackEnd {
     package var statistics: GatewayStatistics { member.statistics }
     package var trackingStatistics: TrackingStatistics { member.tracking }
+    var view: MemberView { member.view }
+    /// How often an entry has been applied during a query, and during another long read.
+    package var readOverlaps: (queries: Int, others: Int) { longReads.overlaps }
     package var isServing: Bool { member.view.isServing && !member.isHalted }
     /// The approximate memory that is held for clients.
     package var heldBytes: Int { memory.heldBytes }

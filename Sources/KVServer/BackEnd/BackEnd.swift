@@ -13,6 +13,7 @@ package final class BackEnd {
     let memory: ClientMemory
     let inFlight: InFlightLimit
     private let reads: ReadBatcher
+    let longReads: LongReads
     let writes: WriteBatcher
     let dataLimit: DataLimit
     let evictor: Evictor
@@ -52,7 +53,8 @@ package final class BackEnd {
         member = MemberState(options, node: node, clients: clients, counter: counter, now: now)
         memory = ClientMemory(member, clients)
         inFlight = InFlightLimit(options.maximumInFlightBytes)
-        reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory))
+        longReads = LongReads(member)
+        reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory, longReads))
         pubSub = PubSub(member, memory, reads)
         writes = WriteBatcher(member, memory, inFlight, pubSub)
         subscribers = SubscriberReporter(member, writes)
@@ -73,8 +75,9 @@ package final class BackEnd {
             member, clients, reads, dataLimit, pubSub, blocked, info, operations, writes)
         notices = NoticeReceiver(
             clients: clients, memory: memory, pubSub: pubSub, watchers: watchers, blocked: blocked,
-            tracking: tracking, operations: operations, admin: admin, exports: exports, locks: locks
-        )
+            tracking: tracking, operations: operations, admin: admin, exports: exports,
+            locks: locks,
+            longReads: longReads)
         runner = RequestRunner(
             member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking,
             exports, locks)
@@ -191,10 +194,9 @@ package final class BackEnd {
         if dataLimit.policy.usesRecency { store.recordReads(true) }
         for (user, refusal) in store.news.takeRefusals() { logScriptRefusal(refusal, of: user) }
         operations.applied(store.news.operations)
-        // Nothing is applied during a read, so the state of a long read has been replaced.
-        reads.answerer.abandonLongRead()
         // A snapshot may be just one entry ahead, but it carries no record of changes or messages.
         let isNext = index == member.appliedIndex.next && store.news.isWatched
+        longReads.applied(isNext: isNext)
         member.appliedIndex = index
         statusBackoff.noteActivity()
         let messages = store.news.takeMessages()
@@ -269,7 +271,6 @@ package final class BackEnd {
         evictor.enforceLimit()
     }
 
-    var view: MemberView { member.view }
     var saves: SaveRequests { operations.saves }
 
     // MARK: One iteration
@@ -332,6 +333,7 @@ package final class BackEnd {
         if includingWrites { writes.submitIfDue() }
         if reads.takeWantsStatus() { refreshStatus() }
         reads.submitAll()
+        longReads.submit()
     }
 
     /// Continues the work of clients whose wait may be over.
@@ -347,6 +349,7 @@ package final class BackEnd {
         tracking.resume()
         admin.control.endPauseIfDue()
         locks.resume()
+        longReads.resume()
         repeat {
             blocked.wakeClients()
             while let client = clients.nextScheduled() {
@@ -388,7 +391,7 @@ package final class BackEnd {
         let next = min(
             memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
             min(operations.waits.nextCheck, locks.nextCheck, subscribers.nextCheck),
-            member.indexes.nextCheck)
+            member.indexes.nextCheck, longReads.nextCheck)
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)

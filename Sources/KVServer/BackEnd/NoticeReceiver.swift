@@ -14,6 +14,7 @@ struct NoticeReceiver {
     let admin: AdminRequests
     let exports: Exports
     let locks: LockQueue
+    let longReads: LongReads
     var audit: ((String) -> Void)?
 
     func receive(_ notice: Notice, _ frontEnd: Int, _ slot: UInt32) {
@@ -25,7 +26,11 @@ struct NoticeReceiver {
             client.stopEvents()
             blocked.cancel(client)
             exports.cancel(client)
+        case .inputEnded:
+            client.hasEndedInput = true
+            longReads.review(client)
         case .disconnected:
+            longReads.review(client)
             client.stopEvents()
             blocked.cancel(client)
             tracking.remove(client)
@@ -60,7 +65,9 @@ struct NoticeReceiver {
         case .stoppedMonitoring: operations.monitors.remove(client)
         case .chain: locks.beginChain(of: client)
         case .lockedChain(let number): client.chain = RequestChain(number: number)
-        case .breakChain: client.chain.isBroken = true
+        case .breakChain:
+            client.chain.isBroken = true
+            longReads.review(client)
         case .operationEnded:
             blocked.cancel(client)
             locks.release(client)

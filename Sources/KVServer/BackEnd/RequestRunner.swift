@@ -8,7 +8,7 @@ internal import Raft
 ///
 /// The commands of one connection take effect in the order in which they were sent. A write waits for the connection's
 /// earlier reads, unless they can precede it in the log.
-/// A read behind unfinished writes follows them through the log, unless its reply is long: then it waits for them.
+/// A read behind unfinished writes follows them through the log, unless it may take long or its reply is long: then it waits for them.
 final class RequestRunner {
     private let member: MemberState
     private let inFlight: InFlightLimit
@@ -136,7 +136,10 @@ final class RequestRunner {
         case .read(let command, let consistency):
             return unsafe read(command, bytes, consistency, ticket)
         case .log(let command):
-            if let consistency = command.readConsistency, client.writes.count == 0 {
+            if let consistency = command.readConsistency,
+                unsafe client.writes.count == 0
+                    || ReadCost.mayBeHigh(command.id) && isCostly(command.id, bytes, of: client)
+            {
                 let arguments = unsafe UnsafeRawBufferPointer(
                     rebasing: bytes[LogCommand.headerBytes...])
                 return unsafe read(command.id, arguments, consistency, ticket)
@@ -153,6 +156,17 @@ final class RequestRunner {
                 preconditionFailure("a request lacks its details")
             }
             return unsafe start(other, bytes, ticket)
+        }
+    }
+
+    @inline(never)
+    private func isCostly(_ read: CommandID, _ bytes: UnsafeRawBufferPointer, of client: Client)
+        -> Bool
+    {
+        let arguments: UnsafeRawBufferPointer = unsafe UnsafeRawBufferPointer(
+            rebasing: bytes[LogCommand.headerBytes...])
+        return member.node.inspect {
+            unsafe ReadCost.isHigh(read, arguments, in: $0, keysMayGrow: client.writes.isExpanding)
         }
     }
 

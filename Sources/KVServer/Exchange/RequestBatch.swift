@@ -59,6 +59,8 @@ enum Notice {
     case connected(generation: UInt32, clientID: UInt64)
     /// The connection accepts no more commands. It wants no more events, and stops waiting for keys.
     case closing
+    /// The client has closed its side of the connection while it is owed replies.
+    case inputEnded
     case disconnected
     case backlog(Backlog)
     /// The front end needs this number of bytes for the rest of a long command.

@@ -20,6 +20,8 @@ struct ConnectionInput {
     /// True if the back end has asked for no more requests.
     var isPaused = false
     var hasEnded = false
+    /// See ``FrontEnd/abandonQueries(of:)``.
+    var isAbandoned: Bool = false
     /// True while the next command waits for the end of `CLIENT PAUSE`.
     var isSuspended = false
     /// The buffer size that a long command needs, while the back end has not granted it; otherwise 0.

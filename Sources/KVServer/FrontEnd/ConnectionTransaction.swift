@@ -40,7 +40,7 @@ struct ConnectionTransaction {
     /// The size of the long transactions in flight. They may be waiting in the back end, so they still count as queued.
     private(set) var bytesInFlight = 0
 
-    /// The longest transaction that can be answered without the log. Only the log runs it in slices.
+    /// The longest transaction without a query that is answered outside the log.
     private static var longestRead: Int { 64 << 10 }
     /// An upper bound on what the log needs for a watched key besides its name.
     static var bytesPerWatchedKey: Int { 16 }
@@ -105,12 +105,14 @@ struct ConnectionTransaction {
     func logCommand(as identity: CommandIdentity, reading consistency: ReadConsistency) -> (
         command: LogCommand, details: LogDetails
     ) {
-        var isRead = commands.onlyReads && inserted.isEmpty && database == nil
+        var isRead =
+            commands.onlyReads && database == nil
+            && (commands.usesIndexes
+                || inserted.isEmpty && commands.arguments.count <= Self.longestRead)
         if case .none = identity {} else { isRead = false }
         let command = LogCommand(
             id: Transaction.command,
-            readConsistency: isRead && commands.arguments.count <= Self.longestRead
-                ? consistency : nil,
+            readConsistency: isRead ? consistency : nil,
             makesDataGrow: commands.makesDataGrow, expands: commands.expands,
             hasScripts: commands.hasScripts)
         let insertedBytes = inserted.reduce(0) { $0 + $1.bytes.count }

@@ -6,7 +6,7 @@ package import Raft
 /// Owns a set of client connections: it parses and authorizes their commands, and writes their replies in order.
 ///
 /// It sends what needs the store or the node to the back end as ``RequestBatch``es. It does no I/O and is confined to
-/// one thread. Apart from ``ProcessServices/currentTime``, which only statistics depend on, it reads no clock.
+/// one thread. Apart from ``ProcessServices/currentTime``, which only statistics and the lengths of slices depend on, it reads no clock.
 package final class FrontEnd {
     /// The port that a connection came in on.
     package enum Kind {
@@ -90,9 +90,19 @@ package final class FrontEnd {
     /// The client will send nothing more. Its complete commands are answered before the connection is closed.
     package func inputEnded(_ id: ConnectionID) {
         guard let connection = connections[id] else { return }
+        abandonQueries(of: id)
         connection.input.hasEnded = true
         connection.closeIfInputIsExhausted()
         connection.scheduleFlush()
+    }
+
+    /// Limits the time of a connection's queries, because its client has closed its side and has probably left.
+    package func abandonQueries(of id: ConnectionID) {
+        guard let connection = connections[id], !connection.input.isAbandoned,
+            !connection.replies.isSettled || connection.input.isStalled
+        else { return }
+        connection.input.isAbandoned = true
+        connection.notify(.inputEnded)
     }
 
     /// Forgets a broken connection without telling the sink. Its writes may still take effect.
@@ -136,7 +146,7 @@ package final class FrontEnd {
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
-            context.heldInvalidations.nextCheck ?? .max, links?.nextRetry ?? .max,
+            context.heldInvalidations.nextCheck ?? .max, links?.nextCheck ?? .max,
             context.load.isShortOfMemory ? slowClients.nextCheck : .max,
             context.view.observation.idleSeconds > 0 ? idleTimeout.nextCheck : .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)

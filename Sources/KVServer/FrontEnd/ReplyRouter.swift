@@ -82,6 +82,9 @@ struct ReplyRouter {
         on connection: Connection
     ) {
         let inserted = connection.transaction.takeInsertedReplies(for: number)
+        if let inserted, !inserted.isEmpty, let array = unsafe EncodedArray(reply, payload) {
+            return connection.replies.complete(number, adopting: array.inserting(inserted))
+        }
         switch reply {
         case .buffer(let bytes): connection.replies.complete(number, adopting: bytes)
         case .lent(let value) where connection.replies.slot(number).isDiscarded:

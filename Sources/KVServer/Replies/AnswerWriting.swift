@@ -23,6 +23,9 @@ final class AnswerWriting {
     /// How many of the next elements of a collection with cold parts are known to be in memory.
     private var loadedCount: Int = 0
 
+    /// The average size of a value.
+    private var partBytes: Int = 1
+
     /// The approximate number of values that one slice encodes.
     private static let partsAtOnce = 16 << 10
 
@@ -44,10 +47,13 @@ final class AnswerWriting {
         }
     }
 
-    init(_ answer: KVAnswer, _ writer: ReplyWriter) {
+    /// - Parameter byteCount: That of the answer, if it is known.
+    init(_ answer: KVAnswer, _ writer: ReplyWriter, byteCount: Int? = nil) {
         self.writer = writer
+        let byteCount: Int = byteCount ?? answer.byteCount
+        if case .elements = answer { partBytes = 1 + byteCount / max(1, Self.size(of: answer)) }
         // Growing step by step would need up to three times the memory of the reply.
-        bytes.reserveCapacity(answer.byteCount / 4 * 5)
+        bytes.reserveCapacity(byteCount / 4 * 5)
         begin(answer)
     }
 
@@ -59,7 +65,7 @@ final class AnswerWriting {
     }
 
     /// What the rest of the answer points into.
-    private var pinned: PinnedValues {
+    var pinned: PinnedValues {
         PinnedValues(
             answers: rests.lazy.map { rest in
                 switch rest {
@@ -82,10 +88,12 @@ final class AnswerWriting {
     }
 
     /// Encodes the next slice.
+    /// - Parameter steps: Its length, of which 1024 make a whole slice.
     /// - Returns: True if the answer is completely encoded.
-    func proceed() -> Bool {
-        var left = Self.partsAtOnce
-        let limit: Int = bytes.count + Self.bytesAtOnce
+    func proceed(steps: Int = 1024) -> Bool {
+        let byteCount: Int = steps * Self.bytesAtOnce / 1024
+        var left: Int = max(1, min(steps * Self.partsAtOnce / 1024, byteCount / partBytes))
+        let limit: Int = bytes.count + byteCount
         while left > 0, bytes.count < limit, let rest = rests.popLast() {
             left -= 1
             switch rest {

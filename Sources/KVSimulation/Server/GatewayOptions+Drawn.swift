@@ -29,6 +29,17 @@ extension GatewayOptions {
         }
         // Parts of a turn's commands then have fates of their own.
         if random.next(below: 2) == 0 { options.chunkBytes = Int(1 + random.next(below: 200)) }
+        var reads: SplitMix64 = random.split("long reads")
+        if reads.isOne(in: 3) { options.longReads.shorten(&reads) }
         return options
+    }
+}
+
+extension LongReadOptions {
+    /// Makes reads of a few elements long.
+    mutating func shorten(_ random: inout SplitMix64) {
+        (firstSteps, sliceSteps) = (random.one(of: [1, 4, 16]), random.one(of: [1, 3, 8]))
+        iterationSteps = random.one(of: [8, 24])
+        maximumCount = random.one(of: [1, maximumCount, maximumCount])
     }
 }

@@ -42,7 +42,12 @@ package final class ShardedRun {
         ? CommandTableClient(cluster, random: random.split("table")) : nil
     private lazy var clients: [FeatureClient] =
         Feature.allCases.filter(profile.has).flatMap(makeClients)
-        + workloads.makeClients(random.split("rounds"))
+        + workloads.makeClients(random.split("rounds")) + longReaders
+
+    private var longReaders: [FeatureClient] {
+        profile.has(.longReads)
+            ? [LongReadWorkload(cluster, random: random.split("long reads"))] : []
+    }
 
     private init(on hosts: SimulatedCluster<KVStore>, _ schedule: [DatedFault]) {
         self.schedule = schedule
@@ -116,6 +121,7 @@ package final class ShardedRun {
 
     private func start() {
         cluster.findings.beforeEnding = { [unowned workloads] in workloads.checkHistories() }
+        cluster.findings.hasLongReads = profile.has(.longReads)
         cluster.scheduler.log("\(cluster.settings)")
         cluster.directory.start()
         cluster.directory.withCalmNetwork(workloads.start)

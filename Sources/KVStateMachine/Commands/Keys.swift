@@ -43,27 +43,7 @@ enum KeyCommands: CommandFamily {
             keys: .none, complexity: "O(N) where N is the number of keys that exist.",
             from: .collections,
             check: answersValues
-        ) { keyspace, call in
-            let pattern = call.next().bytes
-            var found: [KVAnswer] = []
-            var next: KeyPlace? = KeyPlace(firstOfShard: 0)
-            let semantics = keyspace.semantics(of: call)
-            var budget = MatchBudget(semantics)
-            return .inParts(in: keyspace) { keyspace, steps in
-                while let start = next, steps > 0 {
-                    next = unsafe pattern.withUnsafeBytes {
-                        unsafe findKeys(
-                            GlobPattern(ByteView($0)).charged(by: semantics), from: start, &steps,
-                            &budget, &found, in: keyspace)
-                    }
-                }
-                guard !budget.isExceeded else { return .reply(.error(.patternTooLong)) }
-                guard next == nil else { return nil }
-                let answer = KVAnswer.array(found)
-                return answer.valueBytes > KVStore.maximumReplyBytes
-                    ? .reply(.error(.replyTooLarge)) : answer
-            }
-        }
+        ) { keyspace, call in KeyListing.answer(&call, in: keyspace) }
         .loading(.nothing)
         .routed(.readsAll)
         .withTips(.toAllShards, .unordered),
@@ -101,33 +81,6 @@ enum KeyCommands: CommandFamily {
 }
 
 extension KeyCommands {
-    /// Finds keys that fit a pattern, in the order of their places.
-    /// - Parameters:
-    ///   - steps: How many to look at; then how many are left over.
-    /// - Returns: Where to go on, if there are more.
-    fileprivate static func findKeys(
-        _ pattern: GlobPattern, from start: KeyPlace, _ steps: inout Int,
-        _ budget: inout MatchBudget, _ found: inout [KVAnswer], in keyspace: borrowing Keyspace
-    ) -> KeyPlace? {
-        var (next, last): (KeyPlace?, KeyPlace?)
-        keyspace.visitEntries(from: start) { place, entry in
-            // Keys at the same place come together.
-            if steps <= 0, place != last {
-                next = place
-                return false
-            }
-            last = place
-            var work = 0
-            if !entry.isDue(at: keyspace.now), pattern.matches(entry.key, &work) {
-                found.append(.value(entry.key))
-            }
-            steps -= 1 + work / 64
-            budget.spend(work, on: entry.key)
-            return true
-        }
-        return next
-    }
-
     /// ``Keyspace/count``, with a charge for the expired keys that are not purged yet and have to be skipped.
     fileprivate static func chargedCount(of keyspace: borrowing Keyspace) -> Int {
         let count: Int = keyspace.count
@@ -172,19 +125,5 @@ extension KeyCommands {
             removed += 1
         }
         return .integer(removed)
-    }
-}
-
-/// How many comparisons `KEYS` may spend: a pattern that is just affordable for one key is not for millions.
-private struct MatchBudget {
-    private var left: Int
-    private(set) var isExceeded = false
-
-    init(_ semantics: Semantics) { left = semantics.lacks(.boundedWork) ? .max / 2 : 1 << 28 }
-
-    /// Every key adds what an ordinary pattern needs for it.
-    mutating func spend(_ work: Int, on key: ByteView) {
-        left += 1024 + 64 * key.count - work
-        if work > GlobPattern.mostWork || left < 0 { isExceeded = true }
     }
 }

@@ -26,9 +26,10 @@ struct SortedElements {
     private(set) var results: [KVAnswer] = []
     /// The number of results, including those that have been taken.
     private(set) var resultCount: Int = 0
-    /// Has the elements and weights, if the store has value files.
+    /// Has the elements and weights, if the store has value files or may change between slices.
     private let arena: ScratchArena?
     private let isLogged: Bool
+    private let isTiered: Bool
     /// With value files, a slice ends after results of this size, and before the first value of a pattern. A script's cannot.
     private let sliceBytes: Int?
     private var isOrdered: Bool = false
@@ -52,8 +53,9 @@ struct SortedElements {
         isSorted = !hasConstantWeight || isByBytes
         isAlphabetic = options.isAlphabetic || isByBytes
         weight = isByBytes ? nil : options.weight
-        let arena: ScratchArena? = isTrial ? nil : ScratchArena(in: keyspace.allocator)
-        (self.arena, isLogged) = (arena, call.isLogged)
+        let arena: ScratchArena? =
+            isTrial ? nil : keyspace.lookups.frozen?.arena ?? ScratchArena(in: keyspace.allocator)
+        (self.arena, isLogged, isTiered) = (arena, call.isLogged, keyspace.isTiered)
         sliceBytes = isTrial || call.turn > 0 ? nil : keyspace.allocator.cache?.commandBytes
         arena?.count(2 * elements.count * MemoryLayout<Item>.stride)
         sort.items.reserveCapacity(elements.count)
@@ -223,6 +225,7 @@ struct SortedElements {
         // The command is about to fail.
         guard resultBytes <= KVStore.maximumReplyBytes else { return .reply(.null) }
         guard options.target == nil else { return .value(value) }
+        guard isTiered else { return .value(arena.copy(value)) }
         if isLogged { arena.count(value.count + 2 * KVReply.overhead) }
         return .reply(.bytes(value.bytes))
     }

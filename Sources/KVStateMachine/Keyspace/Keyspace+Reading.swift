@@ -39,7 +39,8 @@ extension Keyspace {
     /// The entry of a key that exists, to be read.
     @inline(__always)
     func entry(of key: Key) -> Entry? {
-        let entry: Entry? = peek(key) ?? lookups.guests?.entry(of: key)
+        let entry: Entry? =
+            peek(key) ?? lookups.guests?.entry(of: key) ?? lookups.unchangedEntry?(key)
         lookups.note(isHit: entry != nil)
         if lookups.recordsReads, entry != nil { lookups.noteRead(key.hash) }
         return entry

@@ -57,6 +57,15 @@ package struct Keyspace: ~Copyable {
         sharding = isVisible ? first.sharding : nil
     }
 
+    /// Creates database 0 of ``FrozenKeys``. It shares the store's memory, and its clock stands still.
+    init(freezing first: borrowing Keyspace) {
+        (number, secret, clock) = (0, first.secret, first.clock.copy())
+        (allocator, lookups, sortLimit) = (first.allocator, Lookups(), first.sortLimit)
+        news = News()
+        hook = WriteHook(news, allocator)
+        shards = Shards(secret, in: allocator)
+    }
+
     /// Empty shards that can take the place of these.
     func makeShards() -> Shards {
         var shards: Shards = Shards(secret, in: allocator)

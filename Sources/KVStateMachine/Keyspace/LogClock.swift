@@ -18,4 +18,11 @@ final class LogClock {
     var reportedVersion: MachineVersion = .first
     /// Set while commands of a ``CallRound`` run.
     @safe @exclusivity(unchecked) var repeatable: RepeatableRun?
+
+    func copy() -> LogClock {
+        let copy: LogClock = LogClock()
+        (copy.time, copy.lead, copy.index) = (time, lead, index)
+        (copy.version, copy.reportedVersion) = (version, reportedVersion)
+        return copy
+    }
 }

@@ -27,6 +27,12 @@ package final class Lookups {
     @safe @exclusivity(unchecked) var recordsReads = false
     /// Set while a read that combines keys of several groups runs.
     @safe @exclusivity(unchecked) var guests: GuestKeys?
+    /// Set while ``FrozenKeys`` are read: finds the keys that have not been copied.
+    @safe @exclusivity(unchecked) var unchangedEntry: ((Key) -> Entry?)?
+    /// Set if these are the lookups of ``FrozenKeys``.
+    weak var frozen: FrozenKeys?
+    /// Set while a gateway answers reads outside the log.
+    @safe @exclusivity(unchecked) package var firstSlices: FirstSlices?
     /// How many keys were evicted since this process created the store.
     var evictedCount = 0
 
@@ -64,5 +70,20 @@ package final class Lookups {
     @inline(__always)
     func note(isHit: Bool) {
         if isHit { unsafe count.hits &+= 1 } else { unsafe count.misses &+= 1 }
+    }
+}
+
+/// Shortens the first slices of the reads in one batch.
+package struct FirstSlices {
+    /// The steps of each read.
+    let steps: Int
+    /// The steps that are left for all queries of indexes together.
+    var querySteps: Int
+
+    /// What a query gets in any case. It is enough to take a version of the index.
+    static var minimumSteps: Int { 16 }
+
+    package init(steps: Int, querySteps: Int) {
+        (self.steps, self.querySteps) = (steps, querySteps)
     }
 }

@@ -7,9 +7,16 @@ package protocol DetachedRead: AnyObject {
     /// The time that the client allows for the read; nil if it has set no limit.
     var timeoutMilliseconds: Int? { get }
 
+    /// The approximate memory that it holds now. It is asked after every slice.
+    var heldBytes: Int { get }
+
     /// Runs one slice. Call it only between commands.
     /// - Parameter steps: About how many microseconds it may take. What is left of them remains.
     func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress
+}
+
+extension DetachedRead {
+    package var heldBytes: Int { 0 }
 }
 
 /// The result of one slice of a ``DetachedRead``.

@@ -82,13 +82,21 @@ extension KVAnswer {
     }
 
     /// The same for work that reads the whole store.
+    /// - Parameter isQuery: True if its first slice counts against ``FirstSlices/querySteps``.
     static func inParts(
-        ofStore store: borrowing KVStore, _ part: @escaping LongAnswer.StorePart,
+        ofStore store: borrowing KVStore, isQuery: Bool = true,
+        _ part: @escaping LongAnswer.StorePart,
         isReady: @escaping LongAnswer.StorePreparation,
         takePrefix: @escaping () -> LongAnswer.Prefix
     ) -> KVAnswer {
-        firstSlice(in: store.databases.first, steps: nil, mayWait: true) { part(store, &$0) }
-            ?? .later(LongAnswer(.store(part, isReady), takePrefix))
+        let shared: Int? = isQuery ? store.lookups.firstSlices?.querySteps : nil
+        let length: Int? = shared.map { max($0, FirstSlices.minimumSteps) }
+        return firstSlice(in: store.databases.first, steps: length, mayWait: true) { steps in
+            let before: Int = steps
+            let answer: KVAnswer? = part(store, &steps)
+            if isQuery { store.lookups.firstSlices?.querySteps -= before - steps }
+            return answer
+        } ?? .later(LongAnswer(.store(part, isReady), takePrefix))
     }
 
     /// - Returns: nil if more slices have to follow.
@@ -99,7 +107,9 @@ extension KVAnswer {
         if keyspace.isTiered, mayWait, keyspace.allocator.cache?.probe.defersFirstSlice == true {
             return nil
         }
-        let stepsAtOnce: Int = min(keyspace.lookups.stepsAtOnce, firstSteps ?? .max)
+        let stepsAtOnce: Int = min(
+            keyspace.lookups.stepsAtOnce, firstSteps ?? .max,
+            keyspace.lookups.firstSlices?.steps ?? .max)
         var steps: Int = stepsAtOnce
         let answer: KVAnswer? = part(&steps)
         keyspace.lookups.pass(stepsAtOnce - steps)

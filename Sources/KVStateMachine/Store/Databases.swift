@@ -33,8 +33,7 @@ struct Databases: ~Copyable {
     /// How much a database may hold for the command that flushes it to free it.
     private static var bytesFreedAtOnce: Int { 256 << 10 }
 
-    init() {
-        let first: Keyspace = Keyspace()
+    init(first: consuming Keyspace = Keyspace()) {
         vacant = Box(Keyspace(0, beside: first))
         self.first = first
     }

@@ -75,8 +75,9 @@ public struct KVStore: StateMachine, ~Copyable {
     public static var applyScheduling: ApplyScheduling { .stepped }
 
     /// Creates an empty store.
-    public init(_: Void = ()) {
-        let databases: Databases = Databases()
+    public init(_: Void = ()) { self.init(databases: Databases()) }
+
+    init(databases: consuming Databases) {
         scripting = ScriptEngine(beside: databases.first)
         loans = Loans(databases.first.allocator)
         lookups = databases.first.lookups

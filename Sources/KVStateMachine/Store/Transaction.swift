@@ -15,6 +15,8 @@ package struct Transaction: Sendable {
     package private(set) var onlyReads = true
     /// Whether one of them runs a script.
     package private(set) var hasScripts = false
+    /// Whether one of them defines or reads an index.
+    package private(set) var usesIndexes: Bool = false
     /// Whether one of them may make the data grow.
     package private(set) var makesDataGrow = false
     /// Whether one of them may add far more than its own length.
@@ -61,6 +63,7 @@ package struct Transaction: Sendable {
         count += 1
         if command.kind != .read { onlyReads = false }
         if command.isScripting { hasScripts = true }
+        if command.spec.usesIndexes { usesIndexes = true }
         if command.makesDataGrow { makesDataGrow = true }
         if command.expands { expands = true }
     }

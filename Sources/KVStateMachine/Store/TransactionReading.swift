@@ -10,8 +10,17 @@ struct TransactionReading {
     private var rest: LongAnswer?
     /// The newest item, if it is answered a few values at a time.
     private var values: TransactionValues?
+    /// True if the newest item reads an index.
+    private var isQuery: Bool = false
     /// With value files, the most items of the next slice. It follows the last slice, so that few are probed in vain.
     private var window: Int = .max
+    /// True once the caller has shown that it takes a ``DetachedRead``.
+    private var detachesItems: Bool = false
+    /// The items that continue by themselves, each with the index of its placeholder in ``answers``.
+    private var detached: [DetachedTransaction.Item] = []
+    /// Copies the other answers after the last item, if any item is detached.
+    private var builder: ReplyBuilder?
+    private var copies: KVReply?
 
     /// With value files, a slice ends after answers of this size. Later ones would keep a large collection from being evicted.
     private static var sliceBytes: Int { 256 << 10 }
@@ -25,16 +34,34 @@ struct TransactionReading {
                 .error(KVError("ERR '\(call.command.name)' writes, so it cannot be a query")))
         }
         var reading: TransactionReading = TransactionReading(KeptArguments(call))
-        return .inParts(ofStore: store) {
+        let answer: KVAnswer = .inParts(ofStore: store, isQuery: false) {
             reading.proceed(&$1, in: $0)
         } isReady: {
             reading.isReady(for: $1, in: $0)
         } takePrefix: {
             reading.takePrefix()
         }
+        if case .later(let rest) = answer { rest.detach = { reading.detach(from: $0) } }
+        return answer
+    }
+
+    /// All items begin in the same state, so the transaction detaches only after its last one.
+    private mutating func detach(from store: borrowing KVStore) -> (any DetachedRead)? {
+        detachesItems = true
+        detachNewestItem(from: store)
+        guard let replies = copies.take()?.elements else { return nil }
+        return DetachedTransaction(replies, awaiting: exchange(&detached, with: []))
+    }
+
+    private mutating func detachNewestItem(from store: borrowing KVStore) {
+        guard detachesItems, let read = rest?.detach(store) else { return }
+        rest = nil
+        detached.append((answers.count, read))
+        answers.append(.reply(.null))
     }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        if let builder { return builder.isReady(for: steps, in: store.databases.first) }
         if let rest {
             guard !answers.isEmpty else { return rest.isReady(for: steps, in: store) }
             return store.databases.first.pinningAllValues { rest.isReady(for: steps, in: store) }
@@ -56,6 +83,7 @@ struct TransactionReading {
     }
 
     mutating func takePrefix() -> LongAnswer.Prefix {
+        guard detached.isEmpty else { return .items([]) }
         if answers.isEmpty, let nested = values?.takePrefix() { return nested }
         let taken: [KVAnswer] = exchange(&answers, with: [])
         // Encoding a collection evicts values, which an unfinished answer may point into. Encoding a copy does not.
@@ -63,6 +91,10 @@ struct TransactionReading {
     }
 
     mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
+        if let builder {
+            copies = builder.proceed(&steps)
+            return nil
+        }
         if values != nil {
             continueValues(&steps, in: store)
             return nil
@@ -79,7 +111,11 @@ struct TransactionReading {
                 // The next items have not been probed.
                 hasToPause = store.isTiered
             }
-            if items.isEmpty { return .array(answers) }
+            if items.isEmpty {
+                guard !detached.isEmpty else { return .array(answers) }
+                builder = ReplyBuilder(.answer(.array(answers)), .current)
+                return store.isTiered ? nil : proceed(&steps, in: store)
+            }
             guard steps > 0, !hasToPause else { return nil }
             count += 1
             switch answerNextItem(&steps, in: store) {
@@ -87,7 +123,9 @@ struct TransactionReading {
             case .reply(.unmet): return .reply(.unmet)
             case .later(let more):
                 rest = more
-                if store.isTiered { return nil }
+                detachNewestItem(from: store)
+                // The caller may detach it before it takes the rest of the slice.
+                if store.isTiered || isQuery && !detachesItems { return nil }
             case let answer?: add(answer)
             }
         }
@@ -108,6 +146,7 @@ struct TransactionReading {
     {
         let passed: Int = store.lookups.passed
         var argumentBytes: Int = 0
+        var usesIndexes: Bool = false
         var long: TransactionValues?
         let answer: KVAnswer? = items.take { call in
             switch call.item() {
@@ -115,12 +154,13 @@ struct TransactionReading {
                 return store.revision(of: key, in: database) == revision ? nil : .reply(.unmet)
             case .command(var its):
                 its.isLogged = false
-                argumentBytes = its.arguments.count
+                (argumentBytes, usesIndexes) = (its.arguments.count, its.command.spec.usesIndexes)
                 long = TransactionValues(its, in: store)
                 return long == nil ? ColdReads.answerAfterProbe(&its, in: store) : nil
             }
         }
         steps -= 1 + (store.lookups.passed - passed + argumentBytes) / 64
+        isQuery = usesIndexes
         guard let long else { return answer }
         valueBytes += long.valueBytes
         guard valueBytes <= KVStore.maximumReplyBytes else { return .reply(.error(.replyTooLarge)) }

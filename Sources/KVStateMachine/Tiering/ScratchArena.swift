@@ -18,11 +18,14 @@ internal import Raft
     private static var blockBytes: Int { 8 << 10 }
 
     /// - Returns: nil if the store has no value files.
-    init?(in allocator: SlabAllocator) {
+    convenience init?(in allocator: SlabAllocator) {
         guard let cache = allocator.cache else { return nil }
-        self.allocator = allocator
-        room = max(cache.files.budget.bytes, KVStore.maximumReplyBytes)
+        self.init(in: allocator, room: max(cache.files.budget.bytes, KVStore.maximumReplyBytes))
     }
+
+    init(in allocator: SlabAllocator, room: Int) { (self.allocator, self.room) = (allocator, room) }
+
+    var isFull: Bool { room < 0 }
 
     deinit {
         while let block = unsafe blocks.popLast() {

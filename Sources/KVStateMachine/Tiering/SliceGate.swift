@@ -38,10 +38,14 @@ package enum PinnedValues {
     }
 }
 
-/// What the next slice of a long command waits for. At most one such command is in progress.
+/// What the next slice of a long command waits for. The cache has the gate of the command that is running.
 struct SliceGate {
+    /// True for a read of ``FrozenKeys``, which neither evicts nor keeps entries from being applied.
+    var isDetached: Bool = false
+    /// True from an eviction beside such a read until the read declares that it points into no run.
+    var hasLostRuns: Bool = false
     /// Set while the values of the slice are being loaded. Nothing is evicted meanwhile, so each attempt gets further.
-    fileprivate var lease: ValueLease?
+    fileprivate(set) var lease: ValueLease?
     /// The bytes that evictions have written since the command began.
     fileprivate var spilledBytes: Int = 0
     /// True while the work is part of other work that points into values.
@@ -86,9 +90,16 @@ extension Keyspace {
     func prepareSlice(keeping pinned: PinnedValues, _ probe: () -> Void) -> Bool {
         guard let cache = allocator.cache, cache.gate.mayWait else { return true }
         guard !cache.files.hasFailed else { return false }
+        let isDetached: Bool = cache.gate.slice.isDetached
+        if cache.gate.slice.hasLostRuns {
+            guard case .pages = pinned, !cache.gate.slice.isAllPinned else { return false }
+            cache.gate.slice.hasLostRuns = false
+        }
         let steps: Int = exchange(&cache.gate.slice.variableSteps, with: 0)
         var lease: ValueLease? = cache.gate.slice.lease.take()
-        if lease == nil, case .pages(let pages) = pinned, !cache.makeRoomForSlice(keeping: pages) {
+        if lease == nil, !isDetached, case .pages(let pages) = pinned,
+            !cache.makeRoomForSlice(keeping: pages)
+        {
             return false
         }
         cache.probe.isPartial = false
@@ -104,7 +115,7 @@ extension Keyspace {
             (cache.gate.slice.lease, cache.gate.slice.maximumSteps) = (lease, steps / 2)
             return false
         }
-        if cache.isReady(&lease, isUrgent: true, probe) {
+        if cache.isReady(&lease, isUrgent: !isDetached, probe) {
             if steps == cache.gate.slice.maximumSteps,
                 lease?.byteCount ?? 0 < cache.commandBytes / 4
             {
@@ -113,7 +124,7 @@ extension Keyspace {
             return true
         }
         cache.gate.slice.lease = lease
-        cache.files.suspendApplying()
+        if !isDetached { cache.files.suspendApplying() }
         return false
     }
 

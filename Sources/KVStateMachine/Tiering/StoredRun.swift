@@ -188,6 +188,7 @@ internal import Raft
     }
 
     func evict() {
+        unsafe cache.evictedRunCount += 1
         unsafe cache.remove(Evictable(self), bytes: Int(countedBytes))
         unsafe cache.coldBytes += node.extent.bytes
         unsafe node.setPages([])

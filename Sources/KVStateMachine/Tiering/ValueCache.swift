@@ -58,6 +58,11 @@ internal import Raft
     /// The memory of the allocator at the last report during a restore.
     private var reportedBytes: Int = 0
 
+    /// Tells ``FrozenKeys`` whether pointers into large collections are still valid.
+    var evictedRunCount: Int = 0
+    /// How far values may exceed the allowance, for reads that an eviction would restart.
+    @safe @exclusivity(unchecked) var graceBytes: Int = 0
+
     /// The most memory for values while a snapshot is restored.
     var restoreBytes: Int = .max
 
@@ -195,7 +200,7 @@ internal import Raft
 
     // MARK: Evicting
 
-    var isOverAllowance: Bool { cachedBytes > min(files.allowance, restoreBytes) }
+    var isOverAllowance: Bool { cachedBytes &- graceBytes > min(files.allowance, restoreBytes) }
 
     /// Evicts items until the rest fits. No pointer into a value may be in use, except into `pages`.
     /// - Parameter steps: The number of items to look at.

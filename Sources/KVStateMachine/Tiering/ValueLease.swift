@@ -29,6 +29,9 @@ package final class ValueLease {
     /// True until the loads have finished, or until other leases have made room for them.
     package var isWaiting: Bool { waitCount > 0 }
 
+    /// True while it waits for other leases to end.
+    package var isDeferred: Bool { isWaiting && byteCount == 0 }
+
     func beginWait() { waitCount += 1 }
 
     func endWait() {

@@ -126,3 +126,8 @@ extension TransactionStep {
         }
     }
 }
+
+extension KVStore {
+    /// The reply to `KV.FENCE`.
+    package var fenceCount: UInt64 { transactions?.startCount ?? 0 }
+}

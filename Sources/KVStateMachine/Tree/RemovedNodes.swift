@@ -19,6 +19,12 @@ final class RemovedNodes {
         }
     }
 
+    /// Leaves all nodes to another owner.
+    func move(to other: RemovedNodes) {
+        other.add(exchange(&nodes, with: []))
+        byteCount = 0
+    }
+
     /// Frees some nodes.
     /// - Parameter steps: How many at most, fewer if they are large; then how many are left over.
     /// - Returns: Whether none is left.

@@ -96,6 +96,8 @@ final class ClientLoop {
         sockets.close(id)
     }
 
+    func abandonQueries(of id: ConnectionID) { frontEnd.abandonQueries(of: id) }
+
     /// Gives the front end the time, and the changes of users and settings that have happened so far.
     private func catchUp() {
         frontEnd.beginIteration(now: MonotonicTime(nanoseconds: loop.now))

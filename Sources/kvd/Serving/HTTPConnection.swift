@@ -58,7 +58,9 @@ final class HTTPConnection: IOHandler, GatewayClient {
                     UnsafeRawBufferPointer(rebasing: server.clients.buffer[..<count]), server.site)
                 pass()
             // A client that has half-closed the connection still expects any pending response.
-            case .endOfFile: if session.inputEnded() { close() }
+            case .endOfFile:
+                guard !session.inputEnded() else { return close() }
+                if isConnected { server.clients.abandonQueries(of: id) }
             case .wouldBlock, .bufferFull: break
             }
         } catch {

@@ -20,6 +20,8 @@ final class Client {
     var backupDownload: BackupDownload?
     /// The bytes of lent values that the front end has not returned.
     var lentBytes = 0
+    /// See ``Notice/inputEnded``.
+    var hasEndedInput: Bool = false
     private(set) var deferred = DeferredRequests()
     private(set) var backlog = Backlog()
     /// False once the connection has ended. Its pending work then sends nothing.

@@ -32,7 +32,8 @@ struct LoggedReads {
         let start: Int = payload.bytes.count
         guard id.isOfOneKey || id.spec.flags.contains(.fast), !id.spec.isInternal, !id.hasCaller,
             !store.isTiered, !Self.isRandom(id),
-            start + arguments.count <= Self.maximumBytes
+            start + arguments.count <= Self.maximumBytes,
+            unsafe !ReadCost.isHigh(id, arguments, in: store)
         else { return false }
         ends.removeAll(keepingCapacity: true)
         ends.append(0)

@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// Owns the progress of a read of very many keys or elements. It runs in slices, between which the store does not change.
+/// Owns the progress of a read of very many keys or elements. It runs in slices, between which its store does not change.
 final class LongRead {
     /// The current phase of a long read, with the data that the phase needs.
     enum Stage {
@@ -12,6 +12,10 @@ final class LongRead {
         case keys(CommandID, [UInt8])
         /// Computing the answer.
         case computing(LongAnswer)
+        /// Waiting for the memory to encode an answer of so many bytes.
+        case found(KVAnswer, byteCount: Int)
+        /// Encoding a reply that does not point into the store.
+        case encoding(ReplyEncoder)
         /// Encoding an answer that is known, or the items that are known of one that `next` computes.
         case writing(AnswerWriting, next: LongAnswer? = nil)
     }
@@ -26,7 +30,9 @@ final class LongRead {
     let ticket: Ticket
     /// The size of the reply, once it is complete.
     private(set) var replyBytes: Int = 0
-    private var stage: Stage
+    var stage: Stage
+    /// True once the memory for the whole reply has been granted.
+    var hasMemory: Bool = false
     private let writer: ReplyWriter
     /// The length of the next slice.
     private var steps: Int = LongRead.keysPerSlice
@@ -55,10 +61,40 @@ final class LongRead {
     /// True if its lookups are keyspace hits and misses. Those of other stages were counted when the read began.
     var countsLookups: Bool { if case .keys = stage { true } else { false } }
 
-    /// Whether the next slice can run without waiting for the disk.
-    func isLoaded(in store: borrowing KVStore) -> Bool {
+    /// True once the answer is known, so the read only gets smaller.
+    var isComputed: Bool {
+        switch stage {
+        case .keys, .computing: false
+        case .found, .encoding: true
+        case .writing(_, let next): next == nil
+        }
+    }
+
+    /// The memory of the reply so far.
+    var heldBytes: Int {
+        switch stage {
+        case .keys, .computing, .writing: encoded.count
+        case .found(_, let byteCount): byteCount
+        case .encoding(let encoder): 2 * encoder.byteCount
+        }
+    }
+
+    /// True if the current stage is known to point into no value that can be evicted.
+    var survivesEvictions: Bool {
+        switch stage {
+        case .keys, .encoding: true
+        case .computing: false
+        case .found(let answer, _): if case .pages = PinnedValues(answer) { true } else { false }
+        case .writing(let writing, _): if case .pages = writing.pinned { true } else { false }
+        }
+    }
+
+    /// Prepares the next slice.
+    /// - Returns: Whether it can run without waiting for the disk.
+    func isLoaded(for length: Int, in store: borrowing KVStore) -> Bool {
+        steps = length
         guard store.isTiered, !store.hasFailed else { return true }
-        let most: Int = min(Self.keysPerSlice, store.maximumReadSteps)
+        let most: Int = min(length, store.maximumReadSteps)
         switch stage {
         case .keys(let command, let arguments):
             steps = store.sliceLength(atMost: most)
@@ -68,16 +104,18 @@ final class LongRead {
         case .computing(let rest):
             steps = store.sliceLength(atMost: most)
             return rest.isReady(for: steps, in: store)
+        case .found, .encoding: return true
         case .writing(let writing, _): return writing.isReady(in: store)
         }
     }
 
     /// Does one slice.
-    /// - Parameter mayHold: Whether there is memory for a reply of the given size in bytes.
+    /// - Parameter mayHold: Whether there is memory for a reply of the given size in bytes. If not, the next slice asks again.
     /// - Returns: The reply or the error; nil if there is more to do.
     func proceed(in store: borrowing KVStore, at time: Int64, mayHold: (Int) -> Bool)
         -> Result<Reply, KVError>?
     {
+        var steps: Int = steps
         switch stage {
         case .keys(let command, let arguments):
             if let error = lookUp(command, arguments, in: store, at: time) {
@@ -87,21 +125,24 @@ final class LongRead {
             if case .none = header { writer.integer(sum, to: &encoded) }
             return .success(finish())
         case .computing(let rest):
-            var steps: Int = steps
             guard let answer = rest.proceed(&steps, in: store) else {
                 if store.isTiered { takePrefix(of: rest) }
                 return nil
             }
-            if case .reply(.error(let error)) = answer { return .failure(error) }
             if store.isTooLong(answer) { return .failure(.replyTooLarge) }
-            // A link may lead to another node, for which the whole reply is loaded.
-            let linkedBytes: Int = ticket.client.outbox.isLink ? spool?.byteCount ?? 0 : 0
-            guard mayHold(linkedBytes + encoded.count + answer.byteCount) else {
-                return .failure(.noRoomForAnswer)
-            }
-            return complete(with: answer).map(Result.success)
+            return accept(answer).map(Result.failure)
+        case .found(let answer, let byteCount):
+            guard claim(byteCount, mayHold) else { return nil }
+            return complete(with: answer, byteCount: byteCount).map(Result.success)
+        case .encoding(let encoder):
+            guard encoder.measure(&steps), claim(encoder.byteCount, mayHold) else { return nil }
+            let isDone: Bool = encoder.encode(&steps)
+            spool?.absorb(&encoder.bytes)
+            guard isDone else { return nil }
+            encoded = exchange(&encoder.bytes, with: [])
+            return .success(finish())
         case .writing(let writing, let next):
-            let isDone: Bool = writing.proceed()
+            let isDone: Bool = writing.proceed(steps: steps)
             spool?.absorb(&writing.bytes)
             guard isDone else { return nil }
             encoded = exchange(&writing.bytes, with: [])
@@ -109,6 +150,29 @@ final class LongRead {
             stage = .computing(next)
             return nil
         }
+    }
+
+    /// Continues with an answer, or with the rest of one whose start has been encoded.
+    /// - Returns: The error, if the answer is one.
+    func accept(_ answer: KVAnswer) -> KVError? {
+        if case .reply(.error(let error)) = answer { return error }
+        if case .later(let rest) = answer {
+            stage = .computing(rest)
+        } else if case .reply(let reply) = answer, case .none = header {
+            stage = .encoding(ReplyEncoder(reply, writer))
+        } else if case .reply(.array(let replies)) = answer {
+            return accept(.array(replies.map(KVAnswer.reply)))
+        } else {
+            stage = .found(answer, byteCount: answer.byteCount)
+        }
+        return nil
+    }
+
+    private func claim(_ byteCount: Int, _ mayHold: (Int) -> Bool) -> Bool {
+        // A link may lead to another node, for which the whole reply is loaded.
+        let linkedBytes: Int = ticket.client.outbox.isLink ? spool?.byteCount ?? 0 : 0
+        hasMemory = hasMemory || mayHold(linkedBytes + encoded.count + byteCount)
+        return hasMemory
     }
 
     /// Encodes what is known of an answer, so that its values can be evicted.
@@ -132,7 +196,7 @@ final class LongRead {
     }
 
     /// - Returns: The reply, unless it has yet to be encoded.
-    private func complete(with answer: KVAnswer) -> Reply? {
+    private func complete(with answer: KVAnswer, byteCount: Int) -> Reply? {
         if case .array = header, case .array(let items) = answer {
             count(items.count)
             write(items, next: nil)
@@ -140,7 +204,7 @@ final class LongRead {
             encoded += bytes
             return finish()
         } else {
-            stage = .writing(AnswerWriting(answer, writer))
+            stage = .writing(AnswerWriting(answer, writer, byteCount: byteCount))
         }
         return nil
     }

@@ -11,29 +11,33 @@ struct HeldRead {
     let reply: UInt32
     let version: ProtocolVersion
     let route: SlotRoute
+    /// Set for a long read that has to start again.
+    var history: ReadHistory?
 
     /// The approximate memory of one.
     static var typicalBytes: Int { 96 }
 }
 
-/// Turns reads into replies within the memory limits, and owns the one long read that may be in progress.
+/// Turns reads into replies within the memory limits, or hands them to ``LongReads``.
 final class ReadAnswerer {
+    let longReads: LongReads
     private let member: MemberState
     private let memory: ClientMemory
     private let assuredBytes: Int
     private let maximumOutputBytes: Int
     private let spooler: ReplySpooler?
-    private var longRead: LongRead?
+    /// That of the held read which is being answered.
+    private var restarted: ReadHistory?
 
-    init(_ member: MemberState, _ memory: ClientMemory) {
+    init(_ member: MemberState, _ memory: ClientMemory, _ longReads: LongReads) {
+        self.longReads = longReads
         self.member = member
         self.memory = memory
         assuredBytes = member.options.assuredBytes
         maximumOutputBytes = member.options.maximumOutputBytes
         spooler = member.options.process.residentMemory?.spooler
+        longReads.answerHeldReads = { [self] in answerHeldReads(of: $0, from: $1) }
     }
-
-    var hasLongRead: Bool { longRead != nil }
 
     /// Answers a read that is counted in ``ClientReads/count``, or holds it behind the client's other held reads.
     @inline(__always)
@@ -68,6 +72,13 @@ final class ReadAnswerer {
         let first = client.reads.held.firstIndex { read in
             let ticket = Ticket(
                 client: client, reply: read.reply, version: read.version, route: read.route)
+            if let count = read.history?.fenceCount, count != store.fenceCount {
+                ticket.redirect()
+                finish(ticket)
+                return false
+            }
+            restarted = read.history
+            defer { restarted = nil }
             return unsafe !read.arguments.withUnsafeBytes {
                 unsafe answer(read.command, $0, ticket, from: store)
             }
@@ -90,38 +101,18 @@ final class ReadAnswerer {
         finish(ticket)
     }
 
-    /// Does one slice of the long read.
-    /// - Returns: True if no long read is left.
-    func continueLongRead(from store: borrowing KVStore) -> Bool {
-        guard let read = longRead else { return true }
-        if read.ticket.client.isOpen {
-            let isUnreadable: Bool = store.isTiered && store.hasSliceFailed
-            guard isUnreadable || read.isLoaded(in: store) else { return false }
-            let lookups = store.lookups.count
-            var result: Result<Reply, KVError>?
-            if !isUnreadable, !store.hasFailed {
-                result = read.proceed(in: store, at: member.clusterTime) {
-                    memory.mayHold($0, read.ticket.client)
-                }
-            }
-            if isUnreadable || store.hasFailed { result = .failure(store.unreadableError) }
-            if read.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
-            switch result {
-            case nil: return false
-            case .success(let reply): read.ticket.send(reply, byteCount: read.replyBytes)
-            case .failure(let error): read.ticket.refuse(error.text)
-            }
-        }
-        longRead = nil
-        store.endSlices()
-        finish(read.ticket)
+    /// Whether a read may be answered while an earlier one of its client is running.
+    ///
+    /// Only the `KV.FENCE` that follows a read of all groups may. It tells the router in which state that read runs.
+    @inline(never)
+    private func mayOvertake(_ command: CommandID, _ client: Client, in store: borrowing KVStore)
+        -> Bool
+    {
+        guard command.spec.number == CrossGroupCommands.fenceNumber,
+            let running = client.reads.running
+        else { return false }
+        running.fenceCount = running.fenceCount ?? store.fenceCount
         return true
-    }
-
-    /// Fails the long read, because the member has replaced the state that it was reading.
-    @inline(__always)
-    func abandonLongRead() {
-        if let read = longRead.take() { fail(read.ticket, .unavailable) }
     }
 
     /// Answers a read or begins to.
@@ -130,6 +121,9 @@ final class ReadAnswerer {
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
         from store: borrowing KVStore
     ) -> Bool {
+        if ticket.client.reads.running != nil, !mayOvertake(command, ticket.client, in: store) {
+            return false
+        }
         // Only a read that waits for values keeps its lease.
         var lease: ValueLease? = store.isTiered ? ticket.client.reads.lease.take() : nil
         if !store.serves(ticket.route),
@@ -160,9 +154,8 @@ final class ReadAnswerer {
                 unsafe hasLoadedEnough || arguments.count > LongRead.preloadedArgumentBytes
                 || ColdReads.isLoaded(command, arguments, in: store, lease: &lease)
             guard isLoaded else { return wait(for: lease, ticket.client) }
-            return begin(reserving: expectedBytes, ticket) {
-                .keys(command, unsafe Array(arguments))
-            }
+            return unsafe begin(
+                command, arguments, with: nil, reserving: expectedBytes, ticket, in: store)
         }
         let lookups = store.lookups.count
         let found: KVAnswer? =
@@ -188,10 +181,18 @@ final class ReadAnswerer {
             send(.reply(.error(.replyTooLarge)), byteCount: 0, ticket)
             return true
         }
-        if case .later(let rest) = answer {
-            if begin(reserving: expectedBytes, ticket, { .computing(rest) }) { return true }
-        } else if sendIfThereIsRoom(answer, byteCount: byteCount, lacksValues: lacksValues, ticket)
+        let isFound: Bool = if case .later = answer { false } else { true }
+        if !isFound || lacksValues || byteCount >= spooler?.thresholdBytes ?? .max
+            || AnswerWriting.isLong(answer)
         {
+            guard ticket.client.reads.running == nil else { return false }
+            let needed: Int = isFound ? byteCount : expectedBytes
+            if unsafe begin(command, arguments, with: answer, reserving: needed, ticket, in: store)
+            {
+                return true
+            }
+        } else if memory.reserveReply(byteCount, for: ticket.client) {
+            send(answer, byteCount: byteCount, ticket)
             return true
         }
         // The read will be repeated.
@@ -208,22 +209,6 @@ final class ReadAnswerer {
         return false
     }
 
-    @inline(never)
-    private func sendIfThereIsRoom(
-        _ answer: KVAnswer, byteCount: Int, lacksValues: Bool, _ ticket: Ticket
-    ) -> Bool {
-        if lacksValues || byteCount >= spooler?.thresholdBytes ?? .max
-            || AnswerWriting.isLong(answer)
-        {
-            return begin(reserving: byteCount, ticket) {
-                .writing(AnswerWriting(answer, ReplyWriter(version: ticket.version)))
-            }
-        }
-        guard memory.reserveReply(byteCount, for: ticket.client) else { return false }
-        send(answer, byteCount: byteCount, ticket)
-        return true
-    }
-
     @inline(__always)
     private func send(_ answer: KVAnswer, byteCount: Int, _ ticket: Ticket) {
         if case .reply(.error(let error)) = answer {
@@ -235,13 +220,33 @@ final class ReadAnswerer {
         finish(ticket)
     }
 
-    /// Begins a long read, unless another is in progress or there is no free space.
-    private func begin(reserving bytes: Int, _ ticket: Ticket, _ stage: () -> LongRead.Stage)
-        -> Bool
-    {
-        guard longRead == nil, memory.reserveReply(bytes, for: ticket.client) else { return false }
-        longRead = LongRead(stage(), ticket, spooler)
-        return true
+    /// Begins a long read, unless there is no free space, or it has to wait for another.
+    /// - Parameter answer: nil for a read that is answered a few arguments at a time.
+    @inline(never)
+    private func begin(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, with answer: KVAnswer?,
+        reserving byteCount: Int, _ ticket: Ticket, in store: borrowing KVStore
+    ) -> Bool {
+        guard answer != nil || !longReads.holdsStore,
+            memory.reserveReply(byteCount, for: ticket.client)
+        else { return false }
+        let kept: [UInt8] = unsafe Array(arguments)
+        let history: ReadHistory =
+            restarted ?? ReadHistory(startedAt: member.now, isQuery: command.isQuery(with: kept))
+        let work: LongRead = LongRead(.keys(command, kept), ticket, spooler)
+        if let error = answer.flatMap(work.accept) {
+            send(.reply(.error(error)), byteCount: 0, ticket)
+            return true
+        }
+        let request: HeldRead = HeldRead(
+            command: command, arguments: kept, reply: ticket.reply, version: ticket.version,
+            route: ticket.route, history: history)
+        let read: RunningRead = RunningRead(request, history, work, member, memory)
+        if work.isComputed {
+            work.hasMemory = true
+            read.reserve(byteCount)
+        }
+        return longReads.begin(read, in: store)
     }
 
     @inline(__always)

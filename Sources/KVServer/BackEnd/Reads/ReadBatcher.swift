@@ -9,6 +9,8 @@ struct ClientReads {
     var count = 0
     /// Reads whose replies wait for free space in the output, in order. They are answered from a later state.
     var held: [HeldRead] = []
+    /// Set while a long read runs, which precedes the held ones.
+    var running: ReadHistory?
     /// Set while the first held read waits for values from the disk.
     var lease: ValueLease?
     /// The applied index when the last read was held.
@@ -177,7 +179,8 @@ final class ReadBatcher {
 
     /// Reads again for a client's held reads, if there is free space for a reply and no later read is pending.
     func retryHeldReads(of client: Client) {
-        guard !client.reads.held.isEmpty, !client.reads.isRetrying else { return }
+        guard !client.reads.held.isEmpty, !client.reads.isRetrying, client.reads.running == nil
+        else { return }
         let limit = client.reads.awaitsEmptyOutput ? 1 : member.options.maximumOutputBytes
         // A client that does not read its replies must not keep values in memory.
         if client.reserved.isWaiting || client.outputBytes >= limit { client.reads.lease = nil }
@@ -237,7 +240,7 @@ final class ReadBatcher {
         let read = NodeRead(
             consistency: batch.consistency, count: batch.queries.count, mayRunInline: mayRunInline)
         member.node.read(read) { [self] store, _ in
-            answer(number, from: store)
+            answerer.longReads.limitingFirstSlices(in: store) { answer(number, from: store) }
         } failure: { [self] error in
             if let batch = pending.take(number) { fail(batch, error) }
         }
@@ -251,7 +254,9 @@ final class ReadBatcher {
     /// - Returns: False if it has to be called again with the same state.
     private func answer(_ number: UInt64, from store: borrowing KVStore) -> Bool {
         hasAnswered = true
-        guard let batch = pending[number] else { return answerer.continueLongRead(from: store) }
+        guard let batch = pending[number] else {
+            return answerer.longReads.continueExclusive(in: store)
+        }
         if batch.consistency == .linearizable {
             while let earlier = pending.takeFirst(through: number) { answer(earlier, from: store) }
         } else if batch.consistency == .stale {
@@ -265,7 +270,7 @@ final class ReadBatcher {
         } else if let batch = pending.take(number) {
             answer(batch, from: store)
         }
-        return !answerer.hasLongRead
+        return !answerer.longReads.holdsStore
     }
 
     private func answer(_ batch: Batch, from store: borrowing KVStore) {
@@ -323,6 +328,7 @@ final class ReadBatcher {
     /// Drops all reads, whose closures refer to the objects that added them.
     func discard() {
         gathering = []
+        answerer.longReads.discard()
         (pending, firstStale) = (RoundQueue(), 1)
     }
 }

@@ -74,7 +74,7 @@ extension Notice {
         case .breakChain: writer.write(tag: 13, slot)
         case .operationEnded: writer.write(tag: 11, slot)
         case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
-            .stoppedMonitoring,
+            .stoppedMonitoring, .inputEnded,
             .subscribed:
             preconditionFailure("a notice for the directory on a link")
         }

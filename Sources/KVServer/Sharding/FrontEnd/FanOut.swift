@@ -77,21 +77,26 @@ final class FanOut {
             return flush.hasBegun ? .failed(.outcomeUnknown) : failure
         }
         if failure != nil || isRedirected { return failure }
-        if command.spec.usesIndexes { return merged(command) }
         return .buffer(
             Self.combine(parts, of: command, version: request.version, choosingBy: number))
     }
 
-    /// Each part is a bulk string.
-    private func merged(_ command: CommandID) -> Reply {
-        let contents: [ArraySlice<UInt8>] = parts.map {
+    /// Takes the results of a search that has succeeded in all groups. Each is a bulk string.
+    func takeMerge() -> SearchMerge? {
+        guard case .read(let command, _) = request.body, command.spec.usesIndexes, failure == nil,
+            !isRedirected
+        else { return nil }
+        let contents: [ArraySlice<UInt8>] = exchange(&parts, with: []).map {
             $0.drop { $0 != UInt8(ascii: "\n") }.dropFirst().dropLast(2)
         }
-        let reply: KVReply = SearchMerge.reply(to: command, request.bytes, from: contents)
-        if case .error(let error) = reply { return .refused(error.text) }
-        var out: [UInt8] = []
-        ReplyWriter(version: request.version).append(reply, to: &out)
-        return .buffer(out)
+        return SearchMerge(command, request.bytes, parts: contents)
+    }
+
+    /// Gives a read up.
+    /// - Parameter error: nil if it will be sent again.
+    func cancel(with error: KVError?) {
+        isRedirected = true
+        failure = failure ?? error.map { .refused($0.text) }
     }
 
     private static func smaller(_ a: KVReply, _ b: KVReply) -> KVReply {

@@ -31,6 +31,7 @@ final class GroupLinks {
     private unowned let connections: ConnectionTable
     let switchboard: Switchboard
     let transactions: TransactionQueue = TransactionQueue()
+    let searches: SpreadSearches = SpreadSearches()
     var contention: PipelineContention = PipelineContention()
     /// What requests carry to show by which users they were authorized.
     private(set) var stamp: DefinitionsStamp = .none
@@ -50,7 +51,7 @@ final class GroupLinks {
     private var silentNodes: [GroupNumber: MemberID] = [:]
     /// The connections that have requests to send again, and when to look at them, in milliseconds.
     private var waiting: [ConnectionID] = []
-    private(set) var nextRetry: UInt64 = .max
+    private var nextRetry: UInt64 = .max
     /// The connections whose backlogs can advance now.
     private var advancing: [ConnectionID] = []
 
@@ -70,8 +71,12 @@ final class GroupLinks {
     }
 
     var hasWork: Bool {
-        !advancing.isEmpty || transactions.hasWork || links.contains { $0.outbox.isUrgent }
+        !advancing.isEmpty || transactions.hasWork || searches.hasWork
+            || links.contains { $0.outbox.isUrgent }
     }
+
+    /// When ``receive()`` has to be called, in milliseconds.
+    var nextCheck: UInt64 { min(nextRetry, searches.nextCheck) }
 
     /// The link for a group's requests; nil if no replica is reachable.
     @inline(__always)
@@ -178,7 +183,8 @@ final class GroupLinks {
     func receive() {
         let inbox: Inbox<FrontEndMessage> = switchboard.frontEnds[Int(frontEnd)]
         guard
-            !inbox.isEmpty || transactions.hasWork || !advancing.isEmpty || context.now >= nextRetry
+            !inbox.isEmpty || transactions.hasWork || !advancing.isEmpty || searches.hasWork
+                || context.now >= nextCheck
         else { return }
         context.meter.beginReplies(at: context.options.process.services.currentTime?())
         defer {
@@ -202,6 +208,7 @@ final class GroupLinks {
                 }
             }
         }
+        searches.resume(in: context)
         for id in exchange(&advancing, with: []) { connections[id]?.router?.advance() }
         guard context.now >= nextRetry else { return }
         let due: [ConnectionID] = waiting

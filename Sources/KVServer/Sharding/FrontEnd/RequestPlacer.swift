@@ -159,6 +159,7 @@ struct RequestPlacer {
             return fail(request, ErrorText.unreachable(lost.id))
         }
         let fanOut: FanOut = FanOut(request, partCount: groups.count, table.map.owners)
+        router.links.searches.add(fanOut, of: router)
         if groups.isEmpty { finish(fanOut) }
         for group in groups {
             // Only the replica that took a write knows its index.
@@ -178,7 +179,12 @@ struct RequestPlacer {
 
     /// Answers a request for several groups, or sends it again.
     func finish(_ fanOut: FanOut) {
+        guard !router.links.searches.beginMerge(of: router.connection.id) else { return }
         guard let reply = fanOut.reply(choosingBy: router.connection.info.commandCount) else {
+            // A ``GroupFence`` sends its read again by itself.
+            if fanOut.request.isRead, let completion = fanOut.request.completion.take() {
+                return completion(.redirected([]))
+            }
             return fanOut.isRedirected || !fanOut.request.isPermitted
                 ? router.redirect(fanOut.request) : place(fanOut.request)
         }
@@ -202,7 +208,25 @@ struct RequestPlacer {
         }
     }
 
-    private func answer(_ request: RoutedRequest, with reply: Reply) {
+    /// Stops the work on a read of all groups. It ends when each group has answered or turned away its part.
+    /// - Parameter error: nil if it will be sent again.
+    func cancelFanOut(with error: KVError?) {
+        if let merged = router.links.searches.stopMerge(of: router.connection.id) {
+            merged.cancel(with: error)
+            return finish(merged)
+        }
+        for (_, part) in router.traffic.inFlight.suffix() {
+            guard let fanOut = part.fanOut, let link = part.link else { continue }
+            fanOut.cancel(with: error)
+            guard router.connection.context.view.supports(StoreFeature.pipelineLocks.version),
+                router.attachments.contains(link)
+            else { continue }
+            router.notify(.breakChain, on: link)
+            router.attachments.breakChain(on: link)
+        }
+    }
+
+    func answer(_ request: RoutedRequest, with reply: Reply) {
         guard let completion = request.completion.take() else {
             return router.complete(request.reply, with: reply)
         }

@@ -28,6 +28,8 @@ final class RoutedRequest {
     var link: GroupLink?
     /// When it is given up, in milliseconds; set when it is first redirected.
     var deadline: UInt64 = .max
+    /// When a search was first sent.
+    var startedAt: UInt64?
     /// When it was last sent again.
     var sentAt: UInt64 = 0
     /// When a blocking command times out, in milliseconds; nil if it never does, or has not been sent.

@@ -11,6 +11,7 @@ struct RouterEvents {
     func repeatToGroups(_ notice: Notice) {
         switch notice {
         case .closing: break
+        case .inputEnded: return router.links.searches.review()
         case .permissionsChanged(let user):
             for request in router.unsent + router.traffic.inFlight.suffix().map(\.request) {
                 (request.fanOut?.request ?? request).recheck(as: user)
@@ -24,6 +25,7 @@ struct RouterEvents {
                 router.subscriptions = ShardSubscriptions()
             }
         case .disconnected:
+            router.links.searches.remove(of: router.connection.id)
             router.operation?.onDisconnect?()
             router.operation?.discard()
             router.unblocking.take()?.completion(false)

@@ -6,7 +6,7 @@ import Raft
 /// Runs a command for all groups at a time when no transaction across groups is half applied.
 ///
 /// Each group counts those transactions, and answers only while it has no locks. A read is valid if no count has changed
-/// meanwhile. Otherwise it is repeated while the leaders hold back new transactions.
+/// until it has begun everywhere. Otherwise it is repeated, and the leaders hold back new transactions until then.
 final class GroupFence {
     private let operation: GroupOperation
     /// nil if the fence only has to create such a time, for a ``MergedWatch``.
@@ -42,17 +42,36 @@ final class GroupFence {
         guard request.isPermitted else {
             return operation.end(with: [.refused(Array(ErrorText.permissionsChanged.utf8))])
         }
-        defer { operation.router.placer.place(request) }
+        guard !request.isRead else { return read(request, after: before) }
+        request.completion = { [self] in operation.end(with: [$0]) }
+        operation.router.placer.place(request)
+    }
+
+    /// Sends the second counts right behind the read. A group answers its count as soon as the read has a fixed state there.
+    private func read(_ request: RoutedRequest, after before: [GroupOperation.Answer]) {
+        var result: Reply?
+        var conflict: (index: Int, answer: GroupOperation.Answer)?
+        let both: Countdown = Countdown { [self] in
+            if let result, conflict == nil { return operation.end(with: [result]) }
+            let (index, answer): (Int, GroupOperation.Answer) = conflict ?? (0, .value(.null))
+            // The count is turned away too if the read has met a lock.
+            retry(index, holds || answer.refusal != nil ? answer : .locked)
+        }
+        both.enter()
         request.completion = { [self] reply in
-            guard request.isRead, case .buffer = reply else { return operation.end(with: [reply]) }
-            operation.gather(groups, { count($0, holds: false, $1) }) { [self] after in
-                guard
-                    let index = after.indices.first(where: { after[$0].value != before[$0].value })
-                else {
-                    return operation.end(with: [reply])
-                }
-                retry(index, after[index])
+            if case .buffer = reply { result = reply }
+            result != nil || reply.isTurnedAway ? both.leave() : operation.end(with: [reply])
+        }
+        operation.router.placer.place(request)
+        guard !operation.hasEnded else { return }
+        operation.gather(groups, { count($0, holds: false, toLeader: request.goesToLeader, $1) }) {
+            [self] after in
+            operation.releaseHolders()
+            conflict = after.indices.first { after[$0].value != before[$0].value }.map {
+                ($0, after[$0])
             }
+            if conflict != nil { operation.router.placer.cancelFanOut(with: nil) }
+            if !operation.hasEnded { both.leave() }
         }
     }
 
@@ -71,9 +90,10 @@ final class GroupFence {
     }
 
     private func count(
-        _ group: RoutingTable.Group, holds: Bool, _ done: @escaping (GroupOperation.Answer) -> Void
+        _ group: RoutingTable.Group, holds: Bool, toLeader: Bool? = nil,
+        _ done: @escaping (GroupOperation.Answer) -> Void
     ) {
-        let link: GroupLink? = operation.link(to: group.id, toLeader: self.holds)
+        let link: GroupLink? = operation.link(to: group.id, toLeader: toLeader ?? self.holds)
         if holds { operation.noteHolder(link) }
         operation.read(
             CrossGroupCommands.fence(holds: holds), .linearizable,

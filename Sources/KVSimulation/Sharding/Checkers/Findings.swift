@@ -12,12 +12,25 @@ enum NodeCoveragePoint: CaseIterable {
     case shardedWithDatabases, databaseLeftDirectory, databaseMoved, databaseThawed,
         evictionInDatabase
     case commitAcrossDatabases, databaseLocked, coinsCounted, flushRepeated
+    case writeDuringQuery, writeDuringShardedQuery, writeDuringLongRead
+    /// A result was right for a state that an acknowledged write had replaced before the reply.
+    case queryOfOldState, longReadOfOldState
+
+    /// True if only runs with ``Hazard/longReads`` are expected to reach it.
+    var needsLongReads: Bool {
+        [
+            .writeDuringQuery, .writeDuringShardedQuery, .writeDuringLongRead, .queryOfOldState,
+            .longReadOfOldState,
+        ].contains(self)
+    }
 }
 
 /// Owns what one run has reached: features and coverage points.
 final class Findings {
     /// Runs the checks that need no settled cluster.
     var beforeEnding: (() -> Void)?
+    /// Selects the coverage points that the run reports.
+    var hasLongReads: Bool = false
 
     private let scheduler: Scheduler
     private var exercised: Set<Feature> = []
@@ -38,7 +51,9 @@ final class Findings {
 
     var result: ScriptResult {
         var result: ScriptResult = ScriptResult()
-        result.points = NodeCoveragePoint.allCases.map { ("\($0)", counts[$0, default: 0]) }
+        result.points = NodeCoveragePoint.allCases.filter { $0.needsLongReads == hasLongReads }.map
+        { ("\($0)", counts[$0, default: 0]) }
+        guard !hasLongReads else { return result }
         result.features = Feature.allCases.map { ($0.rawValue, exercised.contains($0)) }
         return result
     }

@@ -19,11 +19,14 @@ struct ClusterSettings {
     var dataset: DatasetOptions = GatewayOptions().dataset
     /// Whether each process draws its number of I/O threads and its gateway's limits.
     var variesProcesses: Bool = false
+    /// Whether all long reads have short slices, between which time passes.
+    var slowsReads: Bool = false
 
     static func draw(_ random: SplitMix64, _ profile: SimulationProfile) -> ClusterSettings {
         var random: SplitMix64 = random
         var settings: ClusterSettings = ClusterSettings()
         settings.variesProcesses = true
+        settings.slowsReads = profile.has(.longReads)
         let groupCounts: [Int] =
             profile.has(.singleSlotCalls) ? [1, 2, 3] : [1, 2, 2, 2, 2, 3, 3, 3]
         settings.groupCount = min(random.one(of: groupCounts), profile.has(.sharding) ? 3 : 1)
@@ -69,6 +72,10 @@ struct ClusterSettings {
         options.moves = moves
         options.region = region
         options.dataset = dataset
+        if slowsReads {
+            options.longReads.shorten(&random)
+            options.longReads.pauseMilliseconds = 1
+        }
         return options
     }
 }

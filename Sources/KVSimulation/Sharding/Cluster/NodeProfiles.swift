@@ -33,6 +33,8 @@ enum Hazard: String, CaseIterable {
     case secondRegion = "second region"
     /// A client sends commands of the whole command table.
     case commandTable = "command table"
+    /// Reads take many slices, and a client rewrites their keys meanwhile.
+    case longReads = "long reads"
 }
 
 extension NamedProfile {
@@ -81,9 +83,20 @@ extension NamedProfile {
             profile.add(.commandTable)
             return profile
         }
+        let queries: NamedProfile = NamedProfile(
+            "queries", summary: "long reads beside writes; half of the clusters stay unsharded"
+        ) { seed in
+            var profile: SimulationProfile = features.draw(seed)
+            profile.focusOnTransactions(SplitMix64(seed: seed).split("queries"))
+            profile.features.removeAll(
+                where: [Feature.backups, .eviction, .databases].map(\.rawValue).contains)
+            profile.clients.count = 2
+            profile.add(.longReads)
+            return profile
+        }
         return [
             sharded, features, careless, databases, transactions, regions, commands,
-            standbyCommands,
+            standbyCommands, queries,
         ]
     }
 }

@@ -66,7 +66,15 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
     override func applied(_ machine: borrowing KVStore, at index: LogIndex) {
         busyCount = 0
         join()
-        backEnd?.applied(machine, at: index)
+        guard let backEnd else { return }
+        let before: (queries: Int, others: Int) = backEnd.readOverlaps
+        backEnd.applied(machine, at: index)
+        if backEnd.readOverlaps.queries > before.queries {
+            cluster.findings.reach(machine.isSharded ? .writeDuringShardedQuery : .writeDuringQuery)
+        }
+        if backEnd.readOverlaps.others > before.others {
+            cluster.findings.reach(.writeDuringLongRead)
+        }
     }
 
     func observe(_ event: NodeEvent) {

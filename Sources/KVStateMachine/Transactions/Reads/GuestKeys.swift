@@ -70,7 +70,8 @@ enum GuestCommands: CommandFamily {
     ]
 
     private static func serves(_ keys: [Key], _ keyspace: borrowing Keyspace) -> Bool {
-        guard let slots = keyspace.sharding?.slots else { return false }
+        // Keys are frozen only after the store itself has accepted the read.
+        guard let slots = keyspace.sharding?.slots else { return keyspace.lookups.frozen != nil }
         return keys.allSatisfy { slots.serves($0.bytes.slot) }
     }
 

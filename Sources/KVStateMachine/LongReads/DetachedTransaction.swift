@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The rest of a transaction that only reads. Its items have all been detached from one state, and run one at a time.
+package final class DetachedTransaction: DetachedRead {
+    typealias Item = (index: Int, read: any DetachedRead)
+
+    private var replies: [KVReply]
+    /// The next one is last.
+    private var items: [Item]
+    private var replyBytes: Int
+    /// When the next item got its first slice, in milliseconds.
+    private var itemStart: UInt64?
+    /// How many items in a row have had to wait for other leases.
+    private var deferredCount: Int = 0
+
+    init(_ replies: [KVReply], awaiting items: [Item]) {
+        (self.replies, self.items) = (replies, items.reversed())
+        replyBytes = KVReply.array(replies).valueBytes
+    }
+
+    /// A timeout fails only its own item: see ``advance(to:)``.
+    package var timeoutMilliseconds: Int? { nil }
+
+    package var heldBytes: Int { replyBytes + (items.last?.read.heldBytes ?? 0) }
+
+    /// Ends the current item if its time is up. Call it before each slice.
+    /// - Parameter now: The member's clock in milliseconds.
+    package func advance(to now: UInt64) {
+        guard let start = itemStart else { return itemStart = now }
+        if let timeout = items.last?.read.timeoutMilliseconds, now - start >= timeout {
+            finishItem(with: .error(.queryTimeout))
+        }
+    }
+
+    package func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress {
+        guard let item = items.last else { return .done(.array(exchange(&replies, with: []))) }
+        let progress: DetachedProgress = item.read.proceed(&steps, in: store)
+        // The lease that it waits for may be that of a later item.
+        if case .loading(let lease) = progress, lease.isDeferred, deferredCount + 1 < items.count {
+            items.insert(items.removeLast(), at: 0)
+            (deferredCount, itemStart) = (deferredCount + 1, nil)
+            return .paused
+        }
+        deferredCount = 0
+        guard case .done(let reply) = progress else { return progress }
+        finishItem(with: reply)
+        return .paused
+    }
+
+    private func finishItem(with reply: KVReply) {
+        guard let item = items.popLast() else { return }
+        let total: Int = replyBytes + reply.valueBytes
+        let fits: Bool = total <= KVStore.maximumReplyBytes
+        replies[item.index] = fits ? reply : .error(.replyTooLarge)
+        (replyBytes, itemStart) = (fits ? total : replyBytes, nil)
+    }
+}
