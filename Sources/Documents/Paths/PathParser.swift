@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Path {
-    package init(_ text: ByteSpan, _ meter: WorkMeter, _ rules: DocumentRules = .release3) throws {
+    package init(_ text: ByteSpan, _ meter: WorkMeter, _ rules: DocumentRules) throws {
         guard text.count <= DocumentLimits.pathBytes else {
             throw DocumentError(limit: "the path exceeds \(DocumentLimits.pathBytes) bytes")
         }

@@ -13,9 +13,10 @@ enum SearchCommands: CommandFamily {
             640, "ft.create", -5, .denyoom, "Create an index over hashes or JSON documents",
             syntax:
                 "index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word ...]] SCHEMA field [AS name] <TEXT | TAG | NUMERIC | GEO | VECTOR> [option ...]",
-            check: { _ = try IndexDefinition($0.words) }
+            check: { _ = try IndexDefinition($0.words, $0.checkedRules) }
         ) { catalog, call, store in
-            let definition: IndexDefinition = try IndexDefinition(call.words)
+            let definition: IndexDefinition = try IndexDefinition(
+                call.words, SearchRules(store.semantics))
             try call.authorize(definition, in: store)
             try catalog.add(definition)
         },
@@ -26,7 +27,8 @@ enum SearchCommands: CommandFamily {
             check: { _ = try addedFields(of: $0) }
         ) { catalog, call, store in
             try catalog.addFields(
-                try addedFields(of: call), to: try call.definition(named: call.words[0], in: store))
+                try addedFields(of: call), to: try call.definition(named: call.words[0], in: store),
+                SearchRules(store.semantics))
         },
         CommandSpec.longStoreWrite(
             642, "ft.dropindex", -2, .noscript, .search, since: "2.0.0",

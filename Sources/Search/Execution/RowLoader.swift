@@ -75,7 +75,8 @@ final class RowLoader {
         columns.append(
             (
                 name,
-                field.path.map(Source.path) ?? .field(field.identifier, isNumeric: field.isNumeric)
+                field.path(for: index.rules).map(Source.path)
+                    ?? .field(field.identifier, isNumeric: field.isNumeric)
             ))
         indexedValues[name] = IndexedValue(field: number, of: index)
     }
@@ -91,7 +92,8 @@ final class RowLoader {
             columns.append((name, .field(text, isNumeric: false)))
         } else if text.first == UInt8(ascii: "$") {
             guard meter.affords(8 * text.count) else { throw SearchError.tooMuchWork }
-            columns.append((name, .path(try text.withSpan { try Path($0, pathMeter) })))
+            columns.append(
+                (name, .path(try text.withSpan { try Path($0, pathMeter, index.rules.forPaths) })))
         }
     }
 

@@ -98,7 +98,7 @@ struct FieldReader {
             scalars.append((span, false))
             return true
         case .json(let pages):
-            guard let path = field.path, let meter else { return false }
+            guard let path = field.path(for: index.rules), let meter else { return false }
             let selector: PathSelector = PathSelector(Document(pages, meter))
             var steps: Int = SearchLimits.pathSteps - meter.total
             guard let found = try meter.slice(&steps, { try selector.select(path).value }) else {

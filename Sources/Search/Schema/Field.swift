@@ -34,7 +34,8 @@ struct Field {
     let identifier: [UInt8]
     /// What queries call it.
     let name: [UInt8]
-    let path: Path?
+    /// One definition outlasts a change of the rules.
+    private let paths: (release3: Path?, current: Path?)
     let kind: Kind
     private(set) var weight: Double = 1
     private(set) var separator: UInt8?
@@ -71,10 +72,27 @@ struct Field {
         flags.contains(.sortable) ? SearchLimits.termBytes : isText ? 128 : 0
     }
 
-    init(from arguments: inout Arguments, isJSON: Bool) throws {
+    /// nil for a field of a hash.
+    func path(for rules: SearchRules) -> Path? {
+        // A data group can get a definition before it has the directory's machine version.
+        rules == .release3 ? paths.release3 ?? paths.current : paths.current
+    }
+
+    private static func paths(_ text: ByteSpan, validUnder rules: SearchRules) throws -> (
+        Path?, Path?
+    ) {
+        let path: Path = try Path(text, WorkMeter(), rules.forPaths)
+        switch rules {
+        case .release3: return (path, try? Path(text, WorkMeter(), .current))
+        case .current: return (try? Path(text, WorkMeter(), .release3), path)
+        }
+    }
+
+    init(from arguments: inout Arguments, isJSON: Bool, _ rules: SearchRules) throws {
         identifier = try arguments.next(for: "SCHEMA")
         name = arguments.take("AS") ? try arguments.next(for: "AS") : identifier
-        path = isJSON ? try identifier.withSpan { try Path($0, WorkMeter()) } : nil
+        paths =
+            isJSON ? try identifier.withSpan { try Self.paths($0, validUnder: rules) } : (nil, nil)
         let type: [UInt8] = try arguments.next(for: "the field \(name.quoted)")
         switch type.keyword {
         case "TEXT": kind = .text

@@ -33,8 +33,10 @@ package struct IndexCatalog {
     }
 
     /// - Parameter fields: As they follow `SCHEMA`.
-    package mutating func addFields(_ fields: [[UInt8]], to old: IndexDefinition) throws {
-        let new: IndexDefinition = try old.adding(fields)
+    package mutating func addFields(
+        _ fields: [[UInt8]], to old: IndexDefinition, _ rules: SearchRules
+    ) throws {
+        let new: IndexDefinition = try old.adding(fields, rules)
         try reserve(fields)
         definitions = definitions.map { $0 === old ? new : $0 }
     }

@@ -18,7 +18,8 @@ package final class IndexDefinition {
     /// Only looked up.
     private var numbers: [[UInt8]: Int] = [:]
 
-    package init(_ words: [[UInt8]]) throws {
+    /// - Parameter rules: Decide which paths are valid. The current ones accept every stored definition.
+    package init(_ words: [[UInt8]], _ rules: SearchRules = .current) throws {
         guard Self.byteCount(of: words) <= SearchLimits.catalogBytes / 8 else {
             throw SearchError(
                 limit: "a definition has at most \(SearchLimits.catalogBytes / 8) bytes")
@@ -29,18 +30,20 @@ package final class IndexDefinition {
             guard !arguments.isEmpty else { throw SearchError("FT.CREATE lacks a SCHEMA") }
             try takeOption(from: &arguments)
         }
-        repeat { try add(try Field(from: &arguments, isJSON: isJSON)) } while !arguments.isEmpty
+        repeat {
+            try add(try Field(from: &arguments, isJSON: isJSON, rules))
+        } while !arguments.isEmpty
     }
 
     static func byteCount(of words: [[UInt8]]) -> Int { words.reduce(0) { $0 + 4 + $1.count } }
 
     /// The definition with further fields.
     /// - Parameter fields: As they follow `SCHEMA`.
-    func adding(_ fields: [[UInt8]]) throws -> IndexDefinition {
+    func adding(_ fields: [[UInt8]], _ rules: SearchRules) throws -> IndexDefinition {
         // The new words must not be taken for options of the last field.
         var arguments: Arguments = Arguments(fields)
-        let first: Field = try Field(from: &arguments, isJSON: isJSON)
-        let result: IndexDefinition = try IndexDefinition(words + fields)
+        let first: Field = try Field(from: &arguments, isJSON: isJSON, rules)
+        let result: IndexDefinition = try IndexDefinition(words + fields, rules)
         guard result.number(of: first.name) == self.fields.count else {
             throw SearchError("\(first.identifier.quoted) cannot be the name of a field")
         }

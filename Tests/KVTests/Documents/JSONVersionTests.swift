@@ -129,6 +129,23 @@ import Testing
         #expect(try bench(at: 15).show("JSON.GET k FORMAT EXPAND").hasPrefix("-ERR"))
     }
 
+    @Test func `has the same paths in indexes, which follow an upgrade`() throws {
+        let kv = try bench(at: 15)
+        try kv.run("FT.CREATE i ON JSON SCHEMA $.a[-9] AS n NUMERIC")
+        let newer = [
+            "FT.SEARCH i * RETURN 1 $.a[::-1]", "FT.AGGREGATE i * LOAD 1 $.a[::-1]",
+            "FT.ALTER i SCHEMA ADD $.a[::-1] AS m NUMERIC",
+            "FT.CREATE j ON JSON SCHEMA $.a[::-1] AS m NUMERIC",
+        ]
+        #expect(try kv.show("FT.SEARCH i", "@n:[0 0]", "NOCONTENT") == "(0)")
+        for line in newer { #expect(try kv.show(line).hasPrefix("-ERR invalid path"), "\(line)") }
+        kv.version = MachineVersion(16)
+        try kv.run("SET other 1")
+        while kv.store.hasLeftovers { _ = kv.store.proceed(1000) }
+        #expect(try kv.show("FT.SEARCH i", "@n:[0 0]", "NOCONTENT") == "(1 k)")
+        for line in newer { #expect(try !kv.show(line).hasPrefix("-"), "\(line)") }
+    }
+
     @Test func `lets a script toggle without free memory`() throws {
         let toggle = try #require(CommandID(named: "json.toggle".bytes))
         #expect(!toggle.addsData(under: .current))
