@@ -77,7 +77,8 @@ import Testing
                     }
                 }[b.count]
                 let found = (0...3).filter {
-                    FuzzyWord(word, distance: $0, rules).matches(term, SearchMeter(limit: .max))
+                    FuzzyWord(word, distance: $0, rules).matches(
+                        term, SearchMeter(limit: .max, isReplicated: false))
                 }
                 #expect(found == (0...3).filter { $0 >= edits })
             }
