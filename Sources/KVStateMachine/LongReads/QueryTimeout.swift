@@ -18,7 +18,7 @@ extension CommandID {
         }
     }
 
-    /// The `TIMEOUT` of a query in milliseconds; nil if it has none, or is invalid.
+    /// The `TIMEOUT` of a query for all groups, in milliseconds; nil if it has none, or is invalid.
     /// - Parameter arguments: In their log format.
     package func queryTimeout(in arguments: [UInt8]) -> Int? {
         arguments.withView { view in
@@ -26,7 +26,7 @@ extension CommandID {
             guard spec.usesIndexes, arguments.count <= SearchLimits.requestBytes,
                 call.allArguments.dropFirst(2).contains(where: { $0.matches("TIMEOUT") })
             else { return nil }
-            return try? SearchCall(call).request(.current).timeoutMilliseconds
+            return try? SearchCall(call).routedRequest().timeoutMilliseconds
         }
     }
 }
