@@ -54,6 +54,7 @@ def classes() -> dict[int, int]:
         # The earlier pictographs are signs in ordinary text, such as the trademark and arrows.
         (STANDALONE, {code for code in pictures & having(category, "So Cn") if code >= 0x2300}),
         (STANDALONE, having(category, "No")),
+        (LETTER, having(category, "So") & having("DerivedCoreProperties", "Alphabetic")),
         (MARK, having(category, "Mn Mc Me")),
         (IGNORABLE, having("DerivedCoreProperties", "Default_Ignorable_Code_Point")),
         (SPACE, having("PropList", "White_Space") | {0x200B}),

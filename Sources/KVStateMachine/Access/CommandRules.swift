@@ -24,6 +24,19 @@ struct CommandRules: Sendable {
         return self.arguments.contains { $0.place == place && $0.argument == word }
     }
 
+    /// The rules that decide on a command. In release 0.3.0, `FT.DROPINDEX` is not `@dangerous`.
+    @inline(__always)
+    func applying(to command: CommandID, _ semantics: Semantics) -> CommandRules {
+        semantics.lacks(.release4Search) && command.dropsIndex ? withoutDangerous : self
+    }
+
+    private var withoutDangerous: CommandRules {
+        var result: CommandRules = CommandRules()
+        result.add(words[0])
+        for rule in rules where rule.dropFirst() != "@dangerous" { result.follow(rule) }
+        return result
+    }
+
     /// Adds a rule, which makes earlier ones about the same needless.
     mutating func add(_ rule: String) {
         let subject = rule.dropFirst()

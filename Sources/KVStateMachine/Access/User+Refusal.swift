@@ -29,7 +29,8 @@ extension User {
         let unit = CommandUnits.place(of: command, arguments, semantics)
         let keys = command.keyUses(in: arguments)
         var worst = (place: -1, refusal: Refusal.command(CommandUnits.all[unit].name))
-        for selector in rules.selectors where selector.commands.allow(unit, arguments) {
+        for selector in rules.selectors
+        where selector.commands.applying(to: command, semantics).allow(unit, arguments) {
             guard
                 let found = selector.refusal(of: keys, arguments)
                     ?? selector.refusal(ofChannelsOf: command, arguments)

@@ -56,9 +56,12 @@ struct SearchCall {
     {
         guard let caller else { return }
         let unit: Int = CommandUnits.place(of: command, [])
+        let semantics: Semantics = store.semantics
         let isAllowed: Bool? = store.users.user(named: caller)?.rules.selectors.contains {
             selector in
-            words[0].withView { selector.commands.allow(unit, [$0]) }
+            words[0].withView {
+                selector.commands.applying(to: command, semantics).allow(unit, [$0])
+            }
                 && definition.prefixes.allSatisfy { selector.allows(allWith: $0, access) }
         }
         guard isAllowed == true else {

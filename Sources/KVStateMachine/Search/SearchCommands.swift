@@ -31,7 +31,7 @@ enum SearchCommands: CommandFamily {
                 SearchRules(store.semantics))
         },
         CommandSpec.longStoreWrite(
-            642, "ft.dropindex", -2, .noscript, .search, since: "2.0.0",
+            642, "ft.dropindex", -2, [.noscript, .dangerous], .search, since: "2.0.0",
             "Delete an index, and with DD also its keys", syntax: "index [DD]", keys: .none,
             complexity: "O(1), or with DD O(N) where N is the number of keys that exist.",
             from: .search,
@@ -105,7 +105,8 @@ enum SearchCommands: CommandFamily {
         -> CommandSpec
     {
         define(
-            number, name, -3, [], summary, syntax: "alias index", check: { try $0.expect(count: 2) }
+            number, name, -3, .denyoom, summary, syntax: "alias index",
+            check: { try $0.expect(count: 2) }
         ) {
             catalog, call, store in
             if let old = try? catalog.definition(named: call.words[0]) {

@@ -4,8 +4,6 @@
 ///
 /// A run is what a user takes for one word. In a script without spaces, the index has a word for each of its characters.
 extension ClauseParser {
-    private var stopWords: StopWords { definition.stopWords(for: scanner.rules) }
-
     mutating func word(_ run: [[UInt8]], stems: Bool, in scope: [Int]) throws -> Condition? {
         guard !stopWords.contains(Array(run.joined())) else { return nil }
         guard run.count == 1 else { return try phrase(run, in: scope) }

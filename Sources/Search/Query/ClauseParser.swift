@@ -4,6 +4,9 @@
 struct ClauseParser {
     var scanner: QueryScanner
     let definition: IndexDefinition
+    let stopWords: StopWords
+    /// The rules for the syntax.
+    private let rules: SearchRules
     private(set) var query: Query = Query()
     private var nodeCount: Int = 0
 
@@ -15,7 +18,8 @@ struct ClauseParser {
     init(_ request: SearchRequest, _ definition: IndexDefinition, _ rules: SearchRules) throws {
         scanner = try QueryScanner(
             request.query, parameters: request.dialect == 1 ? nil : request.parameters, rules)
-        self.definition = definition
+        (self.definition, self.rules) = (definition, request.rules)
+        stopWords = request.keepsStopWords ? StopWords([]) : definition.stopWords(for: rules)
     }
 
     // MARK: Nodes
@@ -87,41 +91,71 @@ struct ClauseParser {
     mutating func readTags(of name: [UInt8]) throws -> Condition {
         let field: Int = try field(named: name, "TAG")
         var patterns: [TermPattern] = []
-        repeat { patterns.append(try readTag(of: field)) } while scanner.take("|")
+        repeat { patterns += try readTag(of: field) } while scanner.take("|")
         try scanner.expect("}")
         return try make(.terms(try makeSet(patterns, field: field)), on: field)
     }
 
-    private mutating func readTag(of field: Int) throws -> TermPattern {
+    private mutating func readTag(of field: Int) throws -> [TermPattern] {
         let lowers: Bool = !definition.fields[field].flags.contains(.caseSensitive)
         scanner.skipSpace()
         if scanner.has("w'") {
             let text: [UInt8] = try readWildcards()
-            return TermPattern(wildcards: lowers ? scanner.rules.folded(text) : text, scanner.rules)
+            return [
+                TermPattern(wildcards: lowers ? scanner.rules.folded(text) : text, scanner.rules)
+            ]
         }
         let openStart: Bool = scanner.takeAdjacent("*")
+        let isParameter: Bool = scanner.current == "$"
         var text: [UInt8]
         if scanner.current == "\"" || scanner.current == "'" {
             text = QueryScanner.unescape(try scanner.quoted()) { byte, _ in byte }
         } else {
-            text = try scanner.parameter() ?? readBareTag()
+            text = try (rules == .release3 ? scanner.parameter() : nil) ?? readBareTag()
         }
         let openEnd: Bool = scanner.takeAdjacent("*")
         if text.isEmpty, !openStart { try requireEmptyValues(in: [field]) }
-        if lowers { text = scanner.rules.folded(text) }
-        return TermPattern(try checked(text), openStart: openStart, openEnd: openEnd)
+        if lowers { text = scanner.rules.folded(try checked(text)) }
+        // RediSearch removes the escapes of a parameter. A tag that has these backslashes is found, too.
+        let plain: [UInt8] = isParameter ? withoutEscapes(text) : text
+        return try (plain == text ? [text] : [text, plain]).map {
+            TermPattern(try checked($0), openStart: openStart, openEnd: openEnd)
+        }
+    }
+
+    /// Removes the backslashes before the punctuation and the spaces in a parameter.
+    func withoutEscapes(_ parameter: [UInt8]) -> [UInt8] {
+        guard rules != .release3 else { return parameter }
+        var (rest, text): (ArraySlice<UInt8>, [UInt8]) = (parameter[...], [])
+        while let byte = rest.popFirst() {
+            let escapes: Bool =
+                byte == UInt8(ascii: "\\")
+                && rest.first.map { $0 == 0x5F || !Tokenizer.isPartOfWord($0) } == true
+            text.append(escapes ? rest.removeFirst() : byte)
+        }
+        return text
     }
 
     /// Reads up to a delimiter, without the spaces before that.
     private mutating func readBareTag() throws -> [UInt8] {
         var (text, length): ([UInt8], Int) = ([], 0)
+        let start: Int = scanner.offset
         while let next = scanner.current, next != "|", next != "}", next != "*" {
+            if rules != .release3,
+                scanner.offset == start || text.count > length && scanner.hasParameter,
+                let value = try scanner.parameter()
+            {
+                text += value
+                length = text.count
+                continue
+            }
             if next == "\\", scanner.offset + 1 < scanner.text.count { scanner.offset += 1 }
             text.append(scanner.text[scanner.offset])
             if next.value > 0x20 { length = text.count }
             scanner.offset += 1
         }
-        guard length > 0 else { throw scanner.expected("a tag") }
+        guard length > 0 || scanner.offset > start && scanner.text[start] == UInt8(ascii: "$")
+        else { throw scanner.expected("a tag") }
         return Array(text.prefix(length))
     }
 
@@ -138,9 +172,8 @@ struct ClauseParser {
         let field: Int = try field(named: name, "NUMERIC", "GEO", "VECTOR")
         var words: [[UInt8]] = []
         repeat {
-            let prefix: String = (scanner.take("(") ? "(" : "") + (scanner.take("-$") ? "-" : "")
-            if prefix.hasSuffix("-") { scanner.offset -= 1 }
-            words.append([UInt8](prefix) + (try scanner.operand("a number or ']'")))
+            let prefix: [UInt8] = [UInt8](scanner.take("(") ? "(" : "")
+            words.append(prefix + (try signedOperand("a number or ']'")))
             _ = scanner.take(",")
         } while !scanner.take("]")
         do {
@@ -150,19 +183,37 @@ struct ClauseParser {
         }
     }
 
+    /// Reads an operand, or a parameter with a sign before it.
+    private mutating func signedOperand(_ subject: String) throws -> [UInt8] {
+        let isNegated: Bool = scanner.take("-$")
+        if isNegated || rules != .release3 && scanner.take("+$") { scanner.offset -= 1 }
+        let text: [UInt8] = try scanner.operand(subject)
+        guard isNegated else { return text }
+        guard rules != .release3, let number = text.number else { return [UInt8]("-") + text }
+        return [UInt8]((-number).description)
+    }
+
     /// The condition of an option `FILTER` or `GEOFILTER`.
     mutating func condition(for filter: SearchRequest.Filter) throws -> Condition {
         let type: String = filter.words.count == 2 ? "NUMERIC" : "GEO"
-        return try condition(on: try field(named: filter.field, type), filter.words)
+        let isExact: Bool = rules == .release3 || definition.number(of: filter.field) != nil
+        let name: [UInt8] = isExact ? filter.field : filter.field.withoutAtSign
+        return try condition(on: try field(named: name, type), filter.words)
     }
 
     private mutating func condition(on field: Int, _ words: [[UInt8]]) throws -> Condition {
         switch definition.fields[field].kind {
         case .numeric where words.count <= 2:
+            guard rules == .release3 || words.count == 2 || words[0].first != UInt8(ascii: "(")
+            else {
+                throw SearchError("a single value cannot be excluded; expected [minimum maximum]")
+            }
             return try range(
                 try Self.bound(words[0], isLower: true),
                 try Self.bound(words[words.count - 1], isLower: false), on: field)
         case .geo where words.count == 4:
+            var words: [[UInt8]] = words
+            if rules != .release3, words[2].number ?? 0 > 1e12 { words[2] = [UInt8]("1e12") }
             return try make(.circle(field: field, try GeoCircle(words)), on: field)
         case .vector(let format) where words.count == 3 && words[0].keyword == "VECTOR_RANGE":
             guard let radius = words[1].number, radius >= 0 else {
@@ -194,7 +245,9 @@ struct ClauseParser {
         guard let relation = ["==", "!=", "<=", ">=", "<", ">"].first(where: { scanner.take($0) })
         else { return nil }
         let field: Int = try field(named: name, "NUMERIC")
-        guard let number = try scanner.operand("a number").number else {
+        let text: [UInt8] =
+            try rules == .release3 ? scanner.operand("a number") : signedOperand("a number")
+        guard let number = text.number else {
             throw scanner.error("\(relation) needs a number")
         }
         switch relation {

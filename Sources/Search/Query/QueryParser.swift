@@ -25,7 +25,8 @@ struct QueryParser {
         let scope: [Int] =
             try request.fields?.map { try parser.clauses.field(named: $0, "TEXT") }
             ?? index.definition.textFields
-        let condition: Condition? = try parser.expression(scope)
+        let isBlank: Bool = request.rules != .release3 && request.query.trimmed.isEmpty
+        let condition: Condition? = isBlank ? nil : try parser.expression(scope)
         if parser.scanner.take("=>") { try parser.clauses.readNearest() }
         parser.skipPunctuation()
         guard parser.scanner.current == nil else { throw parser.scanner.expected("a condition") }
@@ -137,7 +138,8 @@ struct QueryParser {
         var distance: Int = 0
         while distance < FuzzyWord.maximumDistance, scanner.takeAdjacent("%") { distance += 1 }
         let openStart: Bool = distance == 0 && scanner.takeAdjacent("*")
-        let parameter: [UInt8]? = try scanner.parameter().map(clauses.checked)
+        let parameter: [UInt8]? = try scanner.parameter().map(clauses.checked).map(
+            clauses.withoutEscapes)
         let text: [UInt8] = parameter ?? scanner.term()
         guard !text.isEmpty else {
             if openStart { return try clauses.make(.everything) }

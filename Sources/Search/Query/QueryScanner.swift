@@ -96,6 +96,12 @@ struct QueryScanner {
         return name
     }
 
+    /// True if the `$name` of a given parameter follows at once.
+    var hasParameter: Bool {
+        var end: Int = offset + 1
+        return current == "$" && parameters?[Tokenizer.readWord(in: text, at: &end)] != nil
+    }
+
     /// Takes `$name`, if that follows at once.
     mutating func parameter() throws -> [UInt8]? {
         guard current == "$" else { return nil }

@@ -23,6 +23,7 @@ package struct SearchRequest {
     /// Only looked up.
     private(set) var parameters: [[UInt8]: [UInt8]] = [:]
     private(set) var isVerbatim: Bool = false
+    private(set) var keepsStopWords: Bool = false
     private(set) var slop: Int?
     private(set) var isOrdered: Bool = false
     private(set) var fields: [[UInt8]]?
@@ -106,6 +107,7 @@ package struct SearchRequest {
                 }
             }
         case "VERBATIM": isVerbatim = true
+        case "NOSTOPWORDS" where rules != .release3: keepsStopWords = true
         case "SLOP":
             let count: Int = try arguments.integer(for: option, in: -1...Int.max)
             slop = count < 0 ? nil : count

@@ -89,7 +89,7 @@ import Testing
         ("FT.SEARCH i * HIGHLIGHT", "'HIGHLIGHT'"), ("FT.SEARCH i * DIALECT 3", "DIALECT 3"),
         ("FT.CREATE j SKIPINITIALSCAN SCHEMA a TAG", "'SKIPINITIALSCAN'"),
         ("FT.CREATE j SCHEMA a GEOSHAPE", "'GEOSHAPE'"),
-        ("FT.AGGREGATE i * APPLY day(@n) AS d", "'day'"),
+        ("FT.AGGREGATE i * APPLY matched_terms() AS d", "'matched_terms'"),
     ])
     func `never ignores what is not supported`(line: String, name: String) {
         let error = #expect(throws: KVError.self) { try KVCommand(line.words) }
