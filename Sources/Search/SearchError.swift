@@ -57,6 +57,8 @@ package enum SearchLimits {
     package static var expansions: Int { 1 << 18 }
     /// The results that a query sorts.
     package static var results: Int { 1_000_000 }
+    /// The hits that each search of `FT.HYBRID` contributes.
+    package static var hybridWindow: Int { 1 << 14 }
     /// The memory of the results and the groups of one query.
     package static var heldBytes: Int { 256 << 20 }
     /// The steps of one query. A step takes about 20 ns.

@@ -16,7 +16,7 @@ enum StoreCommands {
         (
             .read, nil,
             """
-            DBSIZE FT.AGGREGATE FT.INFO FT.SEARCH FT._LIST KEYS RANDOMKEY SCAN XREAD
+            DBSIZE FT.AGGREGATE FT.HYBRID FT.INFO FT.SEARCH FT._LIST KEYS RANDOMKEY SCAN XREAD
             """
         ),
         (

@@ -22,7 +22,9 @@ struct CommandDrawer {
 
     /// Creates the index that drawn commands change.
     static let scratchIndex: [[String]] = [
-        ["FT.CREATE", "scratch", "SCHEMA", "n", "TAG"], ["FT.ALIASADD", "a", "scratch"],
+        ["FT.CREATE", "scratch", "SCHEMA", "n", "TAG", "point", "VECTOR", "FLAT", "6"]
+            + ["TYPE", "INT8", "DIM", "1", "DISTANCE_METRIC", "L2"],
+        ["FT.ALIASADD", "a", "scratch"],
     ]
 
     var random: SplitMix64
@@ -58,6 +60,11 @@ struct CommandDrawer {
             }
             if id.name == "restore" {
                 return ["EVAL", Self.restoreScript, "2", key(for: id), key(for: id)]
+            }
+            if id.name == "ft.hybrid" {
+                return form.name + [
+                    "scratch", "SEARCH", "*", "VSIM", "@point", "$v", "PARAMS", "2", "v", "a",
+                ]
             }
             for _ in 0..<20 {
                 var words: [String] = form.name

@@ -36,7 +36,8 @@ struct SearchCall {
     }
 
     func request(_ rules: SearchRules) throws -> SearchRequest {
-        try SearchRequest(words, isAggregation: command.name == "ft.aggregate", rules: rules)
+        guard command.name != "ft.hybrid" else { return try SearchRequest(hybrid: words) }
+        return try SearchRequest(words, isAggregation: command.name == "ft.aggregate", rules: rules)
     }
 
     /// Finds an index that the caller may use.

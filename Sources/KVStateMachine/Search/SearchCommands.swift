@@ -74,6 +74,12 @@ enum SearchCommands: CommandFamily {
             syntax:
                 "index query [LOAD count field [field ...]] [GROUPBY count property [property ...] [REDUCE function count [argument ...] [AS name]]] [SORTBY count property [ASC | DESC]] [APPLY expression AS name] [FILTER expression] [LIMIT offset count] [option ...]"
         ),
+        query(
+            700, "ft.hybrid", "Combine the rankings of a text search and a vector search",
+            syntax:
+                "index SEARCH query [SCORER scorer] VSIM field vector [<KNN | RANGE> count argument [argument ...]] [FILTER query] [COMBINE <RRF | LINEAR> count [argument ...]] PARAMS count name value [name value ...] [option ...]",
+            since: "8.4.0", from: .release4Search
+        ),
     ]
 
     // MARK: Entries
@@ -121,13 +127,14 @@ enum SearchCommands: CommandFamily {
     private static func read(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ summary: StaticString,
         syntax: StaticString,
+        since: StaticString = "1.0.0", from feature: StoreFeature = .search,
         complexity: StaticString, check: @escaping @Sendable (SearchCall) throws -> Void = { _ in },
         run: @escaping @Sendable (SearchCall, CommandCall, borrowing KVStore) throws -> KVAnswer
     ) -> CommandSpec {
         CommandSpec(
-            number, name, arity, .readonly, .search, since: "1.0.0", summary, syntax: syntax,
+            number, name, arity, .readonly, .search, since: since, summary, syntax: syntax,
             keys: .none,
-            complexity: complexity, from: .search,
+            complexity: complexity, from: feature,
             .storeRead(checking(.values, check)) { store, call in
                 do {
                     return try run(try SearchCall(call), call, store)
@@ -138,12 +145,13 @@ enum SearchCommands: CommandFamily {
     }
 
     private static func query(
-        _ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString
+        _ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString,
+        since: StaticString = "1.0.0", from feature: StoreFeature = .search
     )
         -> CommandSpec
     {
         read(
-            number, name, -3, summary, syntax: syntax,
+            number, name, -3, summary, syntax: syntax, since: since, from: feature,
             complexity:
                 "O(N) where N is the number of keys that match the narrowest required condition.",
             check: { _ = try $0.request($0.checkedRules) }

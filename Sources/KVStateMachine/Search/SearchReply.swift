@@ -31,7 +31,8 @@ final class SearchReply {
             if request.hasPayloads { add(Names.payload, .null) }
         }
         if request.isAggregation || request.hasContent { add(Names.fields, .grouped(fields, .map)) }
-        let map: KVReply = .grouped(resp3 + [Names.values, .array([])], .map)
+        let map: KVReply = .grouped(
+            request.isHybrid ? fields : resp3 + [Names.values, .array([])], .map)
         try size.add(map.valueBytes)
         heldBytes += map.valueBytes
         rows.resp2 += resp2
@@ -41,6 +42,14 @@ final class SearchReply {
     func whole(total count: Int) -> KVReply {
         defer { rows = ([], []) }
         let total: KVReply = .integer(Int64(count))
+        guard !request.isHybrid else {
+            // The store reads no clock, and clients expect a positive time.
+            return .grouped(
+                [
+                    .word("total_results"), total, .word("results"), .array(rows.resp3),
+                    .word("warnings"), .array([]), .word("execution_time"), .double(0.001),
+                ], .map)
+        }
         let reply: KVReply = .byProtocol(
             resp2: .array([total] + rows.resp2),
             resp3: .grouped(

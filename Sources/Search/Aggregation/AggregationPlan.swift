@@ -90,6 +90,21 @@ struct AggregationPlan {
         if rules != .release3 { steps = Self.arranged(steps) }
     }
 
+    /// True if it groups or sorts, so that counting its rows before the last limit takes no further work.
+    var seesAllRows: Bool {
+        steps.contains {
+            switch $0 {
+            case .group, .sort: true
+            case .apply, .filter, .page: false
+            }
+        }
+    }
+
+    mutating func limitByDefault(to count: Int) {
+        guard !steps.contains(where: { if case .page = $0 { true } else { false } }) else { return }
+        steps.append(.page(offset: 0, count: count))
+    }
+
     /// Joins each `SORTBY` and `LIMIT` with the one before it, unless a grouping lies between them. As in RediSearch, they run at the
     /// position of the first, the sort comes before the limit, and the last `LIMIT` or `MAX` counts.
     ///

@@ -20,13 +20,18 @@ final class Pipeline {
     }
 
     private let stages: [Stage]
+    private let expandsLists: Bool
     private let meter: SearchMeter
     /// The stages before this one have passed on all their rows.
     private var finishedCount: Int = 0
     private var outputCount: Int = 0
 
     /// - Parameter isInputOrdered: False if the first step is a sort, and has to order equal rows by their hits.
-    init(_ steps: [AggregationPlan.Step], isInputOrdered: Bool = true, _ meter: SearchMeter) {
+    init(
+        _ steps: [AggregationPlan.Step], _ rules: SearchRules, isInputOrdered: Bool = true,
+        _ meter: SearchMeter
+    ) {
+        expandsLists = rules != .release3
         (stages, self.meter) = (steps.map(Stage.init), meter)
         for stage in stages {
             guard case .sort(let keys, let limit) = stage.step else { continue }
@@ -35,9 +40,15 @@ final class Pipeline {
                 $0.keys.precede($1.keys, by: keys)
                     ?? (isOrdered
                         ? $0.number < $1.number
-                        : HitOrder.lastChange.precedes($0.row.hit, $1.row.hit))
+                        : Self.precedes(group: $0.row, $1.row))
             }
         }
+    }
+
+    /// Groups are in the order of their first rows. Those that one row has started with a list are in the order of their keys.
+    private static func precedes(group a: Row, _ b: Row) -> Bool {
+        guard a.hit.key == b.hit.key else { return HitOrder.lastChange.precedes(a.hit, b.hit) }
+        return zip(a.fields, b.fields).lazy.compactMap { $0.value.precedes($1.value) }.first == true
     }
 
     /// The number that starts the reply: that of its rows, or with `WITHCOUNT` that of the rows before the limit.
@@ -110,7 +121,13 @@ final class Pipeline {
             case .page(let offset, let count):
                 guard stage.rowCount > offset, stage.rowCount - offset <= count else { return }
             case .group(let names, let reducers):
-                return try add(row, toGroupOf: names, reducers, in: stage)
+                let keys: [Value] = names.map { row[$0] }
+                guard expandsLists, keys.contains(where: \.isList) else {
+                    return try add(row, toGroupOf: names, keys, reducers, in: stage)
+                }
+                return try keys.forEachCombination(ofFirst: keys.count, meter) {
+                    try add(row, toGroupOf: names, $0, reducers, in: stage)
+                }
             case .sort(let keys, _):
                 let values: [Value] = keys.map { row[$0.name] }
                 meter.charge(keys.reduce(0) { $0 + row.steps(toFind: $1.name) })
@@ -130,10 +147,12 @@ final class Pipeline {
         outputCount += 1
     }
 
-    private func add(_ row: Row, toGroupOf names: [[UInt8]], _ reducers: [Reducer], in stage: Stage)
+    private func add(
+        _ row: Row, toGroupOf names: [[UInt8]], _ keys: [Value], _ reducers: [Reducer],
+        in stage: Stage
+    )
         throws
     {
-        let keys: [Value] = names.map { row[$0] }
         let bytes: Int = keys.reduce(0) { $0 + 48 + $1.byteCount }
         meter.charge(names.reduce(16 + bytes / 16) { $0 + row.steps(toFind: $1) })
         try meter.check()
@@ -145,7 +164,8 @@ final class Pipeline {
             stage.groups.append((keys, reducers.map { _ in Reducer.State() }))
         }
         for (index, reducer) in reducers.enumerated() {
-            try reducer.add(row, to: &stage.groups[number].states[index], meter)
+            try reducer.add(
+                row, to: &stage.groups[number].states[index], expandsLists: expandsLists, meter)
             try meter.check()
         }
     }

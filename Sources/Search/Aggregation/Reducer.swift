@@ -59,12 +59,16 @@ struct Reducer {
         guard arguments.isEmpty else { throw SearchError("\(option) has too many arguments") }
     }
 
-    func add(_ row: Row, to state: inout State, _ meter: SearchMeter) throws {
+    func add(_ row: Row, to state: inout State, expandsLists: Bool, _ meter: SearchMeter) throws {
         let value: Value = inputs.first.map { row[$0] } ?? .number(0)
         meter.charge(inputs.reduce(4 + value.byteCount / 16) { $0 + row.steps(toFind: $1) })
         guard value != .null else { return }
         switch function {
         case .count: state.count += 1
+        case .list where expandsLists && value.isList:
+            for element in try value.elements(meter) {
+                try add(Row(fields: [(inputs[0], element)]), to: &state, expandsLists: false, meter)
+            }
         case .distinctCount, .approximateCount, .list:
             guard state.known.insert(value.normalized).inserted else { return }
             try meter.hold(96 + value.byteCount)

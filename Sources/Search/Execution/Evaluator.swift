@@ -13,8 +13,8 @@ final class Evaluator {
         (self.scorer, self.meter) = (scorer, meter)
     }
 
-    /// The positions that lie between two values of a field.
-    private static var gapWidth: Int { 100 }
+    /// The positions between two values of a field, besides that of the gap itself.
+    private var gapWidth: Int { version.index.rules == .release3 ? 100 : 98 }
 
     /// - Returns: The condition's share of the score; nil unless it holds.
     func score(_ condition: Condition, _ record: Record, id: Int) -> Double? {
@@ -146,11 +146,11 @@ final class Evaluator {
         var position: Int = definition.textFields.prefix { $0 < set.field }.reduce(0) {
             sum, field in
             let terms: TermSequence = record[field].terms
-            return sum + terms.count + Self.gapWidth * terms.gapCount
+            return sum + terms.count + gapWidth * terms.gapCount
         }
         var found: [Int] = []
         for term in record[set.field].terms {
-            position += term == TermSequence.gap ? 1 + Self.gapWidth : 1
+            position += term == TermSequence.gap ? 1 + gapWidth : 1
             if set.contains(term) { found.append(position) }
         }
         return found

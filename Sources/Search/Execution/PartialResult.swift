@@ -11,7 +11,7 @@
 /// | ``GroupPart`` | Varints for its reducer plus 1, count, revision and number of values; its key after a varint; the values |
 ///
 /// Parts of groups take the place of the rows if the ``StreamingPlan`` has a grouping, from machine version 16 on. They follow the
-/// secret for their hash table.
+/// secret for their hash table. With the scorer `BM25STD.NORM`, the rows follow the highest score.
 enum PartialResult {
     struct Header {
         let definition: UInt64

@@ -4,6 +4,8 @@
 final class Ranker: MatchConsumer {
     /// All matches, or those that `KNN` has kept.
     private(set) var total: Int = 0
+    /// The highest score among these, if the scorer needs it.
+    private(set) var highestScore: Double = 0
 
     private let version: IndexVersion
     private let query: Query
@@ -53,7 +55,7 @@ final class Ranker: MatchConsumer {
                 query.condition, order == .score ? evaluator.scorer : nil, total, version)
         case .value(let isDescending):
             // A walk in the order of the field passes this many documents for each hit.
-            guard let field = sortKey?.numericField,
+            guard let field = sortKey?.numericField, evaluator.scorer?.scoring != .bm25ByHighest,
                 version.documents.count / total * ranking.capacity < 4 * total
             else { return }
             shortlist = NumberShortlist(version.index.fields[field], isDescending: isDescending)
@@ -126,6 +128,7 @@ final class Ranker: MatchConsumer {
 
     @inline(__always)
     private func offerInFinalOrder(_ unsorted: Hit, _ record: Record) throws {
+        highestScore = max(highestScore, unsorted.score)
         guard let sortKey else { return try offer(unsorted, record) }
         guard let value = sortKey.value(in: record) else { return loading = unsorted }
         var hit: Hit = unsorted

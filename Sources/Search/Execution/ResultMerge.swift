@@ -9,6 +9,8 @@ package final class ResultMerge {
     private let meter: SearchMeter = SearchMeter(limit: SearchLimits.steps, isReplicated: false)
     private var readers: [PartialResult.Reader]
     private let groups: GroupTable?
+    private let fusion: RankFusion?
+    private var highestScore: Double = 0
     private let pipeline: Pipeline?
     /// The rankings that the rows have yet to pass: that of `KNN`, if there is one, and the final one.
     private var rankings: [Ranking<Row>] = []
@@ -26,13 +28,19 @@ package final class ResultMerge {
         let nearestCount: Int? = headers.first?.nearestCount
         let plan: StreamingPlan? =
             request.rules == .current && nearestCount == nil
-            ? request.plan.map(StreamingPlan.init) : nil
+            ? request.streamingPlan : nil
         let secret: UInt64 =
             plan?.grouping == nil ? 0 : try all.indices.map { try all[$0].word() }.first ?? 0
+        for index in all.indices where request.scoring == .bm25ByHighest {
+            let highest: Double = Double(bitPattern: try all[index].word())
+            // With `KNN`, only the rows that are the nearest of all groups count.
+            if nearestCount == nil { highestScore = max(highestScore, highest) }
+        }
+        fusion = RankFusion(request, meter)
         (self.request, readers) = (request, all)
         groups = plan?.grouping.map { [meter] in GroupTable($0, KeyedHash(secret: secret), meter) }
         pipeline = request.plan.map { [meter] in
-            plan?.finalPipeline(meter) ?? Pipeline($0.steps, meter)
+            plan?.finalPipeline(request.rules, meter) ?? Pipeline($0.steps, request.rules, meter)
         }
         matchCount = min(nearestCount ?? .max, headers.reduce(0) { $0 + $1.total })
         if let nearestCount {
@@ -49,7 +57,8 @@ package final class ResultMerge {
     /// The number that starts the reply, once the merge has ended.
     package var total: Int {
         pipeline?.total(
-            withCount: request.hasCount, skipped: groups == nil ? matchCount - passedCount : 0)
+            withCount: request.hasCount,
+            skipped: groups == nil && fusion == nil ? matchCount - passedCount : 0)
             ?? matchCount
     }
 
@@ -73,8 +82,13 @@ package final class ResultMerge {
                 continue
             }
             try meter.hold(-row.byteCount)
-            if rankings.isEmpty { try emit(row) } else { try rank(row) }
+            if rankings.isEmpty {
+                try emit(row.normalized(for: request, highest: highestScore))
+            } else {
+                try rank(row)
+            }
         }
+        guard try fusion?.finish(emit) ?? true else { return false }
         guard try groups?.finish(emit) ?? true, try pipeline?.finish(output: &rows) ?? true else {
             return false
         }
@@ -94,6 +108,8 @@ package final class ResultMerge {
     }
 
     private func rank(_ row: Row) throws {
+        if let fusion { return try fusion.add(row) }
+        if rankings.count == 1 { highestScore = max(highestScore, row.hit.score) }
         meter.pass(uncharged: 2 * rankings[0].steps)
         try meter.hold(row.byteCount - (rankings[0].offer(row)?.byteCount ?? 0))
     }

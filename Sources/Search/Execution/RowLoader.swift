@@ -8,6 +8,7 @@ final class RowLoader {
         case key, score
         case distance(VectorQuery)
         case field([UInt8], isNumeric: Bool)
+        case foldedField([UInt8])
         case path(Path)
         case wholeHash
     }
@@ -37,13 +38,23 @@ final class RowLoader {
             }
         }
         if request.isAggregation, request.hasScores { columns.append(([UInt8]("__score"), .score)) }
-        var names: Set<[UInt8]> = Set(columns.map(\.name))
+        var names: Set<[UInt8]> = Set(columns.map(\.name) + (request.hybrid?.properties ?? []))
+        let isCurrent: Bool = request.rules != .release3
+        if isCurrent, request.returnsDocument, let name = request.sort?.field,
+            let number = index.definition.number(of: name)
+        {
+            add(
+                field: number, as: name,
+                isSortKey: index.definition.fields[number].identifier != name)
+        }
         for column in request.columns where names.insert(column.name).inserted {
             meter.charge(16 + column.source.count + column.name.count)
             try add(column.source, as: column.name, query)
         }
         for name in request.plan?.inputs ?? [] where names.insert(name).inserted {
-            if index.definition.number(of: name) != nil || name.string == "__key" {
+            if isCurrent, !request.returnsDocument, let number = index.definition.number(of: name) {
+                add(field: number, as: name, isSortKey: true)
+            } else if index.definition.number(of: name) != nil || name.string == "__key" {
                 try add(name, as: name, query)
             } else if !request.returnsDocument {
                 throw SearchError("Property \(name.quoted) not loaded nor in schema")
@@ -70,8 +81,13 @@ final class RowLoader {
 
     func indexedValue(named name: [UInt8]) -> IndexedValue? { indexedValues[name] }
 
-    private func add(field number: Int, as name: [UInt8]) {
+    /// - Parameter isSortKey: True where RediSearch shows its sortable copy of a value, whose case is folded.
+    private func add(field number: Int, as name: [UInt8], isSortKey: Bool = false) {
         let field: Field = index.definition.fields[number]
+        if isSortKey, field.hasFoldedSortKey {
+            indexedValues[name] = IndexedValue(field: number, of: index, isFolded: true)
+            return columns.append((name, .foldedField(field.identifier)))
+        }
         columns.append(
             (
                 name,
@@ -102,7 +118,7 @@ final class RowLoader {
         columns.contains {
             switch $0.source {
             case .key, .score, .distance: false
-            case .field, .path, .wholeHash: true
+            case .field, .foldedField, .path, .wholeHash: true
             }
         }
     }
@@ -173,6 +189,10 @@ final class RowLoader {
                 guard let text = field.withSpan(hash.value).map([UInt8].init(span:)) else { break }
                 try add(
                     name, (isNumeric ? text.number : nil).map { .numeral($0, text) } ?? .text(text))
+            case (.foldedField(let field), .hash(let hash)):
+                guard let text = field.withSpan(hash.value).map([UInt8].init(span:)) else { break }
+                pathMeter.charge(text.count / 8)
+                try add(name, .text(index.rules.folded(text)))
             case (.path(let path), .json(let pages)):
                 return try Self.value(at: path, in: Document(pages, pathMeter)).map {
                     try add(name, $0)
@@ -190,7 +210,7 @@ final class RowLoader {
                     }
                     return .done(try result.get())
                 }
-            case (.field, _), (.path, _), (.wholeHash, _): break
+            case (.field, _), (.foldedField, _), (.path, _), (.wholeHash, _): break
             }
             return .done(())
         }.map { row }

@@ -5,6 +5,9 @@ internal import SwiftRaftMath
 /// The values of the option `SCORER`.
 enum Scoring: String {
     case bm25 = "BM25STD"
+    /// Divided by the highest score of any match.
+    case bm25ByHighest = "BM25STD.NORM"
+    case bm25ByTanh = "BM25STD.TANH"
     /// What RediSearch first called BM25. It uses the average length of all documents in place of each one's own.
     case legacyBM25 = "BM25"
     case tfidf = "TFIDF"
@@ -13,6 +16,19 @@ enum Scoring: String {
     case documentScore = "DOCSCORE"
     /// It compares payloads. No document has one, so all scores are 0.
     case hamming = "HAMMING"
+
+    init(_ name: [UInt8], _ rules: SearchRules) throws {
+        guard let known = Scoring(rawValue: name.keyword), rules != .release3 || !known.isNormalized
+        else { throw SearchError.unsupported(name, in: "SCORER") }
+        self = known
+    }
+
+    var isNormalized: Bool { self == .bm25ByHighest || self == .bm25ByTanh }
+
+    /// The final score, once the highest one is known.
+    func normalized(_ score: Double, highest: Double) -> Double {
+        self != .bm25ByHighest || highest == 0 ? score : score == highest ? 1 : score / highest
+    }
 }
 
 /// Computes the relevance of words in documents.
@@ -54,7 +70,7 @@ struct Scorer {
         let formula: BM25 = bm25(for: set)
         let (frequency, rarity): (Double, Double) = (Double(count) * formula.weight, formula.rarity)
         switch scoring {
-        case .bm25: return formula.score(count, length: record.length)
+        case .bm25, .bm25ByHighest, .bm25ByTanh: return formula.score(count, length: record.length)
         case .legacyBM25:
             return rarity * frequency
                 / (frequency + Double(Float(1.2)) * (0.5 + 0.5 * averageLength))
@@ -70,7 +86,8 @@ struct Scorer {
         case .documentScore: return index.definition.score
         case .hamming: return 0
         case .frequency: return sum
-        case .bm25, .legacyBM25: break
+        case .bm25, .bm25ByHighest, .legacyBM25: break
+        case .bm25ByTanh: meter.charge(64)
         case .tfidf, .tfidfByLength:
             for field in index.definition.textFields where sum > 0 {
                 let terms: TermSequence = record[field].terms
@@ -83,14 +100,16 @@ struct Scorer {
             }
         }
         let score: Double = sum * index.definition.score / (divisor > 0 ? divisor : 1)
-        return score.isNaN ? 0 : score
+        return score.isNaN ? 0 : scoring == .bm25ByTanh ? Maths.tanh(score / 4) : score
     }
 
     /// The inverse document frequency.
     private func rarity(of word: TermSet.Word) -> Double {
         let all: Double = Double(documentCount)
         let some: Double = Double(max(1, min(word.postingCount, documentCount)))
-        guard scoring == .bm25 else { return Double((1 + all / some).exponent) }
+        guard scoring == .bm25 || scoring.isNormalized else {
+            return Double((1 + (index.rules == .release3 ? all : all + 1) / some).exponent)
+        }
         return Maths.log(1 + (all - some + 0.5) / (some + 0.5))
     }
 }

@@ -35,6 +35,8 @@ package final class SearchRun {
     private let consumer: any MatchConsumer
     private let loader: RowLoader
     private let groups: GroupTable?
+    private let fusion: RankFusion?
+    private var highestScore: Double = 0
     private let pipeline: Pipeline?
     private var partial: PartialResult.Writer?
     /// The hits that are left to load, from the last to the first; nil while they are being found.
@@ -50,15 +52,19 @@ package final class SearchRun {
         let meter: SearchMeter = SearchMeter(
             limit: request.stepLimit, isReplicated: mode == .replicated)
         _ = try meter.beginStep()
-        let query: Query = try QueryParser.parse(request, for: index)
+        var query: Query = try QueryParser.parse(request, for: index)
         meter.charge(200 + request.query.count + 16 * query.termSets.count)
         let version: IndexVersion = IndexVersion(of: index)
         (self.version, self.request, self.meter) = (version, request, meter)
+        let hybrid: HybridRanker? = try request.hybrid.map {
+            try HybridRanker($0, &query, request, in: version, meter)
+        }
+        fusion = mode == .partial ? nil : RankFusion(request, meter)
         (nearestCount, matcher) = (query.nearest?.count, Matcher(query, in: version, meter))
         // The nodes of release 0.3.0 expect all rows of an aggregation.
         let mayStream: Bool = mode == .local || mode == .partial && request.rules == .current
         let plan: StreamingPlan? =
-            mayStream && nearestCount == nil ? request.plan.map(StreamingPlan.init) : nil
+            mayStream && nearestCount == nil ? request.streamingPlan : nil
         let keepsAll: Bool = request.isAggregation || mode == .partial && nearestCount != nil
         let ranker: Ranker = try Ranker(
             query, request,
@@ -70,12 +76,14 @@ package final class SearchRun {
         if let plan, plan.needsRows {
             consumer = RowStream(plan, groups, request, query, loader, version, meter)
         } else {
-            consumer = ranker
+            consumer = hybrid ?? ranker
         }
         partial = mode == .partial ? PartialResult.Writer() : nil
         pipeline =
             mode == .partial
-            ? nil : plan?.finalPipeline(meter) ?? request.plan.map { Pipeline($0.steps, meter) }
+            ? nil
+            : plan?.finalPipeline(request.rules, meter)
+                ?? request.plan.map { Pipeline($0.steps, request.rules, meter) }
         if groups != nil { partial?.append(index.hash.secret) }
         version.open()
     }
@@ -84,6 +92,7 @@ package final class SearchRun {
         version.close(into: &garbage)
         consumer.discard(into: &garbage)
         groups?.discard(into: &garbage)
+        fusion?.discard(into: &garbage)
         pipeline?.discard(into: &garbage)
         if var rest = hits.take() { garbage.take(&rest) }
     }
@@ -135,8 +144,9 @@ package final class SearchRun {
             }
             hits?.removeLast()
             _ = try meter.beginStep()
-            try emit(row)
+            try fusion?.add(row) ?? emit(row.normalized(for: request, highest: highestScore))
         }
+        guard try fusion?.finish(emit) ?? true else { return false }
         if let groups {
             let isDone: Bool =
                 partial == nil ? try groups.finish(emit) : try groups.export { partial?.append($0) }
@@ -151,7 +161,7 @@ package final class SearchRun {
         if let finder = matcher {
             guard let matches = try finder.proceed() else { return false }
             consumer.begin(with: matches)
-            (matcher, needed) = (nil, matches)
+            (matcher, needed) = (nil, request.isHybrid ? nil : matches)
         }
         guard var found = try consumer.proceed(source) else { return false }
         if groups == nil {
@@ -160,6 +170,10 @@ package final class SearchRun {
             needed = DocumentSet()
         }
         if partial == nil { found.removeLast(min(found.count, request.page.lowerBound)) }
+        if request.scoring == .bm25ByHighest {
+            let highest: Double = (consumer as? Ranker)?.highestScore ?? 0
+            if partial?.append(highest.bitPattern) == nil { highestScore = highest }
+        }
         hits = found
         return true
     }

@@ -89,6 +89,15 @@ package struct Row {
         }
     }
 
+    /// The row with its final score.
+    func normalized(for request: SearchRequest, highest: Double) -> Row {
+        guard request.scoring == .bm25ByHighest, request.hasScores else { return self }
+        var row: Row = self
+        row.hit.score = request.scoring.normalized(hit.score, highest: highest)
+        if request.isAggregation { row[[UInt8]("__score")] = Value(row.hit.score) }
+        return row
+    }
+
     /// The steps that finding a field may take.
     func steps(toFind name: [UInt8]) -> Int { fields.count * (1 + name.count / 64) }
 

@@ -220,6 +220,7 @@ struct ClauseParser {
                 throw SearchError("\(words[1].quoted) is not a radius")
             }
             let vector: VectorQuery = try addVector(words[2], field, format)
+            if rules != .release3 { vector.radius = radius }
             return try make(.near(vector, radius: radius), on: field)
         case .numeric, .text, .tag: throw SearchError("expected [minimum maximum]")
         case .geo: throw SearchError("expected [longitude latitude radius unit]")

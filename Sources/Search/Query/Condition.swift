@@ -47,6 +47,8 @@ final class VectorQuery {
     let field: Int
     /// The name under which results show their distance; nil if they do not.
     var alias: [UInt8]?
+    /// A document that is farther away has no distance.
+    var radius: Double = .infinity
     private let format: VectorFormat
     let vector: [UInt8]
 
@@ -64,7 +66,7 @@ final class VectorQuery {
                 nearest,
                 vector.withRaw { format.distance(from: $0, to: all[start..<start + $0.count]) })
         }
-        return nearest
+        return nearest <= radius ? nearest : nil
     }
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The arguments of `FT.SEARCH` or `FT.AGGREGATE`, as far as they can be checked without the index.
+/// The arguments of `FT.SEARCH`, `FT.AGGREGATE` or `FT.HYBRID`, as far as they can be checked without the index.
 package struct SearchRequest {
     /// An option `FILTER`, with two words, or `GEOFILTER`, with four.
     struct Filter {
@@ -16,7 +16,7 @@ package struct SearchRequest {
     }
 
     package let index: [UInt8]
-    let query: [UInt8]
+    private(set) var query: [UInt8]
     /// The rules of the machine version. Words and tags follow those of the index instead.
     package let rules: SearchRules
     private(set) var dialect: Int = 1
@@ -33,7 +33,7 @@ package struct SearchRequest {
     private(set) var stepLimit: Int = SearchLimits.steps
     /// nil without a `TIMEOUT`, or if that is 0.
     package private(set) var timeoutMilliseconds: Int?
-    /// `WITHCOUNT`. It has no effect in release 0.3.0, so it is false under its rules.
+    /// Whether an aggregation counts its rows before their limit: with `WITHCOUNT`, a sort or a grouping. Never in release 0.3.0.
     package private(set) var hasCount: Bool = false
     private(set) var sort: (field: [UInt8], isDescending: Bool)?
     private(set) var page: Range<Int> = 0..<10
@@ -46,22 +46,52 @@ package struct SearchRequest {
     package private(set) var hasCursor: Bool = false
     /// nil for `FT.SEARCH`.
     private(set) var plan: AggregationPlan?
+    let hybrid: HybridPlan?
 
     package var isAggregation: Bool { plan != nil }
+    package var isHybrid: Bool { hybrid != nil }
+
+    /// nil if the steps cannot begin before all hits are known.
+    var streamingPlan: StreamingPlan? {
+        isHybrid || scoring == .bm25ByHighest ? nil : plan.map(StreamingPlan.init)
+    }
 
     /// False if `FT.SEARCH` returns only keys.
     package var hasContent: Bool { returnsDocument || !columns.isEmpty }
 
     package init(_ words: [[UInt8]], isAggregation: Bool, rules: SearchRules) throws {
-        self.rules = rules
-        let name: String = isAggregation ? "FT.AGGREGATE" : "FT.SEARCH"
-        var arguments: Arguments = Arguments(words)
+        try self.init(Arguments(words), isAggregation: isAggregation, hybrid: nil, rules)
+    }
+
+    /// Parses `FT.HYBRID`.
+    package init(hybrid words: [[UInt8]]) throws {
+        var arguments: Arguments = Arguments(words.dropFirst())
+        let plan: HybridPlan = try HybridPlan(from: &arguments)
+        let options: Arguments = Arguments(words.prefix(1) + [plan.query] + arguments.words)
+        try self.init(options, isAggregation: true, hybrid: plan, .current)
+    }
+
+    private init(_ all: Arguments, isAggregation: Bool, hybrid: HybridPlan?, _ rules: SearchRules)
+        throws
+    {
+        (self.rules, self.hybrid) = (rules, hybrid)
+        let name: String =
+            hybrid != nil ? "FT.HYBRID" : isAggregation ? "FT.AGGREGATE" : "FT.SEARCH"
+        var arguments: Arguments = all
         (index, query) = (try arguments.next(for: name), try arguments.next(for: name))
         (scoring, returnsDocument) = (isAggregation ? .tfidf : .bm25, !isAggregation)
+        if let hybrid { (scoring, dialect) = (hybrid.scoring, 2) }
         var steps: [AggregationPlan.StepText] = []
         var hidesContent: Bool = false
         while !arguments.isEmpty {
             let option: [UInt8] = try arguments.next(for: name)
+            if isHybrid {
+                // Any order is right for it.
+                if option.keyword == "NOSORT" { continue }
+                guard !["WITHCURSOR", "ADDSCORES", "SCORER"].contains(option.keyword) else {
+                    throw SearchError.unsupported(option, in: "\(name) after VSIM")
+                }
+            }
             if try takeCommon(option.keyword, from: &arguments) { continue }
             if isAggregation {
                 if try takeForAggregation(option.keyword, from: &arguments, after: steps) {
@@ -83,8 +113,23 @@ package struct SearchRequest {
         guard dialect > 1 || parameters.isEmpty else { throw SearchError("PARAMS needs DIALECT 2") }
         guard isAggregation else { return }
         page = 0..<SearchLimits.results
+        if let hybrid, !hasContent {
+            let names: [[UInt8]] = [
+                [UInt8]("__key"), hybrid.aliases.combined ?? HybridPlan.scoreName,
+            ]
+            columns = names.map { Column(source: $0, name: $0) }
+        }
         plan = try AggregationPlan(
             steps, loaded: columns.map(\.name), parameters: parameters, rules)
+        if isHybrid { plan?.limitByDefault(to: 10) }
+        if isHybrid || rules != .release3 && plan?.seesAllRows == true { hasCount = true }
+    }
+
+    /// An `FT.SEARCH` with the same parameters and scorer.
+    func search(for query: [UInt8]) -> SearchRequest {
+        var request: SearchRequest = self
+        (request.query, request.plan) = (query, nil)
+        return request
     }
 
     private mutating func takeCommon(_ option: String, from arguments: inout Arguments) throws
@@ -113,12 +158,7 @@ package struct SearchRequest {
             slop = count < 0 ? nil : count
         case "INORDER": isOrdered = true
         case "LANGUAGE": try arguments.takeLanguage()
-        case "SCORER":
-            let name: [UInt8] = try arguments.next(for: option)
-            guard let known = Scoring(rawValue: name.keyword) else {
-                throw SearchError.unsupported(name, in: "SCORER")
-            }
-            scoring = known
+        case "SCORER": scoring = try Scoring(try arguments.next(for: option), rules)
         case "TIMEOUT":
             let milliseconds: Int = min(try arguments.integer(for: option), 1 << 32)
             let steps: Int = milliseconds * 50_000

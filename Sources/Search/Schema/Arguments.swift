@@ -2,7 +2,7 @@
 
 /// Reads the arguments of a command one after the other.
 struct Arguments {
-    private var words: ArraySlice<[UInt8]>
+    private(set) var words: ArraySlice<[UInt8]>
 
     init(_ words: some Sequence<[UInt8]>) { self.words = ArraySlice(words) }
 

@@ -72,6 +72,12 @@ struct Field {
         flags.contains(.sortable) ? SearchLimits.termBytes : isText ? 128 : 0
     }
 
+    /// In a JSON index, `SORTABLE` implies `UNF`.
+    var hasFoldedSortKey: Bool {
+        (isText || isTag) && path(for: .release3) == nil
+            && flags.intersection([.sortable, .unnormalized, .caseSensitive]) == .sortable
+    }
+
     /// nil for a field of a hash.
     func path(for rules: SearchRules) -> Path? {
         // A data group can get a definition before it has the directory's machine version.

@@ -44,6 +44,14 @@ struct SearchCorpus {
 
     static let queries = searches + aggregations
 
+    /// Release 0.3.0 refuses them.
+    static let additions = [
+        "FT.HYBRID i SEARCH cat SCORER DISMAX VSIM @v $v KNN 2 K 4 FILTER do* COMBINE RRF 2 WINDOW 5 LOAD 1 @t",
+        "FT.HYBRID i SEARCH cat SCORER DISMAX VSIM @v $v RANGE 2 RADIUS 900 COMBINE LINEAR 0",
+        "FT.AGGREGATE i dog ADDSCORES SCORER BM25STD.NORM LIMIT 0 3",
+        "FT.AGGREGATE i * APPLY split(@g) AS s GROUPBY 1 @s REDUCE TOLIST 1 @s REDUCE MIN 1 @n AS m SORTBY 1 @m",
+    ].map { arguments("\($0) \(vector)") }
+
     /// Their postings are intersected.
     static let conjunctions = [
         "fox_dog_@n:[0_8]", "@g:{a}_-run_-(fox_cat)", "-zebra", "dog_~cat_(fox|@g:{b})",

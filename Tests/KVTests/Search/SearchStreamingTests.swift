@@ -130,7 +130,9 @@ struct SearchStreamingTests {
         let sample = "FT.AGGREGATE i * GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @n 5".words
         // Scores use the word counts of each group.
         let queries =
-            SearchCorpus.aggregations.filter { !$0.contains("ADDSCORES".bytes) }
+            (SearchCorpus.aggregations + SearchCorpus.additions).filter {
+                !$0.contains("ADDSCORES".bytes)
+            }
             + SearchCorpus.searches.filter { $0.contains("SORTBY".bytes) } + [sample]
         for query in queries {
             let command = try KVCommand(query)

@@ -55,9 +55,10 @@ struct SearchVersionTests {
         var corpus = SearchCorpus(seed: seed, isJSON: seed & 1 == 1)
         for line in corpus.furnishing() { try kv.run(line) }
         var writeCount = 0
-        for query in repeatElement(SearchCorpus.queries + SearchCorpus.conjunctions, count: 2)
-            .joined()
-        {
+        for query in repeatElement(
+            SearchCorpus.queries + SearchCorpus.conjunctions + SearchCorpus.additions, count: 2
+        )
+        .joined() {
             let text = query.map { String(decoding: $0, as: UTF8.self) }
             let expected = try kv.replicated(query)
             let direct = kv.store.answer(try KVCommand(query))

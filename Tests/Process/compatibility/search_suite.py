@@ -29,7 +29,11 @@ from script import run, say
 LEAST_PASSED = {"2": 70, "3": 68}
 #: Parts of the names of tests, by what they need.
 LACKING = {
-    "FT.HYBRID": "hybrid",
+    "DIALECT 4": "aggregations_hybrid_scoring",
+    "cursors in FT.HYBRID": "hybrid_search_query_with_cursor",
+    "RediSearch's scores, or its order of equal hits from one transaction": (
+        r"hybrid_search_query_with_(scorer|vsim_knn|combine|load(_and_apply|_apply_and_params)?)$"
+    ),
     "the index type SVS-VAMANA": "vamana",
     "suggestions, dictionaries and synonyms": "auto_complete|spell_?check|dict_op|test_syn",
     "phonetic matching and other languages": "phonetic|non_english|language|chinese",

@@ -30,7 +30,11 @@ final class GroupTable {
     private var groups: [Group] = []
     private var table: IDTable = IDTable()
     /// The first group is on top.
-    private var order: Ranking<Group> = Ranking(capacity: .max) { $1.rank < $0.rank }
+    private var order: Ranking<Group> = Ranking(capacity: .max) { a, b in
+        // A row with a list starts several groups.
+        guard a.rank == b.rank else { return b.rank < a.rank }
+        return zip(b.keys, a.keys).compactMap { $0.precedes($1) }.first == true
+    }
     /// The group that parts are merged into.
     private var merging: Group?
     /// The group that is being finished or exported, with the results of the reducers that are done.

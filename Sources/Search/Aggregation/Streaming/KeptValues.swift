@@ -38,13 +38,21 @@ final class KeptValues {
             reducer.function, reducer.inputs.count, reducer.amount, hash
         )
         ranking = Ranking(capacity: capacity) { [isDescending = reducer.isDescending] in
-            $0.key.precedes($1.key, isDescending: isDescending) ?? ($0.rank < $1.rank)
+            $0.key.precedes($1.key, isDescending: isDescending)
+                ?? ($0.rank == $1.rank ? $0.value.precedes($1.value) == true : $0.rank < $1.rank)
         }
     }
 
     func add(
         _ inputs: [Value], from index: Int, count: Int, _ rank: BorrowedRank, _ meter: SearchMeter
     ) throws {
+        if function == .list, inputs[index].isList {
+            let elements: [Value] = try inputs[index].elements(meter)
+            for index in elements.indices {
+                try add(elements, from: index, count: count, rank, meter)
+            }
+            return
+        }
         var item: Item = Item(value: inputs[index], count: count)
         if function == .quantile {
             item.value = item.value.number.map(Value.number) ?? .null

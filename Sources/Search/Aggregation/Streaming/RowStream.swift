@@ -86,7 +86,11 @@ final class RowStream: MatchConsumer {
             }
         }
         total += 1
-        if let groups {
+        if let groups, !plan.expressions.isEmpty, values.contains(where: \.isList) {
+            try values.forEachCombination(ofFirst: plan.grouping?.names.count ?? 0, meter) {
+                try groups.add($0, BorrowedRank(revision: record.revision, key: record.key))
+            }
+        } else if let groups {
             try groups.add(values, BorrowedRank(revision: record.revision, key: record.key))
         } else if !ranking.isFull || ranking.last?.keys.precede(values, by: plan.sortKeys) != true {
             var choice: Choice = (hit(id, record), values)

@@ -36,8 +36,8 @@ struct StreamingPlan {
         }
     }
 
-    func finalPipeline(_ meter: SearchMeter) -> Pipeline {
-        Pipeline(finalSteps, isInputOrdered: grouping?.isSortedNext != true, meter)
+    func finalPipeline(_ rules: SearchRules, _ meter: SearchMeter) -> Pipeline {
+        Pipeline(finalSteps, rules, isInputOrdered: grouping?.isSortedNext != true, meter)
     }
 
     /// False if the first matches in the order of their last changes are the rows of the result.

@@ -23,6 +23,7 @@ struct SearchTarget: FuzzTarget {
         case "apply": command = "FT.AGGREGATE i * APPLY".words + [bytes] + "AS r SORTBY 1 @r".words
         case "search": command = "FT.SEARCH i".words + words
         case "aggregate": command = "FT.AGGREGATE i".words + words
+        case "hybrid": command = "FT.HYBRID i".words + words
         case "create": command = "FT.CREATE j".words + words
         default: return false
         }
