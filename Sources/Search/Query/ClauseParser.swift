@@ -209,8 +209,8 @@ struct ClauseParser {
                 throw SearchError("a single value cannot be excluded; expected [minimum maximum]")
             }
             return try range(
-                try Self.bound(words[0], isLower: true),
-                try Self.bound(words[words.count - 1], isLower: false), on: field)
+                try bound(words[0], isLower: true),
+                try bound(words[words.count - 1], isLower: false), on: field)
         case .geo where words.count == 4:
             var words: [[UInt8]] = words
             if rules != .release3, words[2].number ?? 0 > 1e12 { words[2] = [UInt8]("1e12") }
@@ -229,12 +229,18 @@ struct ClauseParser {
     }
 
     /// The first or the last number of a range.
-    private static func bound(_ word: [UInt8], isLower: Bool) throws -> Double {
+    private func bound(_ word: [UInt8], isLower: Bool) throws -> Double {
         let isExclusive: Bool = word.first == UInt8(ascii: "(")
         guard let number = Array(word.dropFirst(isExclusive ? 1 : 0)).number else {
             throw SearchError("\(word.quoted) is not a number")
         }
-        return !isExclusive ? number : isLower ? number.nextUp : number.nextDown
+        return !isExclusive ? number : neighbor(of: number, isAbove: isLower)
+    }
+
+    /// Beyond an infinity it is NaN, which makes a range empty.
+    private func neighbor(of number: Double, isAbove: Bool) -> Double {
+        let next: Double = isAbove ? number.nextUp : number.nextDown
+        return next == number && rules != .release3 ? .nan : next
     }
 
     private mutating func range(_ low: Double, _ high: Double, on field: Int) throws -> Condition {
@@ -255,9 +261,9 @@ struct ClauseParser {
         case "==": return try range(number, number, on: field)
         case "!=": return try make(.not(try range(number, number, on: field)))
         case "<=": return try range(-.infinity, number, on: field)
-        case "<": return try range(-.infinity, number.nextDown, on: field)
+        case "<": return try range(-.infinity, neighbor(of: number, isAbove: false), on: field)
         case ">=": return try range(number, .infinity, on: field)
-        default: return try range(number.nextUp, .infinity, on: field)
+        default: return try range(neighbor(of: number, isAbove: true), .infinity, on: field)
         }
     }
 

@@ -15,7 +15,7 @@ import Testing
         )
         try kv.run("HSET a t cities n 1.0 p 1,1 v A g", "x y,p-q".bytes)
         try kv.run("HSET b t city n -2 v C g Z")
-        try kv.run("HSET c t town n 3 v F g z")
+        try kv.run("HSET c t town n inf v F g z")
         try kv.run("FT.CREATE j ON JSON SCHEMA $.t[*] AS t TEXT $.n AS n NUMERIC")
         try kv.run("JSON.SET d $", #"{"t":["x","y"],"n":5}"#.bytes)
         let words = line.split(separator: " ").map { String($0.map { $0 == "␣" ? " " : $0 }).bytes }
@@ -27,6 +27,7 @@ import Testing
 
     @Test(arguments: [
         ("FT.SEARCH i ␣", "(0)"),
+        ("FT.SEARCH i @n>inf|@n:[(inf␣inf] DIALECT 2", "(0)"),
         ("FT.SEARCH i the␣town NOSTOPWORDS", "(0)"),
         ("FT.SEARCH i @g:{x␣$p} NOCONTENT DIALECT 2 PARAMS 2 p y", "(1 a)"),
         ("FT.SEARCH i @g:{$p} NOCONTENT DIALECT 2 PARAMS 2 p p\\-q", "(1 a)"),
