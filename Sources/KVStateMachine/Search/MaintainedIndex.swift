@@ -20,6 +20,7 @@ final class MaintainedIndex {
     var successor: MaintainedIndex?
     var isSuccessor: Bool = false
     var isKept: Bool = true
+    var keptDocumentBytes: Int = 0
 
     init(_ definition: IndexDefinition, _ rules: SearchRules, _ secret: PlaceSecret) {
         contents = SearchIndex(definition, rules, secret: secret.rawValue) {
@@ -27,6 +28,8 @@ final class MaintainedIndex {
         }
     }
 
+    /// It grows by the memory of all that is kept for its queries.
+    var keptBytes: Int { keptDocumentBytes + contents.keptBytes }
     var isBuilt: Bool { walk.place == nil && found.isEmpty }
     var progress: Double { isBuilt ? 1 : min(0.999_999, walk.progress) }
 

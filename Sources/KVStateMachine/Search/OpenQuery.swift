@@ -14,24 +14,26 @@ final class OpenQuery {
     /// True if the last slice has begun to read a document.
     private(set) var hasReadDocument: Bool = false
 
+    /// ``MaintainedIndex/keptBytes`` at its start.
+    private let keptBefore: Int
     private let now: Int64
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
     /// nil stands for a document that was too large to keep.
     private var saved: [(key: [UInt8], document: PinnedDocument?)] = []
     private var savedIDs: IDTable = IDTable()
-    private var savedBytes: Int = 0
     private let secret: PlaceSecret
     /// The last document that the run has asked for.
     private var current: PinnedDocument?
 
     init(_ run: SearchRun, on index: MaintainedIndex, in keyspace: borrowing Keyspace) {
         (self.run, self.index, now, secret) = (run, index, keyspace.now, keyspace.secret)
+        keptBefore = index.keptBytes
         (allocator, removedNodes) = (keyspace.allocator, keyspace.shards.removedNodes)
     }
 
-    /// The memory that only its version needs.
-    var versionBytes: Int { savedBytes + (run?.versionBytes ?? 0) }
+    /// An upper bound of the memory that its version and the later ones of its index keep.
+    var versionBytes: Int { index.keptBytes - keptBefore }
     var isWithinDocument: Bool { current != nil }
 
     func close(into garbage: inout Garbage) {
@@ -41,15 +43,20 @@ final class OpenQuery {
     }
 
     /// Keeps a document that is about to change, if the query may still read it.
-    func save(_ entry: Entry, ofAtMost limit: Int) {
+    /// - Parameter shared: The copy that another query of the index has made.
+    func save(_ entry: Entry, ofAtMost limit: Int, _ shared: inout PinnedDocument?) {
         let definition: IndexDefinition = index.contents.definition
         guard entry.hasType(definition.type), definition.covers(entry.key) else { return }
         let key: [UInt8] = entry.key.bytes
         guard savedID(of: key) == nil, run?.mayRead(key) == true else { return }
         let bytes: Int = entry.isCold ? 0 : entry.contentBytes
         _ = savedIDs.add(hash(of: key))
-        saved.append((key, bytes <= limit ? pin(entry) : nil))
-        savedBytes += 192 + 2 * key.count + (bytes <= limit ? bytes : 0)
+        if shared == nil, bytes <= limit {
+            shared = pin(entry)
+            index.keptDocumentBytes += 128 + key.count + bytes
+        }
+        saved.append((key, shared))
+        index.keptDocumentBytes += 80 + key.count
     }
 
     /// Reaches for the cold values that the next slice reads.
@@ -102,39 +109,5 @@ final class OpenQuery {
 
     private func pin(_ entry: Entry) -> PinnedDocument {
         PinnedDocument(entry, at: now, allocator, removedNodes)
-    }
-}
-
-/// Owns the open queries of a store, and bounds the memory of their versions.
-final class OpenQueries {
-    /// The memory that all versions may keep. Tests have less.
-    var versionLimit: Int = 64 << 20
-    /// What closed queries have left to free.
-    var garbage: Garbage = Garbage()
-    private var queries: [OpenQuery] = []
-
-    deinit { close { _ in true } }
-
-    var versionBytes: Int { queries.reduce(0) { $0 + $1.versionBytes } }
-
-    func add(_ query: OpenQuery) { queries.append(query) }
-
-    func close(where isEnded: (OpenQuery) -> Bool) {
-        for query in queries where isEnded(query) { query.close(into: &garbage) }
-        queries.removeAll { $0.run == nil }
-    }
-
-    func willChange(_ entry: Entry) {
-        for query in queries { query.save(entry, ofAtMost: versionLimit / 2) }
-        enforceLimit()
-    }
-
-    /// Closes the oldest queries that keep anything. They start again on a newer version.
-    func enforceLimit() {
-        while versionBytes > versionLimit,
-            let oldest = queries.first(where: { $0.versionBytes > 0 })
-        {
-            close { $0 === oldest }
-        }
     }
 }

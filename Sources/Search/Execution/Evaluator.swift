@@ -7,6 +7,10 @@ final class Evaluator {
     let scorer: Scorer?
     let meter: SearchMeter
     private let version: IndexVersion
+    /// True if the slice has ended within a document. The result then means nothing, and the same call has to be repeated.
+    private(set) var isPaused: Bool = false
+    /// Where each conjunction and disjunction continues after a pause. The outermost one is last.
+    private var progress: [(index: Int, sum: Double?)] = []
 
     init(_ version: IndexVersion, scorer: Scorer?, _ meter: SearchMeter) {
         (definition, self.version) = (version.index.definition, version)
@@ -18,6 +22,7 @@ final class Evaluator {
 
     /// - Returns: The condition's share of the score; nil unless it holds.
     func score(_ condition: Condition, _ record: Record, id: Int) -> Double? {
+        isPaused = false
         guard meter.affords(1) else { return nil }
         return unweightedScore(condition, record, id: id).map { $0 * condition.weight }
     }
@@ -28,18 +33,26 @@ final class Evaluator {
         case .everything: return 1
         case .nothing: return nil
         case .all(let parts):
-            var sum: Double = 0
-            for part in parts {
-                guard let score = score(part, record, id: id) else { return nil }
-                sum += score
+            let start: (index: Int, sum: Double?) = progress.popLast() ?? (0, nil)
+            var sum: Double = start.sum ?? 0
+            for index in start.index..<parts.count {
+                if index > start.index, meter.isOverdue { return pause(at: index, sum) }
+                let share: Double? = score(parts[index], record, id: id)
+                if isPaused { return pause(at: index, sum) }
+                guard let share else { return nil }
+                sum += share
             }
             return condition.slop == nil && !condition.isOrdered
                 || areClose(parts, condition, record)
                 ? sum : nil
         case .any(let parts):
-            var sum: Double?
-            for part in parts {
-                guard let score = score(part, record, id: id) else { continue }
+            let start: (index: Int, sum: Double?) = progress.popLast() ?? (0, nil)
+            var sum: Double? = start.sum
+            for index in start.index..<parts.count {
+                if index > start.index, meter.isOverdue { return pause(at: index, sum) }
+                let share: Double? = score(parts[index], record, id: id)
+                if isPaused { return pause(at: index, sum) }
+                guard let score = share else { continue }
                 guard let scorer else { return 0 }
                 sum = scorer.scoring == .frequency ? max(sum ?? 0, score) : (sum ?? 0) + score
             }
@@ -68,6 +81,12 @@ final class Evaluator {
             let index: Int = partition(ids.count) { ids[$0] < id }
             return index < ids.count && ids[index] == id ? 0 : nil
         }
+    }
+
+    private func pause(at index: Int, _ sum: Double?) -> Double? {
+        progress.append((index, sum))
+        isPaused = true
+        return nil
     }
 
     private func score(_ set: TermSet, _ record: Record, id: Int) -> Double? {

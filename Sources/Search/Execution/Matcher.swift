@@ -48,7 +48,9 @@ final class Matcher {
             guard try meter.beginStep() else { return nil }
             meter.pass(uncharged: 2)
             version.prefetch(after: id)
-            if evaluator.score(query.condition, version[id], id: id) == nil { documents.remove(id) }
+            let score: Double? = evaluator.score(query.condition, version[id], id: id)
+            guard !evaluator.isPaused else { return nil }
+            if score == nil { documents.remove(id) }
             nextID = id + 1
         }
         return exchange(&documents, with: DocumentSet())

@@ -23,6 +23,8 @@ final class Ranker: MatchConsumer {
     private var unordered: [Hit] = []
     /// A hit whose sort value is being read from its document.
     private var loading: Hit?
+    /// A document whose scoring has paused.
+    private var scoring: Int?
     /// The most memory that one hit has needed.
     private var hitBytes: Int = 0
 
@@ -77,6 +79,8 @@ final class Ranker: MatchConsumer {
                 guard let value = try sortKey?.load(hit, source) else { return nil }
                 (hit.sortValue, loading) = (value, nil)
                 try offer(hit, version[Int(hit.id)])
+            } else if let id = scoring.take() {
+                try consider(id)
             } else if let shortlist {
                 try follow(shortlist)
             } else if let id = documents.first(from: nextID) {
@@ -116,7 +120,9 @@ final class Ranker: MatchConsumer {
         var hit: Hit = Hit(id: UInt32(id), revision: record.revision)
         meter.pass(uncharged: 2)
         if meter.isReplicated || evaluator.scorer != nil {
-            guard let sum = evaluator.score(query.condition, record, id: id) else { return }
+            let found: Double? = evaluator.score(query.condition, record, id: id)
+            guard !evaluator.isPaused else { return scoring = id }
+            guard let sum = found else { return }
             hit.score = evaluator.scorer?.finish(sum, for: record, meter) ?? 0
         }
         if meter.isReplicated { total += 1 }

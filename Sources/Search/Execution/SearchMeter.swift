@@ -26,6 +26,9 @@ package final class SearchMeter {
     /// What is left of the slice.
     var stepsLeft: Int { sliceEnd - total - unchargedSteps }
 
+    /// True if work that need not pause should do so. A replicated query never does, because resuming would change its steps.
+    var isOverdue: Bool { !isReplicated && stepsLeft <= 0 }
+
     @inline(__always)
     func charge(_ steps: Int) { total &+= steps }
 

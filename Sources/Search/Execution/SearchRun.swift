@@ -104,8 +104,6 @@ package final class SearchRun {
 
     /// The memory of its rows and groups.
     package var heldBytes: Int { meter.heldBytes + consumer.heldBytes + partialBytes }
-    /// The memory of the old records and terms that it keeps.
-    package var versionBytes: Int { version.heldBytes }
     package var partialBytes: Int { partial?.bytes.count ?? 0 }
 
     /// Whether it may still read the document that a key has had since the query began.

@@ -11,6 +11,8 @@ final class IndexVersion {
 
         init(_ original: Record) { record = Record(copying: original) }
         deinit { record.free() }
+
+        var byteCount: Int { 64 + record.byteCount }
     }
 
     let index: SearchIndex
@@ -18,8 +20,6 @@ final class IndexVersion {
     let wordCount: Int
     /// The documents of this version that have changed since, or have been removed.
     private(set) var changed: DocumentSet = DocumentSet()
-    /// The memory that it keeps from being freed.
-    var heldBytes: Int = 0
     /// Its place among the versions of its index.
     private(set) var number: Int = 0
 
@@ -31,6 +31,8 @@ final class IndexVersion {
     /// The term frequencies of the last long text that was read from a saved record. Only looked up.
     private var counted: (id: Int, field: Int, frequencies: [Int: Int])?
 
+    /// The memory for finding one saved record or count.
+    static var entryBytes: Int { 32 }
     /// In a longer text, a term's frequency is looked up instead of counted.
     private static var shortText: Int { 256 }
 
@@ -99,12 +101,12 @@ final class IndexVersion {
         _ = savedIDs.add(UInt64(id))
         saved.append((id, copy))
         changed.insert(id)
-        heldBytes += 96 + copy.record.byteCount
     }
 
-    func saveDocumentCount(of term: Int, in field: Int) {
-        guard savedCounts != nil, savedCounts?[field << 32 | term] == nil else { return }
+    /// - Returns: False if it does not need the count.
+    func saveDocumentCount(of term: Int, in field: Int) -> Bool {
+        guard savedCounts != nil, savedCounts?[field << 32 | term] == nil else { return false }
         savedCounts?[field << 32 | term] = index.fields[field].terms[term].documentCount
-        heldBytes += 32
+        return true
     }
 }

@@ -41,6 +41,9 @@ package final class SearchIndex {
     /// An estimate of the memory.
     package var byteCount: Int { recordBytes + keyTableBytes + postingBytes }
 
+    /// It grows by the memory of each old record or term that is kept for a query.
+    package var keptBytes: Int { versions.keptBytes }
+
     /// True in the middle of a document. No query and no other update may begin then.
     package var isUpdating: Bool { indexer.isBusy }
 

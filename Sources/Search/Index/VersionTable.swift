@@ -4,6 +4,8 @@
 final class VersionTable {
     /// The oldest comes first.
     private var open: [IndexVersion] = []
+    /// The memory of all that has been kept for any version so far. What versions share counts once.
+    private(set) var keptBytes: Int = 0
     private var nextNumber: Int = 0
     /// The terms that have lost their last posting, with the number of the first version that does not need them.
     private var unusedTerms: [(field: UInt32, id: UInt32, version: Int)] = []
@@ -22,20 +24,24 @@ final class VersionTable {
         for version in open where version.documents.contains(id) && !version.changed.contains(id) {
             let copy: IndexVersion.SavedRecord = shared ?? IndexVersion.SavedRecord(record)
             version.save(copy, of: id)
+            keptBytes += IndexVersion.entryBytes
             shared = copy
         }
+        keptBytes += shared?.byteCount ?? 0
     }
 
     @inline(__always)
     func willChangeDocumentCount(of term: Int, in field: Int) {
         guard !open.isEmpty else { return }
-        for version in open { version.saveDocumentCount(of: term, in: field) }
+        for version in open where version.saveDocumentCount(of: term, in: field) {
+            keptBytes += IndexVersion.entryBytes
+        }
     }
 
     func noteUnused(_ term: Int, in field: Int, _ index: FieldIndex) {
         index.terms[term].queuedCount += 1
         unusedTerms.append((UInt32(field), UInt32(term), nextNumber))
-        for version in open { version.heldBytes += 160 + index.vocabulary.terms[term].count }
+        if !open.isEmpty { keptBytes += 160 + index.vocabulary.terms[term].count }
     }
 
     var hasUnusedTerms: Bool {

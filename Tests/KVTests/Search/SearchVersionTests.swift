@@ -109,6 +109,26 @@ struct SearchVersionTests {
         #expect(try kv.finish(read) == nil)
     }
 
+    @Test func `queries share the documents that they keep`() throws {
+        let (kv, _) = try furnished()
+        try kv.run("HSET d:1 t fox large", [UInt8](repeating: 0, count: 10_000))
+        let reads = try (0..<8).compactMap { _ in try kv.detach("FT.SEARCH i fox".words) }
+        try kv.run("DEL d:1")
+        #expect((10_000..<15_000).contains(kv.store.search.queries.versionBytes))
+        #expect(reads.count == 8)
+    }
+
+    @Test func `a query pauses between the conditions of one long document`() throws {
+        let kv = StoreBench()
+        try kv.run("FT.CREATE i SCHEMA t TEXT")
+        try kv.run("HSET d t dog," + String(repeating: "fox,", count: 1000))
+        let query = repeatElement(#""fox,dog""#, count: 30).joined(separator: "|")
+        let read = try #require(try kv.detach("FT.SEARCH i \(query)".words))
+        var steps = 1
+        while case .paused = read.proceed(&steps, in: kv.store), steps > -200 { steps = 1 }
+        #expect(steps > -200)
+    }
+
     @Test(arguments: ["FLUSHALL", "SWAPDB 0 1", "FT.DROPINDEX i", "FT.ALTER i SCHEMA ADD x TAG"])
     func `a query starts again if its index is replaced`(line: String) throws {
         let (kv, _) = try furnished()

@@ -21,6 +21,8 @@ final class RowStream: MatchConsumer {
     private var (documents, nextID): (DocumentSet, Int) = (DocumentSet(), 0)
     /// The outputs of the current row.
     private var values: [Value]
+    /// Its score, once that is known.
+    private var score: Double?
     private var ranking: Ranking<Choice>
     private var hits: [Hit] = []
 
@@ -58,7 +60,7 @@ final class RowStream: MatchConsumer {
     func proceed(_ source: DocumentSource) throws -> [Hit]? {
         while let id = documents.first(from: nextID) {
             guard try meter.beginStep(), try take(id, source) else { return nil }
-            nextID = id + 1
+            (nextID, score) = (id + 1, nil)
         }
         while try meter.beginStep() {
             meter.pass(uncharged: 2 * ranking.steps)
@@ -76,6 +78,11 @@ final class RowStream: MatchConsumer {
         meter.charge(2 + values.count)
         if skipsLateRows, ranking.isFull, ranking.last?.hit.revision ?? 0 < record.revision {
             return true
+        }
+        if let evaluator, score == nil {
+            let sum: Double? = evaluator.score(condition, record, id: id)
+            guard !evaluator.isPaused else { return false }
+            score = evaluator.scorer?.finish(sum ?? 0, for: record, meter)
         }
         if !readIndexedOutputs(of: record) {
             guard var row = try loader.load(hit(id, record), source) else { return false }
@@ -113,10 +120,7 @@ final class RowStream: MatchConsumer {
     }
 
     private func hit(_ id: Int, _ record: Record) -> Hit {
-        let score: Double? = evaluator?.score(condition, record, id: id).flatMap {
-            evaluator?.scorer?.finish($0, for: record, meter)
-        }
-        return Hit(score: score ?? 0, id: UInt32(id), revision: record.revision)
+        Hit(score: score ?? 0, id: UInt32(id), revision: record.revision)
     }
 
     /// - Returns: False if a filter drops the row.

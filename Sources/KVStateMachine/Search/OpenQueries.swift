@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftSearch
+
+/// Owns the open queries of a store, and bounds the memory of their versions.
+final class OpenQueries {
+    /// The memory that all versions may keep. Tests have less.
+    var versionLimit: Int = 64 << 20
+    /// What closed queries have left to free.
+    var garbage: Garbage = Garbage()
+    /// Those of each index that has any, the oldest first.
+    private var queries: [[OpenQuery]] = []
+
+    deinit { close { _ in true } }
+
+    var versionBytes: Int { queries.reduce(0) { $0 + $1[0].versionBytes } }
+
+    func add(_ query: OpenQuery) {
+        guard let position = queries.firstIndex(where: { $0[0].index === query.index }) else {
+            return queries.append([query])
+        }
+        queries[position].append(query)
+    }
+
+    func close(where isEnded: (OpenQuery) -> Bool) {
+        for position in queries.indices {
+            for query in queries[position] where isEnded(query) { query.close(into: &garbage) }
+            queries[position].removeAll { $0.run == nil }
+        }
+        queries.removeAll { $0.isEmpty }
+    }
+
+    func willChange(_ entry: Entry) {
+        for same in queries {
+            var shared: PinnedDocument?
+            for query in same { query.save(entry, ofAtMost: versionLimit / 2, &shared) }
+        }
+        enforceLimit()
+    }
+
+    /// Closes the queries that keep the most. They start again on a newer version.
+    func enforceLimit() {
+        while versionBytes > versionLimit {
+            let most: Int = queries.reduce(0) { max($0, $1[0].versionBytes) }
+            close { $0.versionBytes == most }
+        }
+    }
+}
