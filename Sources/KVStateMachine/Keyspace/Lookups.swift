@@ -38,6 +38,8 @@ package final class Lookups {
 
     /// After how many steps a read pauses for the first time. The same on all members; tests have fewer.
     var stepsAtOnce = 1024
+    /// True if the current query is detached only once it has a version of its index.
+    package var holdsStoreToIndex: Bool = false
 
     /// How many keys and elements commands of the log have gone through in search of others.
     @safe @exclusivity(unchecked) private(set) var passed = 0

@@ -25,7 +25,7 @@ package enum DetachedProgress {
     /// The next slice needs the values that the lease is loading.
     case loading(ValueLease)
     case done(KVReply)
-    /// The read has prepared the store, for example by indexing, and its command has to start again.
+    /// Its command has to start again, because the read has only brought an index up to date, or the index has been replaced.
     case prepared
     /// The state that it was reading is no longer available, so its command has to start again.
     case outdated

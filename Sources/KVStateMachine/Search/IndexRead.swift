@@ -130,12 +130,13 @@ final class IndexRead: DetachedRead {
             }
         }
         search?.query.run?.meter.ignoreTimeout()
-        return due.isDone ? self : nil
+        let mayPrepare: Bool = due.isDone && !store.lookups.holdsStoreToIndex
+        return search != nil || earlyReply != nil || mayPrepare ? self : nil
     }
 
     func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress {
         if let earlyReply { return .done(earlyReply) }
-        guard owner === store.search, index.isKept else { return .outdated }
+        guard owner === store.search, index.isKept else { return .prepared }
         if let query = search?.query, query.run == nil || query.hasLostDocument { return .outdated }
         if !store.isLoaded(lease: &lease, { probe(in: store) }), let lease {
             return lease.hasFailed ? .done(.error(store.unreadableError)) : .loading(lease)

@@ -18,7 +18,11 @@ final class ReadHistory {
     init(startedAt: UInt64, isQuery: Bool) { (self.startedAt, self.isQuery) = (startedAt, isQuery) }
 
     /// False if the read has to keep the store from changing, so that it ends for certain.
-    var mayDetach: Bool { restarts.outdated < 3 && restarts.prepared < 16 }
+    /// A query fails instead, because it could hold up writes for seconds.
+    var mayDetach: Bool { restarts.outdated < 3 }
+
+    /// True if a query has to keep the store from changing until its index is up to date.
+    var holdsStoreToIndex: Bool { restarts.prepared >= 8 }
 }
 
 /// Owns one attempt at a long read. It needs an unchanged store until it is detached.
@@ -90,6 +94,7 @@ final class RunningRead {
 
     /// Makes the read independent of changes of the store, if that is possible now.
     func detach(from store: borrowing KVStore) -> Bool {
+        store.lookups.holdsStoreToIndex = history.holdsStoreToIndex
         if case .encoding = work.stage {
             isDetached = true
         } else if history.mayDetach {
@@ -117,6 +122,7 @@ final class RunningRead {
     /// - Returns: nil if more have to follow.
     func proceed(_ steps: Int, in store: borrowing KVStore) -> Outcome? {
         sliceCount += 1
+        store.lookups.holdsStoreToIndex = history.holdsStoreToIndex
         defer { measure() }
         guard !store.hasFailed, lease?.hasFailed != true else {
             return .failure(store.unreadableError)
@@ -183,7 +189,7 @@ final class RunningRead {
 
     private func outdated() -> Outcome {
         history.restarts.outdated += 1
-        return .restart
+        return history.isQuery && !history.mayDetach ? .failure(.queryOutdated) : .restart
     }
 
     private func takeRest(from store: borrowing KVStore) -> Bool {
