@@ -49,6 +49,7 @@ extension KVStore {
     /// Tells reads which machine version is active. The store itself learns that only from its next command.
     package func report(activeVersion: MachineVersion) {
         clock.reportedVersion = activeVersion
-        search.followRules(of: databases.first)
+        // A command that has paused keeps its rules.
+        if begun == nil { search.followRules(of: max(version, activeVersion), in: databases.first) }
     }
 }

@@ -36,7 +36,8 @@ extension KVError {
         "TOOLARGE Timeout limit was reached: make the query narrower, or raise its TIMEOUT")
 
     package static let queryOutdated: KVError = KVError(
-        "TRYAGAIN too much of the index changed while the query ran: retry, or make the query narrower; not executed")
+        "TRYAGAIN too much of the index changed while the query ran: retry, or make the query narrower; not executed"
+    )
 
     package static let queryAbandoned: KVError = KVError(
         "TOOLARGE Timeout limit was reached after the client closed its side of the connection: keep it open until the reply arrives"

@@ -136,6 +136,10 @@ enum SearchCommands: CommandFamily {
             keys: .none,
             complexity: complexity, from: feature,
             .storeRead(checking(.values, check)) { store, call in
+                // The member may have reported a later version than that of the command.
+                if call.isLogged {
+                    store.search.followRules(of: store.version, in: store.databases.first)
+                }
                 do {
                     return try run(try SearchCall(call), call, store)
                 } catch {
@@ -157,7 +161,7 @@ enum SearchCommands: CommandFamily {
             check: { _ = try $0.request($0.checkedRules) }
         ) { call, context, store in
             let request: SearchRequest =
-                try store.isSharded ? call.routedRequest() : call.request(store.clock.searchRules)
+                try store.isSharded ? call.routedRequest() : call.request(store.search.rules)
             let definition: IndexDefinition = try call.definition(named: request.index, in: store)
             return IndexRead.answer(request, on: definition, context, in: store)
         }.routed(.readsAll)

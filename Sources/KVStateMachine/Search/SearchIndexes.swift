@@ -17,6 +17,8 @@ final class SearchIndexes: WriteObserver {
     }
 
     let queries: OpenQueries = OpenQueries()
+    /// Those of the latest machine version that the member or a command has named. A restored store assumes the newest.
+    private(set) var rules: SearchRules = .current
     private(set) var catalog: IndexCatalog = IndexCatalog()
     /// The catalog's contribution to the state hash; 0 if it is empty.
     private(set) var digest: UInt64 = 0
@@ -74,7 +76,7 @@ final class SearchIndexes: WriteObserver {
         replaceIndexes(
             by: new.definitions.map { definition in
                 old[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
-                    ?? MaintainedIndex(definition, keyspace.clock.searchRules, keyspace.secret)
+                    ?? MaintainedIndex(definition, rules, keyspace.secret)
             })
     }
 
@@ -92,8 +94,8 @@ final class SearchIndexes: WriteObserver {
 
     /// Begins to build the indexes again if the machine version has other rules. The complete ones keep answering meanwhile.
     @inline(never)
-    func followRules(of keyspace: borrowing Keyspace) {
-        let rules: SearchRules = keyspace.clock.searchRules
+    func followRules(of version: MachineVersion, in keyspace: borrowing Keyspace) {
+        if Semantics(version).has(.search) { rules = SearchRules(Semantics(version)) }
         guard indexes.contains(where: { ($0.successor ?? $0).contents.rules != rules }) else {
             return
         }
@@ -102,7 +104,7 @@ final class SearchIndexes: WriteObserver {
                 if index.successor?.contents.rules != rules { index.successor = nil }
                 guard (index.successor ?? index).contents.rules != rules else { return index }
                 let new: MaintainedIndex = MaintainedIndex(
-                    index.contents.definition, keyspace.clock.searchRules, keyspace.secret)
+                    index.contents.definition, rules, keyspace.secret)
                 guard index.isBuilt else { return new }
                 index.successor = new
                 return index
@@ -151,7 +153,7 @@ final class SearchIndexes: WriteObserver {
         save(in: keyspace)
         replaceIndexes(
             by: catalog.definitions.map {
-                MaintainedIndex($0, keyspace.clock.searchRules, keyspace.secret)
+                MaintainedIndex($0, rules, keyspace.secret)
             })
     }
 
@@ -268,15 +270,6 @@ final class SearchIndexes: WriteObserver {
             return (index, index.deferred)
         }
         return target.flatMap { $0.found.isEmpty ? nil : ($0, $0.found) }
-    }
-}
-
-extension LogClock {
-    /// A restored store learns its version only from its next command, which is also the first that could depend on the rules.
-    var searchRules: SearchRules {
-        let known: Semantics = Semantics(
-            Semantics(version).has(.search) ? version : reportedVersion)
-        return known.has(.search) ? SearchRules(known) : .current
     }
 }
 

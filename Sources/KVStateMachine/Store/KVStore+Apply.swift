@@ -114,7 +114,7 @@ extension KVStore {
         clock.index = LogIndex(context.index.rawValue &+ revisionOffset)
         guard clock.version != context.version else { return }
         clock.version = context.version
-        search.followRules(of: databases.first)
+        search.followRules(of: context.version, in: databases.first)
     }
 
     /// - Parameters:

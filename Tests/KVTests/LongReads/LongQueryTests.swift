@@ -3,6 +3,7 @@
 import Testing
 
 @testable import KVServer
+@testable import KVStateMachine
 
 struct `Queries beside writes` {
     private let scene: LongReadScene = LongReadScene()
@@ -45,6 +46,16 @@ struct `Queries beside writes` {
         scene.step()
         scene.harness.advance(milliseconds: 300)
         #expect(scene.reader.call().hasPrefix(Self.timeout))
+    }
+
+    @Test func `fail if they keep losing their version, and never hold up the writes`() {
+        scene.harness.node.withStore { $0.search.queries.versionLimit = 1 }
+        scene.begin([Self.search])
+        for name in LongReadScene.names.prefix(12) {
+            scene.write(["HINCRBY d:\(name) n 1"])
+            scene.step()
+        }
+        #expect(scene.reader.answer.hasPrefix("-TRYAGAIN too much of the index changed"))
     }
 
     @Test func `time out alone in a transaction`() {

@@ -69,6 +69,17 @@ struct SearchIndexingTests {
         #expect(try kv.show("FT.SEARCH i việt LIMIT 0 0") == "(\(count))")
     }
 
+    @Test func `an idle member takes the new rules, but a script keeps those of its entry`() throws
+    {
+        kv.version = StoreFeature.search.version
+        for line in ["FT.CREATE i SCHEMA t TEXT", "HSET d t VIỆT"] { try kv.run(line) }
+        kv.store.report(activeVersion: StoreFeature.release4Search.version)
+        kv.finishBackgroundWork()
+        let query = "FT.SEARCH i việt NOCONTENT".words
+        #expect(StoreBench.show(kv.store.answer(try KVCommand(query))) == "(1 d)")
+        #expect(StoreBench.show(kv.apply(try SearchCorpus.script(query))) == "(0)")
+    }
+
     @Test func `a script uses the rules of a new machine version at once`() throws {
         kv.version = StoreFeature.search.version
         for line in ["FT.CREATE i SCHEMA t TEXT", "HSET d t VIỆT"] { try kv.run(line) }
