@@ -15,6 +15,13 @@ struct SliceBudget {
         slicesLeft = (clock == nil ? 1 : 32) * options.iterationSteps / options.sliceSteps
     }
 
+    /// How long after the start of the iteration the next slices are due. A write takes several iterations, so after a step that
+    /// could not pause for long, some of them run without slices.
+    var pauseMilliseconds: UInt64 {
+        let excess: UInt64 = (max(end, clock?().nanoseconds ?? 0) - end) / 1_000_000
+        return excess < 10 ? 0 : excess + min(excess / 2, 20)
+    }
+
     /// Call it after each slice.
     mutating func allowsAnotherSlice() -> Bool {
         slicesLeft -= 1

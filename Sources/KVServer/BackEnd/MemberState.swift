@@ -137,13 +137,19 @@ final class MemberState {
 
     func learn(_ health: GroupHealth) { status?.health = health }
 
+    /// ``KVStore/hasUnloggedWork`` as of the last read or status.
+    var hasUnloggedWork: Bool = false
+
     func reviewIndexes() { node.withStore { indexes.review($0, at: now) } }
 
     func learn(_ status: NodeStatus) {
         self.status = status
         reviewIndexes()
         let version = max(status.machineVersion ?? .first, options.machineVersion)
-        node.withStore { $0.report(activeVersion: version) }
+        node.withStore {
+            $0.report(activeVersion: version)
+            hasUnloggedWork = $0.hasUnloggedWork
+        }
         let isLeader = status.role == .leader
         // Once the member serves, this no longer matters, and would change all the time.
         let hasReplayed =

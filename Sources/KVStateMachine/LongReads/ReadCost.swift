@@ -62,7 +62,9 @@ package enum ReadCost {
             if room == 0 { room = cheapBytes }
         }
         for key in CommandKeys(of: call).names {
-            room -= 1 + (key.read(in: store.databases) { $1.peek($0) }?.contentBytes ?? 0)
+            // A pending command may rename a large value to a key that is missing now.
+            let bytes: Int? = key.read(in: store.databases) { $1.peek($0) }?.contentBytes
+            room -= 1 + (bytes ?? (cost == .values ? cheapBytes : 0))
         }
         return room <= 0
     }

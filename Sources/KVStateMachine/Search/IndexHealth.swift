@@ -14,14 +14,21 @@ package struct IndexHealth: Equatable, Sendable {
     /// True while the builds pause at a limit on memory.
     package private(set) var lacksMemory: Bool = false
 
+    /// The indexes that answer by the rules of an earlier machine version, until they have been built again.
+    package private(set) var upgrades: [Build] = []
+
     package init() {}
 
     package init(of store: borrowing KVStore) {
-        guard store.search.unbuilt != nil else { return }
+        guard store.search.unbuilt ?? store.search.unbuiltSuccessor != nil else { return }
         for definition in store.search.catalog.definitions {
-            guard let index = store.search.index(of: definition), !index.isBuilt else { continue }
+            guard let index = store.search.index(of: definition) else { continue }
+            if let successor = index.successor, !successor.isBuilt {
+                upgrades.append(Build(name: definition.name, progress: successor.progress))
+            }
+            guard !index.isBuilt else { continue }
             builds.append(Build(name: definition.name, progress: index.progress))
         }
-        lacksMemory = BackgroundIndexing.lacksMemory(store)
+        lacksMemory = !builds.isEmpty && BackgroundIndexing.lacksMemory(store)
     }
 }

@@ -95,6 +95,17 @@ enum BackgroundIndexing {
     }
 }
 
+extension KVStore {
+    /// Whether a read or a reported version may have left work on indexes. A node looks for leftovers only after log entries.
+    package var hasUnloggedWork: Bool { search.hasUnloggedWork }
+
+    /// Does a slice of that work. Call it only between commands.
+    package func continueUnloggedWork(_ steps: Int) {
+        BackgroundIndexing.proceed(steps, in: self)
+        search.hasUnloggedWork = BackgroundIndexing.hasWork(in: self)
+    }
+}
+
 /// Marks the keys that are due, or have due fields, but have not been purged yet. The store must not change between its slices.
 struct DueKeys {
     /// The positions that are left in the heap of the current shard. The heap of the hashes with field TTLs comes last.

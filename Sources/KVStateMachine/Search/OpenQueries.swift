@@ -33,7 +33,9 @@ final class OpenQueries {
     func willChange(_ entry: Entry) {
         for same in queries {
             var shared: PinnedDocument?
-            for query in same { query.save(entry, ofAtMost: versionLimit / 2, &shared) }
+            // Few queries need a particular document, so a large one must not close them all.
+            let limit: Int = max(versionLimit / 64, versionLimit * 3 / 4 - versionBytes)
+            for query in same { query.save(entry, ofAtMost: limit, &shared) }
         }
         enforceLimit()
     }

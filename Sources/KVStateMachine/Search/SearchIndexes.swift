@@ -26,6 +26,8 @@ final class SearchIndexes: WriteObserver {
     @safe @exclusivity(unchecked) private(set) var hasChanges: Bool = false
     /// False if nothing is left to read, to build or to free.
     @safe @exclusivity(unchecked) private(set) var mayHaveWork: Bool = false
+    /// See ``KVStore/hasUnloggedWork``.
+    @safe @exclusivity(unchecked) var hasUnloggedWork: Bool = false
     /// An estimate of the memory of all contents.
     @safe @exclusivity(unchecked) private(set) var byteCount: Int = 0
     /// The bytes that commands have marked for reading since a script began, or was last charged for them.
@@ -99,6 +101,7 @@ final class SearchIndexes: WriteObserver {
         guard indexes.contains(where: { ($0.successor ?? $0).contents.rules != rules }) else {
             return
         }
+        hasUnloggedWork = true
         replaceIndexes(
             by: indexes.map { index in
                 if index.successor?.contents.rules != rules { index.successor = nil }
@@ -190,7 +193,11 @@ final class SearchIndexes: WriteObserver {
     func close(_ query: OpenQuery, _ reply: SearchReply) {
         queries.close { $0 === query }
         reply.discard(into: &queries.garbage)
-        if !queries.garbage.isEmpty || query.index.contents.hasUnusedTerms { mayHaveWork = true }
+        var steps: Int = 128
+        queries.garbage.collect(&steps)
+        if !queries.garbage.isEmpty || query.index.contents.hasUnusedTerms {
+            (mayHaveWork, hasUnloggedWork) = (true, true)
+        }
     }
 
     // MARK: Work

@@ -10,8 +10,7 @@ final class Pipeline {
         var rowCount: Int = 0
         /// The groups in the order of their first rows.
         var groups: [(keys: [Value], states: [Reducer.State])] = []
-        /// Only looked up.
-        var groupNumbers: [[Value]: Int] = [:]
+        var groupNumbers: GroupNumbers = GroupNumbers()
         var ranking: Ranking<SortedRow>?
         var sorted: [SortedRow] = []
         var emittedCount: Int = 0

@@ -58,6 +58,15 @@ struct `Queries beside writes` {
         #expect(scene.reader.answer.hasPrefix("-TRYAGAIN too much of the index changed"))
     }
 
+    @Test func `free their memory although no entry is applied`() {
+        scene.write(["HSET d:tags g " + (0..<300).map(String.init).joined(separator: ",")])
+        scene.begin([Self.search])
+        scene.write(["DEL d:tags"])
+        _ = scene.reader.call()
+        for _ in 0..<300 { scene.step() }
+        #expect(!scene.harness.node.inspect { $0.search.hasGarbage })
+    }
+
     @Test func `time out alone in a transaction`() {
         scene.begin(["MULTI", Self.search + " TIMEOUT 500", "SCARD small", "EXEC"])
         scene.step()

@@ -45,18 +45,23 @@ final class IndexWatch {
         new.incomplete = health.builds.map(\.name)
         new.obstacle = obstacle
         if new.obstacle != nil {
-            new.blocked = new.incomplete
+            new.blocked = new.incomplete + health.upgrades.map(\.name)
         } else {
             let earlier: Set<[UInt8]> = Set(status.awaited)
-            new.awaited = new.incomplete.filter { awaitsAll || earlier.contains($0) }
+            // Another member may already have answered by the new rules.
+            new.awaited = (new.incomplete + health.upgrades.map(\.name)).filter {
+                awaitsAll || earlier.contains($0)
+            }
         }
-        nextCheck = new.incomplete.isEmpty ? .max : now + (new.isRestoring ? 50 : 500)
+        nextCheck =
+            new.incomplete.isEmpty && new.awaited.isEmpty
+            ? .max : now + (new.isRestoring ? 50 : 500)
         let old: IndexStatus = exchange(&status, with: new)
         if old != new { onChange?(old, new) }
     }
 
     private var obstacle: IndexStatus.Obstacle? {
-        guard !health.builds.isEmpty else { return nil }
+        guard !health.builds.isEmpty || !health.upgrades.isEmpty else { return nil }
         if health.lacksMemory { return .memory }
         return millisecondsWithoutProgress >= Self.stallMilliseconds ? .stalled : nil
     }

@@ -30,16 +30,18 @@ final class LongReads {
 
     /// When ``resume()`` and ``submit()`` have to be called, in milliseconds.
     var nextCheck: UInt64 {
-        guard !scheduler.isEmpty else { return .max }
-        return !isSubmitted && scheduler.hasWork ? min(nextReview, nextSlices) : nextReview
+        guard !scheduler.isEmpty || member.hasUnloggedWork else { return .max }
+        return !isSubmitted && hasWork ? min(nextReview, nextSlices) : nextReview
     }
+
+    private var hasWork: Bool { member.hasUnloggedWork || scheduler.hasWork }
 
     /// Calls `body`, which may begin reads.
     @inline(__always)
     func limitingFirstSlices<Result>(in store: borrowing KVStore, _ body: () -> Result) -> Result {
         store.lookups.firstSlices = FirstSlices(
             steps: options.firstSteps, querySteps: options.iterationSteps)
-        defer { store.lookups.firstSlices = nil }
+        defer { (store.lookups.firstSlices, member.hasUnloggedWork) = (nil, store.hasUnloggedWork) }
         return body()
     }
 
@@ -88,7 +90,7 @@ final class LongReads {
 
     /// Asks the node for the store, if a read can use it.
     @inline(__always)
-    func submit() { if !scheduler.isEmpty { submitSlices() } }
+    func submit() { if !scheduler.isEmpty || member.hasUnloggedWork { submitSlices() } }
 
     /// Drops all reads, and the closure that refers to their owner.
     func discard() {
@@ -123,7 +125,7 @@ final class LongReads {
     }
 
     private func submitSlices() {
-        guard !isSubmitted, member.now >= nextSlices, scheduler.hasWork else { return }
+        guard !isSubmitted, member.now >= nextSlices, hasWork else { return }
         isSubmitted = true
         var hasRun: Bool = false
         member.node.read(NodeRead(consistency: .stale)) { [self] store, _ in
@@ -134,7 +136,7 @@ final class LongReads {
             }
         } failure: { [self] error in
             guard !hasRun else { return }
-            isSubmitted = false
+            (isSubmitted, member.hasUnloggedWork) = (false, false)
             endAll { _ in Self.failure(error) }
         }
     }
@@ -142,6 +144,8 @@ final class LongReads {
     private func runSlices(in store: borrowing KVStore) {
         (isSubmitted, nextSlices) = (false, member.now + options.pauseMilliseconds)
         var budget: SliceBudget = SliceBudget(options, member.options.process.services)
+        defer { nextSlices += budget.pauseMilliseconds }
+        if store.hasUnloggedWork, !holdsStore { store.continueUnloggedWork(options.iterationSteps) }
         admitWaiting(in: store)
         while !holdsStore, let read = scheduler.next() {
             if let outcome = read.interruption ?? read.proceed(options.sliceSteps, in: store) {
