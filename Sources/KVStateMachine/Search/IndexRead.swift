@@ -23,6 +23,9 @@ final class IndexRead: DetachedRead {
     private var skipsSlice: Bool
     /// Set if the reply was found while the read was being detached.
     private var earlyReply: KVReply?
+    private var isDetached: Bool = false
+    /// True until the first slice of the query. A long query is parsed after that, when it is usually detached.
+    private var mayPostponeParsing: Bool = true
     private var lease: ValueLease?
 
     /// The indexing that a read does before it is detached. More would hold up writes.
@@ -103,7 +106,8 @@ final class IndexRead: DetachedRead {
         // The work differs between members, so it only causes pauses. The script is charged at the end.
         store.lookups.handledBytes &+= max(1, length - left) &* Semantics.bytesPerStep
         guard reply != nil else { return nil }
-        let limit: Int = search == nil ? SearchLimits.unslicedSteps / 4 : SearchLimits.steps
+        let limit: Int =
+            search?.query.run == nil ? SearchLimits.unslicedSteps / 4 : SearchLimits.steps
         let total: Int = isLimited ? limit : search?.query.run?.meter.total ?? 0
         steps -= 200 + total / 2 + store.search.takeMarkedBytes() / 4
         return reply
@@ -111,7 +115,7 @@ final class IndexRead: DetachedRead {
 
     /// Starts again if background work has replaced the index by one with other rules.
     private func followSuccessor() {
-        if search?.query.run == nil { close() }
+        if search?.query.isClosed == true { close() }
         if !index.isKept { index = owner?.index(of: index.contents.definition) ?? index }
     }
 
@@ -129,15 +133,15 @@ final class IndexRead: DetachedRead {
                 earlyReply = .error(KVError(search: error))
             }
         }
-        search?.query.run?.meter.ignoreTimeout()
         let mayPrepare: Bool = due.isDone && !store.lookups.holdsStoreToIndex
         return search != nil || earlyReply != nil || mayPrepare ? self : nil
     }
 
     func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress {
+        (isDetached, mayPostponeParsing) = (true, false)
         if let earlyReply { return .done(earlyReply) }
         guard owner === store.search, index.isKept else { return .prepared }
-        if let query = search?.query, query.run == nil || query.hasLostDocument { return .outdated }
+        if let query = search?.query, query.isClosed || query.hasLostDocument { return .outdated }
         if !store.isLoaded(lease: &lease, { probe(in: store) }), let lease {
             return lease.hasFailed ? .done(.error(store.unreadableError)) : .loading(lease)
         }
@@ -179,17 +183,24 @@ final class IndexRead: DetachedRead {
         guard try catchUp(&steps, in: store) else { return nil }
         guard let request else { return SearchReply.information(about: index, in: store) }
         guard index.isBuilt else { throw incomplete(in: store) }
-        let run: SearchRun = try SearchRun(
-            request, in: index.contents,
-            store.isSharded ? .partial : isReplicated ? .replicated : .local)
-        let query: OpenQuery = OpenQuery(run, on: index, in: store.databases.first)
+        let query: OpenQuery = OpenQuery(for: request, on: index, in: store.databases.first)
         store.search.queries.add(query)
         search = (query, SearchReply(request))
         return nil
     }
 
     private func runQuery(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
-        guard let (query, reply) = search, let run = query.run else { return nil }
+        guard let (query, reply) = search, let request else { return nil }
+        if query.run == nil {
+            if exchange(&mayPostponeParsing, with: false), request.parsingSteps > steps {
+                return nil
+            }
+            steps -= request.parsingSteps
+            try query.start(
+                request, store.isSharded ? .partial : isReplicated ? .replicated : .local)
+        }
+        guard let run = query.run else { return nil }
+        if isDetached { run.meter.ignoreTimeout() }
         let isDone: Bool = try Self.scaling(&steps) {
             try query.proceed(&$0, in: store.databases.first)
         }

@@ -25,7 +25,7 @@ final class OpenQueries {
     func close(where isEnded: (OpenQuery) -> Bool) {
         for position in queries.indices {
             for query in queries[position] where isEnded(query) { query.close(into: &garbage) }
-            queries[position].removeAll { $0.run == nil }
+            queries[position].removeAll { $0.isClosed }
         }
         queries.removeAll { $0.isEmpty }
     }

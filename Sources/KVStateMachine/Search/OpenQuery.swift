@@ -6,6 +6,8 @@ internal import SwiftRaftSearch
 final class OpenQuery {
     let index: MaintainedIndex
     /// nil once it is closed.
+    private var version: IndexVersion?
+    /// nil until it has started.
     private(set) var run: SearchRun?
     /// The cold document that has ended the last slice.
     private(set) var awaitedKey: [UInt8]?
@@ -26,8 +28,9 @@ final class OpenQuery {
     /// The last document that the run has asked for.
     private var current: PinnedDocument?
 
-    init(_ run: SearchRun, on index: MaintainedIndex, in keyspace: borrowing Keyspace) {
-        (self.run, self.index, now, secret) = (run, index, keyspace.now, keyspace.secret)
+    init(for request: SearchRequest, on index: MaintainedIndex, in keyspace: borrowing Keyspace) {
+        version = IndexVersion(of: index.contents, for: request)
+        (self.index, now, secret) = (index, keyspace.now, keyspace.secret)
         keptBefore = index.keptBytes
         (allocator, removedNodes) = (keyspace.allocator, keyspace.shards.removedNodes)
     }
@@ -36,8 +39,16 @@ final class OpenQuery {
     var versionBytes: Int { index.keptBytes - keptBefore }
     var isWithinDocument: Bool { current != nil }
 
+    var isClosed: Bool { version == nil }
+
+    /// Parses the query.
+    func start(_ request: SearchRequest, _ mode: SearchRun.Mode) throws {
+        run = try version.map { try SearchRun(request, in: $0, mode) }
+    }
+
     func close(into garbage: inout Garbage) {
-        run.take()?.close(into: &garbage)
+        version.take()?.close(into: &garbage)
+        run.take()?.discard(into: &garbage)
         garbage.take(&saved)
         current = nil
     }
@@ -48,7 +59,7 @@ final class OpenQuery {
         let definition: IndexDefinition = index.contents.definition
         guard entry.hasType(definition.type), definition.covers(entry.key) else { return }
         let key: [UInt8] = entry.key.bytes
-        guard savedID(of: key) == nil, run?.mayRead(key) == true else { return }
+        guard savedID(of: key) == nil, run?.mayRead(key) ?? true else { return }
         let bytes: Int = entry.isCold ? 0 : entry.contentBytes
         _ = savedIDs.add(hash(of: key))
         if shared == nil, bytes <= limit {

@@ -30,6 +30,7 @@ package final class SearchRun {
 
     private let version: IndexVersion
     private let request: SearchRequest
+    private let queryBytes: Int
     private let nearestCount: Int?
     private var matcher: Matcher?
     private let consumer: any MatchConsumer
@@ -47,14 +48,13 @@ package final class SearchRun {
     private var needed: DocumentSet?
     private var rows: [Row] = []
 
-    /// Call ``close(into:)`` at the end.
-    package init(_ request: SearchRequest, in index: SearchIndex, _ mode: Mode) throws {
+    package init(_ request: SearchRequest, in version: IndexVersion, _ mode: Mode) throws {
         let meter: SearchMeter = SearchMeter(
             limit: request.stepLimit, isReplicated: mode == .replicated)
         _ = try meter.beginStep()
-        var query: Query = try QueryParser.parse(request, for: index)
+        var query: Query = try QueryParser.parse(request, for: version)
         meter.charge(200 + request.query.count + 16 * query.termSets.count)
-        let version: IndexVersion = IndexVersion(of: index)
+        queryBytes = 512 * query.termSets.count
         (self.version, self.request, self.meter) = (version, request, meter)
         let hybrid: HybridRanker? = try request.hybrid.map {
             try HybridRanker($0, &query, request, in: version, meter)
@@ -72,7 +72,7 @@ package final class SearchRun {
                 ?? (keepsAll ? .max : request.page.isEmpty ? 0 : request.page.upperBound),
             in: version, meter)
         loader = try RowLoader(request, query, version, meter)
-        groups = plan?.grouping.map { GroupTable($0, index.hash, meter) }
+        groups = plan?.grouping.map { GroupTable($0, version.index.hash, meter) }
         if let plan, plan.needsRows {
             consumer = RowStream(plan, groups, request, query, loader, version, meter)
         } else {
@@ -84,12 +84,10 @@ package final class SearchRun {
             ? nil
             : plan?.finalPipeline(request.rules, meter)
                 ?? request.plan.map { Pipeline($0.steps, request.rules, meter) }
-        if groups != nil { partial?.append(index.hash.secret) }
-        version.open()
+        if groups != nil { partial?.append(version.index.hash.secret) }
     }
 
-    package func close(into garbage: inout Garbage) {
-        version.close(into: &garbage)
+    package func discard(into garbage: inout Garbage) {
         consumer.discard(into: &garbage)
         groups?.discard(into: &garbage)
         fusion?.discard(into: &garbage)
@@ -102,8 +100,8 @@ package final class SearchRun {
         pipeline?.total(withCount: request.hasCount, skipped: skippedCount) ?? consumer.total
     }
 
-    /// The memory of its rows and groups.
-    package var heldBytes: Int { meter.heldBytes + consumer.heldBytes + partialBytes }
+    /// The memory of its conditions, rows and groups.
+    package var heldBytes: Int { queryBytes + meter.heldBytes + consumer.heldBytes + partialBytes }
     package var partialBytes: Int { partial?.bytes.count ?? 0 }
 
     /// Whether it may still read the document that a key has had since the query began.

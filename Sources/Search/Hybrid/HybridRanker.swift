@@ -24,7 +24,7 @@ final class HybridRanker: MatchConsumer {
             throw SearchError("No such parameter \(plan.parameter.quoted)")
         }
         let search: SearchRequest = request.search(for: plan.filter)
-        var nearest: Query = try QueryParser.parse(search, for: version.index)
+        var nearest: Query = try QueryParser.parse(search, for: version)
         guard query.vectors.isEmpty, nearest.vectors.isEmpty else {
             throw SearchError("the queries of FT.HYBRID cannot have vectors; use VSIM")
         }

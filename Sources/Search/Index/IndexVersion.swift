@@ -4,7 +4,7 @@
 ///
 /// Before a document changes, the version gets a copy of its record. A query follows the current postings, which are right for all
 /// other documents, and then checks the changed documents by their old records.
-final class IndexVersion {
+package final class IndexVersion {
     /// Owns the copy of a record, which several versions may share.
     final class SavedRecord {
         let record: Record
@@ -18,6 +18,8 @@ final class IndexVersion {
     let index: SearchIndex
     let documents: DocumentSet
     let wordCount: Int
+    /// The documents of `INKEYS`.
+    let namedIDs: [UInt32]
     /// The documents of this version that have changed since, or have been removed.
     private(set) var changed: DocumentSet = DocumentSet()
     /// Its place among the versions of its index.
@@ -36,16 +38,16 @@ final class IndexVersion {
     /// In a longer text, a term's frequency is looked up instead of counted.
     private static var shortText: Int { 256 }
 
-    init(of index: SearchIndex) {
+    /// Call ``close(into:)`` when the query has ended.
+    package init(of index: SearchIndex, for request: SearchRequest) {
         precondition(!index.isUpdating, "a query began in the middle of a document")
         (self.index, table) = (index, index.documents)
         (documents, wordCount) = (table.visible, table.wordCount)
+        namedIDs = request.keys?.compactMap(index.id) ?? []
+        number = index.versions.add(self)
     }
 
-    /// Call it before the index changes, and ``close(into:)`` when the query has ended.
-    func open() { number = index.versions.add(self) }
-
-    func close(into garbage: inout Garbage) {
+    package func close(into garbage: inout Garbage) {
         index.versions.remove(self)
         garbage.take(&saved)
     }

@@ -4,14 +4,14 @@
 ///
 /// A run is what a user takes for one word. In a script without spaces, the index has a word for each of its characters.
 extension ClauseParser {
-    mutating func word(_ run: [[UInt8]], stems: Bool, in scope: [Int]) throws -> Condition? {
+    func word(_ run: [[UInt8]], stems: Bool, in scope: [Int]) throws -> Condition? {
         guard !stopWords.contains(Array(run.joined())) else { return nil }
         guard run.count == 1 else { return try phrase(run, in: scope) }
         return try terms(
             .exact(run[0]), in: scope, stem: stems ? .stem(EnglishStemmer.stem(run[0])) : nil)
     }
 
-    mutating func phrase(_ all: [[UInt8]], in scope: [Int]) throws -> Condition? {
+    func phrase(_ all: [[UInt8]], in scope: [Int]) throws -> Condition? {
         let words: [[UInt8]] = try all.filter { !stopWords.contains($0) }.map(checked)
         guard words.count > 1 else {
             return try words.first.map { try terms(.exact($0), in: scope) }
@@ -23,12 +23,12 @@ extension ClauseParser {
         return try Condition.any(of: conditions) ?? make(.nothing)
     }
 
-    mutating func emptyText(in scope: [Int]) throws -> Condition {
+    func emptyText(in scope: [Int]) throws -> Condition {
         try requireEmptyValues(in: scope)
         return try terms(.exact([]), in: scope)
     }
 
-    mutating func affix(_ run: [[UInt8]], openStart: Bool, openEnd: Bool, in scope: [Int]) throws
+    func affix(_ run: [[UInt8]], openStart: Bool, openEnd: Bool, in scope: [Int]) throws
         -> Condition
     {
         let patterns: [TermPattern] = run.enumerated().compactMap { index, word in
@@ -41,7 +41,7 @@ extension ClauseParser {
         return try sequence(patterns, slop: 0, in: scope)
     }
 
-    mutating func wildcards(_ text: [UInt8], in scope: [Int]) throws -> Condition {
+    func wildcards(_ text: [UInt8], in scope: [Int]) throws -> Condition {
         let rules: SearchRules = scanner.rules
         let words: [[UInt8]] = Array(rules.runs(inLiteral: text).joined())
         let whole: Condition = try terms(
@@ -61,7 +61,7 @@ extension ClauseParser {
     }
 
     /// A run of several words matches if at most `distance` of them are missing, and at most as many others lie between them.
-    mutating func similar(to run: [[UInt8]], _ distance: Int, in scope: [Int]) throws -> Condition {
+    func similar(to run: [[UInt8]], _ distance: Int, in scope: [Int]) throws -> Condition {
         guard run.joined().count <= 256 else {
             throw scanner.error("a fuzzy word has at most 256 bytes")
         }
@@ -88,7 +88,7 @@ extension ClauseParser {
     }
 
     /// Words in their order within one field.
-    private mutating func sequence(_ patterns: [TermPattern], slop: Int?, in scope: [Int]) throws
+    private func sequence(_ patterns: [TermPattern], slop: Int?, in scope: [Int]) throws
         -> Condition
     {
         guard patterns.count > 1 else {
@@ -102,7 +102,7 @@ extension ClauseParser {
         return try Condition.any(of: conditions) ?? make(.nothing)
     }
 
-    private mutating func terms(_ pattern: TermPattern, in scope: [Int], stem: TermPattern? = nil)
+    private func terms(_ pattern: TermPattern, in scope: [Int], stem: TermPattern? = nil)
         throws -> Condition
     {
         let word: TermSet.Word = TermSet.Word()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Parses the parts of a query that are in brackets or braces, and collects what the query needs besides its condition.
-struct ClauseParser {
+final class ClauseParser {
     var scanner: QueryScanner
     let definition: IndexDefinition
     let stopWords: StopWords
@@ -25,13 +25,13 @@ struct ClauseParser {
     // MARK: Nodes
 
     /// - Parameter field: The field that the condition searches.
-    mutating func make(_ kind: Condition.Kind, on field: Int? = nil) throws -> Condition {
+    func make(_ kind: Condition.Kind, on field: Int? = nil) throws -> Condition {
         try countNode()
         let isHidden: Bool = field.map { definition.fields[$0].flags.contains(.noIndex) } ?? false
         return Condition(isHidden ? .nothing : kind)
     }
 
-    mutating func makeSet(
+    func makeSet(
         _ patterns: [TermPattern], field: Int, word: TermSet.Word = TermSet.Word()
     ) throws -> TermSet {
         try countNode()
@@ -40,7 +40,7 @@ struct ClauseParser {
         return set
     }
 
-    private mutating func countNode() throws {
+    private func countNode() throws {
         nodeCount += 1
         guard nodeCount <= 2 * SearchLimits.conditions else {
             throw SearchError(limit: "a query has at most \(SearchLimits.conditions) conditions")
@@ -75,7 +75,7 @@ struct ClauseParser {
     }
 
     /// Reads what follows `ismissing(`.
-    mutating func readMissing() throws -> Condition {
+    func readMissing() throws -> Condition {
         try scanner.expect("@")
         let field: Int = try field(named: try scanner.name(of: "a field"))
         guard definition.fields[field].flags.contains(.indexMissing) else {
@@ -88,7 +88,7 @@ struct ClauseParser {
     // MARK: Tags
 
     /// Reads what follows `{`.
-    mutating func readTags(of name: [UInt8]) throws -> Condition {
+    func readTags(of name: [UInt8]) throws -> Condition {
         let field: Int = try field(named: name, "TAG")
         var patterns: [TermPattern] = []
         repeat { patterns += try readTag(of: field) } while scanner.take("|")
@@ -96,7 +96,7 @@ struct ClauseParser {
         return try make(.terms(try makeSet(patterns, field: field)), on: field)
     }
 
-    private mutating func readTag(of field: Int) throws -> [TermPattern] {
+    private func readTag(of field: Int) throws -> [TermPattern] {
         let lowers: Bool = !definition.fields[field].flags.contains(.caseSensitive)
         scanner.skipSpace()
         if scanner.has("w'") {
@@ -137,7 +137,7 @@ struct ClauseParser {
     }
 
     /// Reads up to a delimiter, without the spaces before that.
-    private mutating func readBareTag() throws -> [UInt8] {
+    private func readBareTag() throws -> [UInt8] {
         var (text, length): ([UInt8], Int) = ([], 0)
         let start: Int = scanner.offset
         while let next = scanner.current, next != "|", next != "}", next != "*" {
@@ -160,7 +160,7 @@ struct ClauseParser {
     }
 
     /// Reads `w'…'`.
-    mutating func readWildcards() throws -> [UInt8] {
+    func readWildcards() throws -> [UInt8] {
         scanner.offset += 1
         return try checked(try scanner.quoted())
     }
@@ -168,7 +168,7 @@ struct ClauseParser {
     // MARK: Ranges
 
     /// Reads what follows `[`.
-    mutating func readBrackets(of name: [UInt8]) throws -> Condition {
+    func readBrackets(of name: [UInt8]) throws -> Condition {
         let field: Int = try field(named: name, "NUMERIC", "GEO", "VECTOR")
         var words: [[UInt8]] = []
         repeat {
@@ -184,7 +184,7 @@ struct ClauseParser {
     }
 
     /// Reads an operand, or a parameter with a sign before it.
-    private mutating func signedOperand(_ subject: String) throws -> [UInt8] {
+    private func signedOperand(_ subject: String) throws -> [UInt8] {
         let isNegated: Bool = scanner.take("-$")
         if isNegated || rules != .release3 && scanner.take("+$") { scanner.offset -= 1 }
         let text: [UInt8] = try scanner.operand(subject)
@@ -194,14 +194,14 @@ struct ClauseParser {
     }
 
     /// The condition of an option `FILTER` or `GEOFILTER`.
-    mutating func condition(for filter: SearchRequest.Filter) throws -> Condition {
+    func condition(for filter: SearchRequest.Filter) throws -> Condition {
         let type: String = filter.words.count == 2 ? "NUMERIC" : "GEO"
         let isExact: Bool = rules == .release3 || definition.number(of: filter.field) != nil
         let name: [UInt8] = isExact ? filter.field : filter.field.withoutAtSign
         return try condition(on: try field(named: name, type), filter.words)
     }
 
-    private mutating func condition(on field: Int, _ words: [[UInt8]]) throws -> Condition {
+    private func condition(on field: Int, _ words: [[UInt8]]) throws -> Condition {
         switch definition.fields[field].kind {
         case .numeric where words.count <= 2:
             guard rules == .release3 || words.count == 2 || words[0].first != UInt8(ascii: "(")
@@ -243,12 +243,12 @@ struct ClauseParser {
         return next == number && rules != .release3 ? .nan : next
     }
 
-    private mutating func range(_ low: Double, _ high: Double, on field: Int) throws -> Condition {
+    private func range(_ low: Double, _ high: Double, on field: Int) throws -> Condition {
         try make(low <= high ? .range(field: field, low...high) : .nothing, on: field)
     }
 
     /// Reads an operator such as `>=` and a number; nil if no operator follows.
-    mutating func readComparison(of name: [UInt8]) throws -> Condition? {
+    func readComparison(of name: [UInt8]) throws -> Condition? {
         guard let relation = ["==", "!=", "<=", ">=", "<", ">"].first(where: { scanner.take($0) })
         else { return nil }
         let field: Int = try field(named: name, "NUMERIC")
@@ -269,7 +269,7 @@ struct ClauseParser {
 
     // MARK: Vectors and attributes
 
-    private mutating func addVector(_ blob: [UInt8], _ field: Int, _ format: VectorFormat) throws
+    private func addVector(_ blob: [UInt8], _ field: Int, _ format: VectorFormat) throws
         -> VectorQuery
     {
         guard query.vectors.count < 64 else {
@@ -281,7 +281,7 @@ struct ClauseParser {
     }
 
     /// Reads `[KNN count @field $vector …]` and its attributes.
-    mutating func readNearest() throws {
+    func readNearest() throws {
         try scanner.expect("[")
         guard try scanner.operand("KNN").keyword == "KNN" else {
             throw scanner.error("expected KNN")
@@ -311,7 +311,7 @@ struct ClauseParser {
     }
 
     /// Reads `=>{$name: value; …}`, if that follows.
-    mutating func readAttributes(of condition: Condition) throws {
+    func readAttributes(of condition: Condition) throws {
         let start: Int = scanner.offset
         guard scanner.take("=>"), scanner.take("{") else { return scanner.offset = start }
         while !scanner.take("}") {

@@ -5,7 +5,7 @@
 /// In dialect 2, `|` binds less than juxtaposition, and a field or a `-` applies to one word. In dialect 1, adjacent words form one
 /// operand, and `|` binds more than other juxtapositions.
 struct QueryParser {
-    private var clauses: ClauseParser
+    private let clauses: ClauseParser
     private let request: SearchRequest
 
     private var scanner: QueryScanner {
@@ -19,7 +19,8 @@ struct QueryParser {
         scanner.current.map { ")|=".unicodeScalars.contains($0) } ?? true
     }
 
-    static func parse(_ request: SearchRequest, for index: SearchIndex) throws -> Query {
+    static func parse(_ request: SearchRequest, for version: IndexVersion) throws -> Query {
+        let index: SearchIndex = version.index
         var parser: QueryParser = QueryParser(
             clauses: try ClauseParser(request, index.definition, index.rules), request: request)
         let scope: [Int] =
@@ -32,9 +33,7 @@ struct QueryParser {
         guard parser.scanner.current == nil else { throw parser.scanner.expected("a condition") }
         var all: [Condition] = [condition ?? Condition(.nothing)]
         for filter in request.filters { all.append(try parser.clauses.condition(for: filter)) }
-        if let keys = request.keys {
-            all.append(Condition(.among(Set(keys.compactMap(index.id)).sorted())))
-        }
+        if request.keys != nil { all.append(Condition(.among(Set(version.namedIDs).sorted()))) }
         var query: Query = parser.clauses.query
         query.condition = Condition.all(of: all) ?? query.condition
         return query

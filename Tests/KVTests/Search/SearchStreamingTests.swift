@@ -23,7 +23,8 @@ struct SearchStreamingTests {
         let index = try #require(kv.store.search.index(of: kv.store.search.catalog.definitions[0]))
         let request = try SearchRequest(
             Array(words[1...]), isAggregation: words[0] == "FT.AGGREGATE".bytes, rules: .current)
-        let run = try SearchRun(request, in: index.contents, .local)
+        let version = IndexVersion(of: index.contents, for: request)
+        let run = try SearchRun(request, in: version, .local)
         var (documents, bytes, isDone, garbage) = (0, 0, false, Garbage())
         while !isDone {
             var steps = 100
@@ -33,7 +34,7 @@ struct SearchStreamingTests {
             }
             bytes = max(bytes, run.heldBytes)
         }
-        run.close(into: &garbage)
+        version.close(into: &garbage)
         return (documents, run.meter.total, bytes)
     }
 

@@ -109,6 +109,13 @@ struct SearchVersionTests {
         #expect(try kv.finish(read) == nil)
     }
 
+    @Test func `a long query is parsed only after it has been detached`() throws {
+        let (kv, _) = try furnished()
+        let read = try #require(
+            try kv.detach("FT.SEARCH i \(String(repeating: "fox|", count: 100))(".words))
+        #expect(try kv.finish(read)?.text?.hasPrefix("ERR Syntax error") == true)
+    }
+
     @Test func `queries share the documents that they keep`() throws {
         let (kv, _) = try furnished()
         try kv.run("HSET d:1 t fox large", [UInt8](repeating: 0, count: 10_000))
