@@ -192,6 +192,9 @@ final class IndexRead: DetachedRead {
     private func runQuery(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
         guard let (query, reply) = search, let request else { return nil }
         if query.run == nil {
+            // Nothing else frees the memory of earlier queries within a script, and it must not grow faster than it is freed.
+            store.search.queries.garbage.collect(&steps)
+            guard store.search.queries.garbage.isEmpty else { return nil }
             if exchange(&mayPostponeParsing, with: false), request.parsingSteps > steps {
                 return nil
             }

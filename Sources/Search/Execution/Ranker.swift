@@ -136,7 +136,15 @@ final class Ranker: MatchConsumer {
     private func offerInFinalOrder(_ unsorted: Hit, _ record: Record) throws {
         highestScore = max(highestScore, unsorted.score)
         guard let sortKey else { return try offer(unsorted, record) }
-        guard let value = sortKey.value(in: record) else { return loading = unsorted }
+        guard let value = sortKey.value(in: record) else {
+            let last: Value =
+                meter.isReplicated || !ranking.isFull ? .null : ranking.last?.sortValue ?? .null
+            if !sortKey.follows(last, in: record, isDescending: order == .value(isDescending: true))
+            {
+                loading = unsorted
+            }
+            return
+        }
         var hit: Hit = unsorted
         hit.sortValue = value
         try offer(hit, record)

@@ -45,9 +45,7 @@ struct SortKey {
         case .text(let field, _):
             let section: Section = record[field]
             guard !section.body.isEmpty else { return .null }
-            guard section.sortText != nil || index.definition.fields[field].isTag else {
-                return nil
-            }
+            guard !section.isSortTextCut else { return nil }
             let text: [UInt8] =
                 section.sortText?.array
                 ?? section.terms.first.map { index.fields[field].vocabulary.terms[$0] } ?? []
@@ -56,13 +54,21 @@ struct SortKey {
         }
     }
 
+    /// Whether the start of a text in its record proves that it comes after a value.
+    func follows(_ value: Value, in record: Record, isDescending: Bool) -> Bool {
+        guard case .text(let field, _) = source, case .text(let other) = value,
+            let start = record[field].sortText?.array, !other.starts(with: start)
+        else { return false }
+        return start.lexicographicallyPrecedes(other) == isDescending
+    }
+
     /// - Returns: nil if the slice has ended first.
     func load(_ hit: Hit, _ documents: DocumentSource) throws -> Value? {
         guard case .text(let field, let loader) = source else { return .null }
-        return try loader.load(hit, documents).map { row in
-            .text(
-                index.definition.fields[field].sortText(
-                    of: row.fields.first?.value.bytes ?? [], index.rules))
-        }
+        guard let row = try loader.load(hit, documents) else { return nil }
+        let text: [UInt8] = index.definition.fields[field].sortText(
+            of: row.fields.first?.value.bytes ?? [], index.rules)
+        meter.charge(text.count * (text.contains { $0 >= 0x80 } ? 3 : 1))
+        return .text(text)
     }
 }

@@ -18,14 +18,17 @@ struct Section {
         var isVerbatim: Bool = false
         /// A short value that is not.
         var original: [UInt8]?
-        /// nil if `SORTBY` uses the first tag, or reads the text from the document.
+        /// nil if `SORTBY` uses the first tag.
         var sortText: [UInt8]?
+        /// True if that is only the start of the text, whose rest `SORTBY` reads from the document.
+        var isSortTextCut: Bool = false
 
         func write(to bytes: inout [UInt8]) {
             var flags: UInt8 = isVerbatim ? 1 : 0
             if digest != nil { flags |= 2 }
             if original != nil { flags |= 4 }
             if sortText != nil { flags |= 8 }
+            if isSortTextCut { flags |= 16 }
             bytes.append(flags)
             if let digest { bytes.append(bitsOf: digest) }
             if let original { bytes.append(counted: original) }
@@ -51,6 +54,7 @@ struct Section {
         body = bytes[offset..<bytes.count]
     }
 
+    var isSortTextCut: Bool { !bytes.isEmpty && bytes.load(UInt8.self, at: 0) & 16 != 0 }
     var terms: TermSequence { TermSequence(body) }
     var numberCount: Int { body.count / 8 }
     var vectorRow: Int? { body.isEmpty ? nil : Int(body.load(UInt32.self, at: 0)) }

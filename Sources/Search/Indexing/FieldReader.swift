@@ -27,7 +27,7 @@ struct FieldReader {
 
     /// Up to this length, a record keeps a tag's or a number's spelling. Longer values get a digest.
     private static var shortValue: Int { 32 }
-    /// A longer text is read from its document for `SORTBY`, unless it is `SORTABLE`.
+    /// Of a longer text, a record keeps only the start for `SORTBY`, unless it is `SORTABLE`.
     private static var shortText: Int { 64 }
 
     init(_ content: Content, for index: SearchIndex) {
@@ -148,10 +148,13 @@ struct FieldReader {
         switch field.kind {
         case .text, .tag:
             value.texts = texts
-            let isLoaded: Bool =
-                index.rules == .current && returnsFirst && first.count > Self.shortText
-            if field.flags.contains(.sortable) || field.isText && !isLoaded {
-                value.header?.sortText = field.sortText(of: first, index.rules)
+            if field.sortBytes > 0 {
+                let text: [UInt8] = field.sortText(of: first, index.rules)
+                let isCut: Bool =
+                    index.rules == .current && returnsFirst && text.count > Self.shortText
+                    && !field.flags.contains(.sortable)
+                value.header?.sortText = isCut ? Array(text.prefix(4)) : text
+                value.header?.isSortTextCut = isCut
             }
             guard field.isTag, returnsFirst else { return }
             var offset: Int = 0

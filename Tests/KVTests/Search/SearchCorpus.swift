@@ -54,7 +54,8 @@ struct SearchCorpus {
 
     /// Their postings are intersected.
     static let conjunctions = [
-        "fox_dog_@n:[0_8]", "@g:{a}_-run_-(fox_cat)", "-zebra", "dog_~cat_(fox|@g:{b})",
+        "fox_dog_@n:[0_8]", "@g:{a}_-run_-(fox_cat)", "-zebra", "-cat SORTBY t DESC LIMIT 0 3",
+        "dog_~cat_(fox|@g:{b})",
     ]
     .map { arguments("FT.SEARCH i \($0) WITHSCORES NOCONTENT DIALECT 2") }
 

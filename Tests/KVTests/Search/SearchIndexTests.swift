@@ -220,7 +220,7 @@ import Testing
     @Test func `pauses within a long query, and ends it at its timeout`() throws {
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")
         try fill(600, on: kv)
-        let query = (0..<100).map { "-@n:[-\($0) 0]" }.joined(separator: " ")
+        let query = (0..<100).map { "-(@n:[-\($0) 0] @n:[0 9])" }.joined(separator: " ")
         let context = ApplyContext(
             index: LogIndex(9), term: Term(1), now: kv.store.clusterTime, version: kv.version,
             steps: 64)

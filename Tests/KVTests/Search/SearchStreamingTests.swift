@@ -52,6 +52,17 @@ struct SearchStreamingTests {
         }
     }
 
+    @Test(.slow) func `a script frees the hits of a query before it starts the next`() throws {
+        let kv = try filled(1500)
+        try kv.run(
+            "EVAL", "for i=1,5 do redis.call('FT.AGGREGATE','i','*','LIMIT',0,1) end".bytes,
+            "0".bytes)
+        var steps = 1500 / 4
+        kv.store.search.queries.garbage.collect(&steps)
+        let isFreed = kv.store.search.queries.garbage.isEmpty
+        #expect(isFreed)
+    }
+
     @Test func `WITHCOUNT counts the rows before the limit`() throws {
         let kv = try filled(30)
         #expect(try kv.show("FT.AGGREGATE i * WITHCOUNT LIMIT 0 0") == "(30)")
