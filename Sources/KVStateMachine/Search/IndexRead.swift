@@ -26,6 +26,7 @@ final class IndexRead: DetachedRead {
     private var isDetached: Bool = false
     /// True until the first slice of the query. A long query is parsed after that, when it is usually detached.
     private var mayPostponeParsing: Bool = true
+    private lazy var parsingSteps: Int = request?.parsingSteps ?? 0
     private var lease: ValueLease?
 
     /// The indexing that a read does before it is detached. More would hold up writes.
@@ -109,6 +110,8 @@ final class IndexRead: DetachedRead {
         let limit: Int =
             search?.query.run == nil ? SearchLimits.unslicedSteps / 4 : SearchLimits.steps
         let total: Int = isLimited ? limit : search?.query.run?.meter.total ?? 0
+        // A query that turns out to be invalid has been parsed too.
+        if request?.rules == .current { steps -= parsingSteps / 2 }
         steps -= 200 + total / 2 + store.search.takeMarkedBytes() / 4
         return reply
     }
@@ -195,10 +198,10 @@ final class IndexRead: DetachedRead {
             // Nothing else frees the memory of earlier queries within a script, and it must not grow faster than it is freed.
             store.search.queries.garbage.collect(&steps)
             guard store.search.queries.garbage.isEmpty else { return nil }
-            if exchange(&mayPostponeParsing, with: false), request.parsingSteps > steps {
+            if exchange(&mayPostponeParsing, with: false), parsingSteps / 32 > steps {
                 return nil
             }
-            steps -= request.parsingSteps
+            steps -= parsingSteps / 32
             try query.start(
                 request, store.isSharded ? .partial : isReplicated ? .replicated : .local)
         }

@@ -13,7 +13,13 @@ final class OpenQueries {
 
     deinit { close { _ in true } }
 
-    var versionBytes: Int { queries.reduce(0) { $0 + $1[0].versionBytes } }
+    /// The lower of two upper bounds for each index. One counts shared copies several times, and the other also freed ones.
+    var versionBytes: Int {
+        queries.reduce(0) { sum, same in
+            let recent: Int = same[0].recentBytes
+            return sum + (recent == 0 ? 0 : min(recent, same.reduce(0) { $0 + $1.keptBytes }))
+        }
+    }
 
     func add(_ query: OpenQuery) {
         guard let position = queries.firstIndex(where: { $0[0].index === query.index }) else {
@@ -43,8 +49,8 @@ final class OpenQueries {
     /// Closes the queries that keep the most. They start again on a newer version.
     func enforceLimit() {
         while versionBytes > versionLimit {
-            let most: Int = queries.reduce(0) { max($0, $1[0].versionBytes) }
-            close { $0.versionBytes == most }
+            let most: Int = queries.joined().reduce(0) { max($0, $1.keptBytes) }
+            close { $0.keptBytes == most }
         }
     }
 }

@@ -24,6 +24,7 @@ final class OpenQuery {
     /// nil stands for a document that was too large to keep.
     private var saved: [(key: [UInt8], document: PinnedDocument?)] = []
     private var savedIDs: IDTable = IDTable()
+    private var savedBytes: Int = 0
     private let secret: PlaceSecret
     /// The last document that the run has asked for.
     private var current: PinnedDocument?
@@ -35,8 +36,10 @@ final class OpenQuery {
         (allocator, removedNodes) = (keyspace.allocator, keyspace.shards.removedNodes)
     }
 
-    /// An upper bound of the memory that its version and the later ones of its index keep.
-    var versionBytes: Int { index.keptBytes - keptBefore }
+    /// The memory that it keeps from being freed, alone or with other queries.
+    var keptBytes: Int { savedBytes + (version?.keptBytes ?? 0) }
+    /// What has been kept for any query of its index since it began, including those that have ended.
+    var recentBytes: Int { index.keptBytes - keptBefore }
     var isWithinDocument: Bool { current != nil }
 
     var isClosed: Bool { version == nil }
@@ -67,6 +70,7 @@ final class OpenQuery {
             index.keptDocumentBytes += 128 + key.count + bytes
         }
         saved.append((key, shared))
+        savedBytes += 208 + 2 * key.count + (shared == nil ? 0 : bytes)
         index.keptDocumentBytes += 80 + key.count
     }
 

@@ -10,7 +10,7 @@ struct SearchCall {
     var words: [[UInt8]] = []
     /// The rules by which it is checked before it runs. It runs by those of the store.
     let checkedRules: SearchRules
-    private let command: CommandID
+    let command: CommandID
     /// nil if the user may do everything.
     private let caller: [UInt8]?
 

@@ -78,7 +78,7 @@ enum SearchCommands: CommandFamily {
             700, "ft.hybrid", "Combine the rankings of a text search and a vector search",
             syntax:
                 "index SEARCH query [SCORER scorer] VSIM field vector [<KNN | RANGE> count argument [argument ...]] [FILTER query] [COMBINE <RRF | LINEAR> count [argument ...]] PARAMS count name value [name value ...] [option ...]",
-            since: "8.4.0", from: .release4Search
+            arity: -11, since: "8.4.0", from: .release4Search
         ),
     ]
 
@@ -150,12 +150,12 @@ enum SearchCommands: CommandFamily {
 
     private static func query(
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString,
-        since: StaticString = "1.0.0", from feature: StoreFeature = .search
+        arity: Int = -3, since: StaticString = "1.0.0", from feature: StoreFeature = .search
     )
         -> CommandSpec
     {
         read(
-            number, name, -3, summary, syntax: syntax, since: since, from: feature,
+            number, name, arity, summary, syntax: syntax, since: since, from: feature,
             complexity:
                 "O(N) where N is the number of keys that match the narrowest required condition.",
             check: { _ = try $0.request($0.checkedRules) }

@@ -76,9 +76,13 @@ package final class SearchMerge {
 package enum RoutedQuery {
     fileprivate static let marker: [UInt8] = Array("KV.RULES.16".utf8)
 
+    fileprivate static func marks(_ command: CommandID) -> Bool {
+        command.name == "ft.search" || command.name == "ft.aggregate"
+    }
+
     /// - Parameter arguments: In their log format.
     package static func mark(_ arguments: inout [UInt8], of command: CommandID) {
-        guard command.name == "ft.search" || command.name == "ft.aggregate" else { return }
+        guard marks(command) else { return }
         var (reader, writer): (ByteReader, ByteWriter) = (ByteReader(arguments), ByteWriter())
         for _ in 0..<2 { guard (try? reader.readCountedRange()) != nil else { return } }
         writer.write(counted: marker)
@@ -89,7 +93,9 @@ package enum RoutedQuery {
 extension SearchCall {
     /// The request that a node has sent to all groups.
     func routedRequest() throws -> SearchRequest {
-        guard words.count > 2, words[2] == RoutedQuery.marker else { return try request(.release3) }
+        guard RoutedQuery.marks(command), words.count > 2, words[2] == RoutedQuery.marker else {
+            return try request(.release3)
+        }
         var unmarked: SearchCall = self
         unmarked.words.remove(at: 2)
         return try unmarked.request(.current)

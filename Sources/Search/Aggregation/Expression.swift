@@ -41,6 +41,7 @@ struct Expression {
                 let operands: [Value] = stack.suffix(count)
                 let bytes: Int = operands.reduce(0) { $0 + $1.byteCount }
                 meter.charge(function.cost.steps + bytes / function.cost.bytesPerStep)
+                if function.convertsText { meter.charge(operands[0].bytes?.conversionSteps ?? 0) }
                 try meter.check()
                 stack.removeLast(count)
                 stack.append(try function.apply(operands))

@@ -7,15 +7,24 @@ struct ExpressionFunction: Sendable {
     let arity: ClosedRange<Int>
     /// What a call is charged, and for how many bytes of its operands it is charged one more step.
     private(set) var cost: (steps: Int, bytesPerStep: Int) = (8, 8)
+    /// True if it is also charged for looking characters up in the tables of Unicode.
+    private(set) var convertsText: Bool = false
     let apply: @Sendable ([Value]) throws -> Value
 
     static func named(_ name: String, _ rules: SearchRules) -> Self? {
-        let bytesPerStep: Int = rules == .release3 ? 8 : 2
-        return switch name {
-        case "LOWER": textual(1) { .text(rules.lowercased($0[0])) }.costing(8, bytesPerStep)
-        case "UPPER": textual(1) { .text(rules.uppercased($0[0])) }.costing(8, bytesPerStep)
+        switch name {
+        case "LOWER": changingCase(rules) { rules.lowercased($0) }
+        case "UPPER": changingCase(rules) { rules.uppercased($0) }
         default: basic[name] ?? (rules == .release3 ? nil : extended[name])
         }
+    }
+
+    private static func changingCase(
+        _ rules: SearchRules, _ change: @escaping @Sendable ([UInt8]) -> [UInt8]
+    ) -> Self {
+        var function: Self = textual(1) { .text(change($0[0])) }
+        function.convertsText = rules != .release3
+        return function
     }
 
     private func costing(_ steps: Int, _ bytesPerStep: Int) -> Self {

@@ -56,7 +56,7 @@ final class Pipeline {
         var (limited, unseen): (Int?, Int) = (nil, skipped)
         for stage in stages where withCount {
             switch stage.step {
-            case .apply, .filter: break
+            case .apply, .filter, .sort(_, limit: .max): break
             case .group: (limited, unseen) = (nil, 0)
             case .sort, .page: limited = limited ?? stage.rowCount + unseen
             }

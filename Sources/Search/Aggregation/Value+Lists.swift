@@ -20,7 +20,7 @@ extension [Value] {
         let lists: [[Value]] = try prefix(count).map { try $0.elements(meter) }
         var (values, choices): ([Value], [Int]) = (self, lists.map { _ in 0 })
         while true {
-            meter.charge(32 + 4 * self.count)
+            meter.charge(128 + 4 * self.count)
             try meter.check()
             for index in lists.indices { values[index] = lists[index][choices[index]] }
             try body(values)

@@ -99,14 +99,16 @@ final class Evaluator {
 
     private func score(phrase sets: [TermSet], _ record: Record, id: Int) -> Double? {
         var sum: Double = 0
-        for set in sets {
+        var text: TermSequence = record[sets[0].field].terms
+        // Looking for the phrase in a short text takes less time than counting its words first.
+        let countsWords: Bool = scorer != nil || meter.isReplicated || text.count > 64
+        for set in sets where countsWords || set.ids.isEmpty {
             guard let score = score(set, record, id: id) else { return nil }
             sum += score
         }
-        var text: TermSequence = record[sets[0].field].terms
         let first: Int = sets[0].ids[0]
         meter.charge(4 + text.count / 16)
-        meter.pass(uncharged: text.count / 8)
+        meter.pass(uncharged: (text.count + sets.count) / 8)
         for _ in 0..<max(0, text.count - sets.count + 1) where text.next() == first {
             var rest: TermSequence = text
             if meter.affords(1 + sets.count / 16),

@@ -191,7 +191,7 @@ final class RowLoader {
                     name, (isNumeric ? text.number : nil).map { .numeral($0, text) } ?? .text(text))
             case (.foldedField(let field), .hash(let hash)):
                 guard let text = field.withSpan(hash.value).map([UInt8].init(span:)) else { break }
-                pathMeter.charge(text.count / 8)
+                pathMeter.charge(text.conversionSteps / 2)
                 try add(name, .text(index.rules.folded(text)))
             case (.path(let path), .json(let pages)):
                 return try Self.value(at: path, in: Document(pages, pathMeter)).map {

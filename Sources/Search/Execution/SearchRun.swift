@@ -52,6 +52,10 @@ package final class SearchRun {
         let meter: SearchMeter = SearchMeter(
             limit: request.stepLimit, isReplicated: mode == .replicated)
         _ = try meter.beginStep()
+        guard request.rules == .release3 || request.parsingSteps <= SearchLimits.unslicedSteps / 2
+        else {
+            throw SearchError(limit: "the query's parameters expand to too much text")
+        }
         var query: Query = try QueryParser.parse(request, for: version)
         meter.charge(200 + request.query.count + 16 * query.termSets.count)
         queryBytes = 512 * query.termSets.count

@@ -68,7 +68,7 @@ struct SortKey {
         guard let row = try loader.load(hit, documents) else { return nil }
         let text: [UInt8] = index.definition.fields[field].sortText(
             of: row.fields.first?.value.bytes ?? [], index.rules)
-        meter.charge(text.count * (text.contains { $0 >= 0x80 } ? 3 : 1))
+        meter.charge(64 + text.conversionSteps)
         return .text(text)
     }
 }

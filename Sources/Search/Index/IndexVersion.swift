@@ -22,6 +22,8 @@ package final class IndexVersion {
     let namedIDs: [UInt32]
     /// The documents of this version that have changed since, or have been removed.
     private(set) var changed: DocumentSet = DocumentSet()
+    /// The memory that it keeps from being freed, alone or with other versions.
+    package internal(set) var keptBytes: Int = 0
     /// Its place among the versions of its index.
     private(set) var number: Int = 0
 
@@ -103,12 +105,14 @@ package final class IndexVersion {
         _ = savedIDs.add(UInt64(id))
         saved.append((id, copy))
         changed.insert(id)
+        keptBytes += Self.entryBytes + copy.byteCount
     }
 
     /// - Returns: False if it does not need the count.
     func saveDocumentCount(of term: Int, in field: Int) -> Bool {
         guard savedCounts != nil, savedCounts?[field << 32 | term] == nil else { return false }
         savedCounts?[field << 32 | term] = index.fields[field].terms[term].documentCount
+        keptBytes += Self.entryBytes
         return true
     }
 }

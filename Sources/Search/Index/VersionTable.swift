@@ -41,7 +41,9 @@ final class VersionTable {
     func noteUnused(_ term: Int, in field: Int, _ index: FieldIndex) {
         index.terms[term].queuedCount += 1
         unusedTerms.append((UInt32(field), UInt32(term), nextNumber))
-        if !open.isEmpty { keptBytes += 160 + index.vocabulary.terms[term].count }
+        let bytes: Int = 160 + index.vocabulary.terms[term].count
+        keptBytes += bytes
+        for version in open { version.keptBytes += bytes }
     }
 
     var hasUnusedTerms: Bool {

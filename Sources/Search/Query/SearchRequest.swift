@@ -48,9 +48,6 @@ package struct SearchRequest {
     private(set) var plan: AggregationPlan?
     let hybrid: HybridPlan?
 
-    /// About how many microseconds it takes to parse the query.
-    package var parsingSteps: Int { 4 + query.count / 4 }
-
     package var isAggregation: Bool { plan != nil }
     package var isHybrid: Bool { hybrid != nil }
 

@@ -51,3 +51,8 @@ extension SearchRules {
         return result
     }
 }
+
+extension [UInt8] {
+    /// The steps of a ``SearchMeter`` that folding the text, or changing its case, may take.
+    var conversionSteps: Int { contains { $0 >= 0x80 } ? 4 * count : count / 4 }
+}

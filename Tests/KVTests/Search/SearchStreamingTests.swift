@@ -66,6 +66,7 @@ struct SearchStreamingTests {
     @Test func `WITHCOUNT counts the rows before the limit`() throws {
         let kv = try filled(30)
         #expect(try kv.show("FT.AGGREGATE i * WITHCOUNT LIMIT 0 0") == "(30)")
+        #expect(try kv.show("FT.AGGREGATE i * SORTBY 1 @n FILTER @n>28") == "(1 (n 29))")
         #expect(try kv.show("FT.AGGREGATE i * WITHCOUNT FILTER @n>9 LIMIT 0 1") == "(20 (n 10))")
         #expect(try kv.show("FT.AGGREGATE i * WITHCOUNT GROUPBY 1 @g LIMIT 0 1") == "(3 (g 0))")
     }

@@ -116,6 +116,26 @@ struct SearchVersionTests {
         #expect(try kv.finish(read)?.text?.hasPrefix("ERR Syntax error") == true)
     }
 
+    @Test func `what ended queries have kept does not count against a long one`() throws {
+        let (kv, _) = try furnished()
+        kv.store.search.queries.versionLimit = 50_000
+        try kv.run("HSET d:1 t fox large", [UInt8](repeating: 0, count: 10_000))
+        let long = try #require(try kv.detach("FT.SEARCH i fox".words))
+        for _ in 0..<10 {
+            let short = try #require(try kv.detach("FT.SEARCH i fox INKEYS 1 d:1".words))
+            try kv.run("HINCRBY d:1 count 1")
+            #expect(try kv.finish(short) != nil)
+        }
+        #expect(try kv.finish(long) != nil)
+    }
+
+    @Test func `parameters that expand to very much text are refused`() throws {
+        let query = "@g:{" + repeatElement("$p", count: 1000).joined(separator: "|") + "}"
+        let reply = try furnished().0.run(
+            "FT.SEARCH i \(query) DIALECT 2 PARAMS 2 p " + String(repeating: "Ệ", count: 1300))
+        #expect(reply.text?.hasPrefix("TOOLARGE the query's parameters") == true)
+    }
+
     @Test func `queries share the documents that they keep`() throws {
         let (kv, _) = try furnished()
         try kv.run("HSET d:1 t fox large", [UInt8](repeating: 0, count: 10_000))
