@@ -70,7 +70,21 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
                     MemberPlace(id: $0.id, host: $0.id.clientHost, port: 6379)
                 }
                 body(status)
+                self?.continueIndexing()
             })
+    }
+
+    /// A real node works on leftovers whenever it is idle, but a simulated member does so only after an entry.
+    private func continueIndexing() {
+        var isBuilding: Bool = false
+        withStore { isBuilding = !IndexHealth(of: $0).builds.isEmpty }
+        guard isBuilding else { return }
+        node.readInParts(
+            .stale, timeout: nil, atOnce: false,
+            body: { machine, _ in
+                machine.withStore { $0.continueUnloggedWork(1024) }
+                return true
+            }, failure: { _ in })
     }
 
     func visitUncommittedCommands(after index: LogIndex, _ body: (ByteReader) -> Void) -> LogIndex {

@@ -15,6 +15,8 @@ final class IndexRead: DetachedRead {
     /// True if the reply is part of the state. The read then waits for a complete index.
     private let isReplicated: Bool
     private let isInScript: Bool
+    /// True if a node merges the result. A read that began before the cluster was sharded still answers its client.
+    private let isPartial: Bool
     /// A member may replace its store while the read is detached.
     private weak var owner: SearchIndexes?
     private var due: DueKeys
@@ -39,7 +41,7 @@ final class IndexRead: DetachedRead {
         (self.request, isInScript, owner) = (request, call.turn > 0, store.search)
         isReplicated = call.isLogged && (call.isInTransaction || isInScript)
         self.index = isReplicated ? index.successor ?? index : index
-        due = DueKeys(in: store)
+        (due, isPartial) = (DueKeys(in: store), store.isSharded)
         skipsSlice = isInScript || store.isTiered
     }
 
@@ -203,7 +205,7 @@ final class IndexRead: DetachedRead {
             }
             steps -= parsingSteps / 32
             try query.start(
-                request, store.isSharded ? .partial : isReplicated ? .replicated : .local)
+                request, isPartial ? .partial : isReplicated ? .replicated : .local)
         }
         guard let run = query.run else { return nil }
         if isDetached { run.meter.ignoreTimeout() }
@@ -213,7 +215,7 @@ final class IndexRead: DetachedRead {
         for row in run.takeRows() { try reply.add(row) }
         guard run.partialBytes <= KVStore.maximumReplyBytes else { throw KVError.replyTooLarge }
         guard isDone else { return nil }
-        guard store.isSharded else { return reply.whole(total: run.total) }
+        guard isPartial else { return reply.whole(total: run.total) }
         return .bytes(
             run.takePartialResult(definition: SearchReply.digest(of: index.contents.definition))
                 ?? [])

@@ -136,6 +136,15 @@ struct SearchVersionTests {
         #expect(reply.text?.hasPrefix("TOOLARGE the query's parameters") == true)
     }
 
+    @Test func `a query that began before sharding was enabled gives a whole reply`() throws {
+        let (kv, _) = try furnished()
+        let query = "FT.SEARCH i fox".words
+        let expected = kv.store.answer(try KVCommand(query))
+        let read = try #require(try kv.detach(query))
+        #expect(kv.apply(KVCommand(DirectoryChange.enable(groups: 2, replicas: 1))) == .ok)
+        #expect(try kv.finish(read) == expected)
+    }
+
     @Test func `queries share the documents that they keep`() throws {
         let (kv, _) = try furnished()
         try kv.run("HSET d:1 t fox large", [UInt8](repeating: 0, count: 10_000))

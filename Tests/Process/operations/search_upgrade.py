@@ -24,7 +24,7 @@ QUERIES = [
     "FT.SEARCH i tea SORTBY n DESC LIMIT 0 3",
     "FT.SEARCH i VIỆT LIMIT 0 0",
     "FT.AGGREGATE i * GROUPBY 1 @g REDUCE SUM 1 @n AS sum SORTBY 1 @sum",
-    "FT.AGGREGATE i * SORTBY 2 @n DESC MAX 2",
+    "FT.AGGREGATE i * SORTBY 2 @n DESC MAX 2 GROUPBY 0 REDUCE TOLIST 1 @n",
 ]
 #: It stores a result, so members that disagree get different states.
 SCRIPT = "redis.call('RPUSH', 'counts', redis.call('FT.SEARCH', 'i', 'việt')[1])"

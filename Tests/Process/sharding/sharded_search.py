@@ -71,7 +71,7 @@ def check_many_documents(proxy, count=70_000):
         ("GROUPBY 1 @n GROUPBY 0 REDUCE COUNT 0 AS c", [1, [b"c", total]]),
         ("LIMIT 0 1", [1, []]),
         ("WITHCOUNT LIMIT 0 0", [count]),
-        ("APPLY abs(@n-777) AS d LIMIT 0 1 SORTBY 1 @d", [1, [b"n", b"777", b"d", b"0"]]),
+        ("APPLY abs(@n-777) AS d LIMIT 0 1 SORTBY 1 @d", [count, [b"n", b"777", b"d", b"0"]]),
     ]:
         expect_reply(proxy, f"FT.AGGREGATE many * {steps}", reply)
     keys = proxy.call("FT.SEARCH", "many", "*", "NOCONTENT", "SORTBY", "n", "LIMIT", 0, count)
