@@ -63,6 +63,15 @@ struct SearchStreamingTests {
         #expect(isFreed)
     }
 
+    @Test func `long texts that start alike are sorted by their documents`() throws {
+        let kv = try filled(0)
+        for end in ["b", "c", "a"] {
+            try kv.run("HSET \(end) t \(String(repeating: "x", count: 99))\(end)")
+        }
+        #expect(try kv.show("FT.SEARCH i * NOCONTENT SORTBY t LIMIT 0 1") == "(3 a)")
+        #expect(try kv.show("FT.SEARCH i * NOCONTENT SORTBY t DESC LIMIT 0 1") == "(3 c)")
+    }
+
     @Test func `WITHCOUNT counts the rows before the limit`() throws {
         let kv = try filled(30)
         #expect(try kv.show("FT.AGGREGATE i * WITHCOUNT LIMIT 0 0") == "(30)")
