@@ -21,7 +21,7 @@ from sharded import TIMEOUT, Sharded, expect_equal, pipeline
 RELEASE_3 = "e80da516"
 COUNT = 3000
 QUERIES = [
-    "FT.SEARCH i tea SORTBY n DESC LIMIT 0 3",
+    "FT.SEARCH i tea SORTBY n DESC LIMIT 0 3 RETURN 2 n t",
     "FT.SEARCH i VIỆT LIMIT 0 0",
     "FT.AGGREGATE i * GROUPBY 1 @g REDUCE SUM 1 @n AS sum SORTBY 1 @sum",
     "FT.AGGREGATE i * SORTBY 2 @n DESC MAX 2 GROUPBY 0 REDUCE TOLIST 1 @n",
