@@ -27,20 +27,6 @@ package struct IDTable {
         return nil
     }
 
-    /// The id that a lookup checks first. It also fetches what that check needs.
-    @inline(__always)
-    func likelyID(_ hash: UInt64) -> Int? {
-        guard count > 0, case let id = buckets[bucket(of: Self.shortened(hash))], id != Self.end
-        else { return nil }
-        links.prefetch(at: Int(id))
-        return Int(id)
-    }
-
-    @inline(__always)
-    func prefetch(_ hash: UInt64) {
-        if count > 0 { buckets.prefetch(at: bucket(of: Self.shortened(hash))) }
-    }
-
     /// - Returns: An id that was removed, or else the lowest that has never been used.
     package mutating func add(_ hash: UInt64) -> Int {
         count += 1

@@ -145,16 +145,6 @@ extension Int {
     var varintLength: Int { (70 &- (self | 1).leadingZeroBitCount) / 7 }
 }
 
-extension Array {
-    @inline(__always)
-    func prefetch(at index: Int) {
-        let size: Int = MemoryLayout<Element>.stride
-        unsafe withUnsafeBytes {
-            unsafe RawBytes($0)[index &* size..<index &* size &+ size].prefetch()
-        }
-    }
-}
-
 extension [UInt8] {
     @inline(__always)
     func withRaw<Result>(_ body: (RawBytes) throws -> Result) rethrows -> Result {

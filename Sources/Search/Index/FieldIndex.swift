@@ -43,6 +43,14 @@ final class FieldIndex {
         }
     }
 
+    @inline(__always)
+    func prefetch(term id: Int) {
+        let size: Int = MemoryLayout<Term>.stride
+        unsafe terms.withUnsafeBytes {
+            unsafe RawBytes($0)[id &* size..<id &* size &+ size].prefetch()
+        }
+    }
+
     /// Adds a term, which has to get a posting.
     func add(_ term: RawBytes) -> Int {
         let id: Int = vocabulary.add(term)

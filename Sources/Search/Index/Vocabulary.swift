@@ -9,34 +9,18 @@ struct Vocabulary {
     /// The ids of the terms that differ from their stems, by a hash of the stem.
     private var stems: SortedPairs = SortedPairs()
     /// By id. They identify short terms without a look at their memory.
-    private var summaries: [(start: UInt64, more: UInt32, length: UInt16, hasStem: Bool)] = []
+    private var summaries: [(start: UInt64, length: UInt16, hasStem: Bool)] = []
     private var table: IDTable = IDTable()
     private let hash: KeyedHash
     private let isStemmed: Bool
 
     init(isStemmed: Bool, _ hash: KeyedHash) { (self.isStemmed, self.hash) = (isStemmed, hash) }
 
-    func id(of term: RawBytes) -> Int? { id(of: term, hash(term)) }
-
-    /// A lookup has three stages, so that the cache misses of several terms overlap. This is the first, and returns the hash.
     @inline(__always)
-    func beginLookup(of term: RawBytes) -> UInt64 {
-        let digest: UInt64 = hash(term)
-        table.prefetch(digest)
-        return digest
-    }
-
-    @inline(__always)
-    func continueLookup(_ digest: UInt64) {
-        if let id = table.likelyID(digest) { summaries.prefetch(at: id) }
-    }
-
-    @inline(__always)
-    func id(of term: RawBytes, _ digest: UInt64) -> Int? {
-        table.find(digest) { id in
+    func id(of term: RawBytes) -> Int? {
+        table.find(hash(term)) { id in
             summaries[id].start == term.word(at: 0) && summaries[id].length == term.count
-                && summaries[id].more == UInt32(truncatingIfNeeded: term.word(at: 8))
-                && (term.count <= 12 || terms[id].withRaw { $0.equals(term) })
+                && (term.count <= 8 || terms[id].withRaw { $0.equals(term) })
         }
     }
 
@@ -64,16 +48,10 @@ struct Vocabulary {
         let (id, term): (Int, [UInt8]) = (table.add(hash(bytes)), bytes.array)
         if id == terms.count {
             terms.append([])
-            summaries.append((0, 0, 0, false))
+            summaries.append((0, 0, false))
         }
         let stem: UInt64? = stemKey(of: term)
-        (terms[id], summaries[id]) = (
-            term,
-            (
-                bytes.word(at: 0), UInt32(truncatingIfNeeded: bytes.word(at: 8)),
-                UInt16(term.count), stem != nil
-            )
-        )
+        (terms[id], summaries[id]) = (term, (bytes.word(at: 0), UInt16(term.count), stem != nil))
         order.insert(
             SortedPairs.Pair(bytes.word(at: 0).byteSwapped, UInt32(id)), at: position(of: term))
         if let stem { stems.insert(stem, UInt32(id)) }

@@ -21,8 +21,6 @@ final class TermIndexer {
     private let stopWords: StopWords
     private let versions: VersionTable
     private var reader: WordReader
-    /// Words of the current text whose lookups have begun.
-    private var batch: [(word: RawBytes, hash: UInt64)] = []
     private var progress: Progress = Progress()
     /// The old and the new terms, each once.
     private var touched: [UInt32] = []
@@ -98,35 +96,18 @@ final class TermIndexer {
         }
         var offset: Int = progress.offset
         defer { progress.offset = offset }
-        let bytes: RawBytes = RawBytes(text)
         while budget.spend(2) {
-            let start: Int = offset
-            while batch.count < 12, let word = reader.plainWord(in: bytes, at: &offset) {
-                batch.append((word, index.vocabulary.beginLookup(of: word)))
-            }
-            budget.charge(2 * batch.count + (offset - start) / 16)
-            for (_, hash) in batch { index.vocabulary.continueLookup(hash) }
-            for (word, hash) in batch { add(word: word, hash, to: index, &budget) }
-            batch.removeAll(keepingCapacity: true)
             guard reader.next(in: text, at: &offset) else { return true }
             budget.charge(reader.word.count / 16)
-            reader.word.withRaw {
-                add(word: $0, index.vocabulary.beginLookup(of: $0), to: index, &budget)
+            // No stop word is in the vocabulary, so most words need only one lookup.
+            if let id = reader.word.withRaw({ index.vocabulary.id(of: $0) }) {
+                append(id, in: index)
+            } else if !stopWords.contains(reader.word), reader.word.count <= SearchLimits.termBytes
+            {
+                add(reader.word, to: index, &budget)
             }
         }
         return false
-    }
-
-    /// No stop word is in the vocabulary, so most words need only one lookup.
-    @inline(__always)
-    private func add(
-        word: RawBytes, _ hash: UInt64, to index: FieldIndex, _ budget: inout IndexingBudget
-    ) {
-        if let id = index.vocabulary.id(of: word, hash) { return append(id, in: index) }
-        guard word.count <= SearchLimits.termBytes, case let term = word.array,
-            !stopWords.contains(term)
-        else { return }
-        add(term, to: index, &budget)
     }
 
     private func readTags(
@@ -149,7 +130,7 @@ final class TermIndexer {
 
     @inline(__always)
     private func append(_ id: Int, in index: FieldIndex) {
-        index.terms.prefetch(at: id)
+        index.prefetch(term: id)
         sequence.append(varint: id &+ 1)
         progress.count &+= 1
     }

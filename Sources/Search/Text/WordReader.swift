@@ -38,25 +38,6 @@ struct WordReader {
         return !word.isEmpty
     }
 
-    /// Reads the next word without copying it, if it is ASCII in lower case. Otherwise the offset stays.
-    @inline(__always)
-    func plainWord(in bytes: RawBytes, at offset: inout Int) -> RawBytes? {
-        var begin: Int = offset
-        while begin < bytes.count, table[Int(bytes.load(UInt8.self, at: begin))] == 0 {
-            begin &+= 1
-        }
-        var end: Int = begin
-        while end < bytes.count {
-            let byte: UInt8 = bytes.load(UInt8.self, at: end)
-            if table[Int(byte)] == 0 { break }
-            guard table[Int(byte)] == byte else { return nil }
-            end &+= 1
-        }
-        guard end > begin else { return nil }
-        offset = end
-        return bytes[begin..<end]
-    }
-
     /// Completes the word, and returns its end.
     @inline(never)
     private mutating func readUnicode(_ text: ByteSpan, from position: Int) -> Int {
