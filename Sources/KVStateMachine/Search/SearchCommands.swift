@@ -111,8 +111,7 @@ enum SearchCommands: CommandFamily {
         -> CommandSpec
     {
         define(
-            number, name, -3, .denyoom, summary, syntax: "alias index",
-            check: { try $0.expect(count: 2) }
+            number, name, -3, [], summary, syntax: "alias index", check: { try $0.expect(count: 2) }
         ) {
             catalog, call, store in
             if let old = try? catalog.definition(named: call.words[0]) {
