@@ -118,7 +118,9 @@ let package = Package(
             path: "Sources/HTTPClient", swiftSettings: strict),
         .target(
             name: "SwiftRaftObjectStore",
-            dependencies: ["CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftPlatform"],
+            dependencies: [
+                "CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
+            ],
             path: "Sources/ObjectStore", swiftSettings: strict),
 
         // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.

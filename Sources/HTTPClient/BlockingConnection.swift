@@ -4,7 +4,7 @@ internal import SwiftRaftPlatform
 
 /// A socket with blocking reads and writes that time out. Releasing it closes the socket.
 final class BlockingConnection {
-    private let socket: Socket
+    private var socket: Socket
     private let timeouts: HTTPClient.Timeouts
     /// The monotonic time of the last read, in milliseconds.
     private var lastRead: Int = BlockingConnection.now
@@ -37,6 +37,22 @@ final class BlockingConnection {
     }
 
     deinit { socket.close() }
+
+    /// Continues with TLS, after a proxy has opened a tunnel.
+    func startTLS(_ context: TLSContext, to endpoint: HTTPEndpoint, deadline: Int)
+        throws(HTTPClientError)
+    {
+        do {
+            socket = try Socket(socket.descriptor, to: endpoint.address, context)
+            while let interest = try socket.shakeHands() {
+                try wait(for: interest, deadline: deadline)
+            }
+        } catch let error as TLSError where error.cause != .lost {
+            throw .tls(error.description)
+        } catch {
+            throw .connection("\(error)")
+        }
+    }
 
     /// False if the server closed the idle connection, or a firewall may have dropped it.
     var isReusable: Bool {

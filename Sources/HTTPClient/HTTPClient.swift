@@ -4,7 +4,7 @@ package import SwiftRaftPlatform
 
 /// A blocking HTTP/1.1 client with one keep-alive connection to one server.
 ///
-/// It never follows a redirect, uses a proxy or repeats a request. It is not thread-safe.
+/// It never follows a redirect or repeats a request, and uses only the proxy that you pass. It is not thread-safe.
 package final class HTTPClient {
     /// Timeouts in milliseconds. Name resolution uses the timeouts of the system.
     package struct Timeouts: Sendable {
@@ -21,6 +21,7 @@ package final class HTTPClient {
     }
 
     package let endpoint: HTTPEndpoint
+    private let proxy: HTTPProxy?
     private let timeouts: Timeouts
     private let credentials: TLSCredentials?
     private var connection: BlockingConnection?
@@ -28,9 +29,11 @@ package final class HTTPClient {
 
     /// Creates a client without connecting. Without a CA file, it trusts the system's CAs.
     package init(
-        endpoint: HTTPEndpoint, tls: TLSFiles = TLSFiles(), timeouts: Timeouts = Timeouts()
+        endpoint: HTTPEndpoint, tls: TLSFiles = TLSFiles(), timeouts: Timeouts = Timeouts(),
+        proxy: HTTPProxy? = nil
     ) throws(HTTPClientError) {
         self.endpoint = endpoint
+        self.proxy = proxy
         self.timeouts = timeouts
         do { credentials = endpoint.usesTLS ? try TLSCredentials(tls) : nil } catch {
             throw .tls(error.description)
@@ -61,7 +64,7 @@ package final class HTTPClient {
     ///
     /// The unread part of an earlier response is discarded with its connection.
     package func start(_ request: HTTPClientRequest) throws(HTTPClientError) -> HTTPClientResponse {
-        let head: [UInt8] = try request.head(for: endpoint)
+        let head: [UInt8] = try request.head(for: endpoint, proxy: proxy)
         let deadline: Int = newDeadline()
         let connection: BlockingConnection = try connect(deadline: deadline)
         parser = ResponseParser(isHeadRequest: request.method == "HEAD")
@@ -112,10 +115,35 @@ package final class HTTPClient {
         close()
         // If the files are invalid during a rotation, the previous ones stay in use.
         _ = try? credentials?.reload()
-        let new: BlockingConnection = try BlockingConnection(
-            to: endpoint, tls: credentials?.context, timeouts: timeouts, deadline: deadline)
+        let new: BlockingConnection = try open(deadline: deadline)
         connection = new
         return new
+    }
+
+    private func open(deadline: Int) throws(HTTPClientError) -> BlockingConnection {
+        guard let proxy else {
+            return try BlockingConnection(
+                to: endpoint, tls: credentials?.context, timeouts: timeouts, deadline: deadline)
+        }
+        let new: BlockingConnection
+        do throws(HTTPClientError) {
+            new = try BlockingConnection(
+                to: proxy.endpoint, tls: nil, timeouts: timeouts, deadline: deadline)
+        } catch { throw .connection("cannot connect to the proxy \(proxy): \(error)") }
+        guard let context = credentials?.context else { return new }
+        try new.write(proxy.tunnelRequest(to: endpoint), deadline: deadline)
+        var reply: ResponseParser = ResponseParser(isHeadRequest: true)
+        while let bytes = try new.read(deadline: deadline) {
+            reply.append(bytes)
+            guard case .head(let response)? = try reply.next() else { continue }
+            guard 200..<300 ~= response.status else {
+                throw .connection(
+                    "the proxy \(proxy) refused the tunnel with HTTP \(response.status)")
+            }
+            try new.startTLS(context, to: endpoint, deadline: deadline)
+            return new
+        }
+        throw .connection("the proxy \(proxy) closed the connection")
     }
 
     private func nextEvent(deadline: Int) throws(HTTPClientError) -> ResponseParser.Event {

@@ -34,5 +34,16 @@ package struct HTTPEndpoint: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { (usesTLS ? "https://" : "http://") + authority }
 
+    package var isLoopback: Bool {
+        ["localhost", "[::1]"].contains(host) || Self.ipv4Address(host[...]).map { $0 >> 24 } == 127
+    }
+
     var address: String { "\(host):\(port)" }
+
+    static func ipv4Address(_ text: Substring) -> UInt32? {
+        let parts: [Substring] = text.split(separator: ".", omittingEmptySubsequences: false)
+        let bytes: [UInt8] = parts.compactMap { UInt8($0) }
+        guard parts.count == 4, bytes.count == 4 else { return nil }
+        return bytes.reduce(0) { $0 << 8 | UInt32($1) }
+    }
 }

@@ -19,7 +19,9 @@ package struct HTTPClientRequest: Sendable {
     }
 
     /// Encodes the request line and the headers.
-    func head(for endpoint: HTTPEndpoint) throws(HTTPClientError) -> [UInt8] {
+    func head(for endpoint: HTTPEndpoint, proxy: HTTPProxy? = nil) throws(HTTPClientError)
+        -> [UInt8]
+    {
         guard Self.isWord(method), Self.isWord(target), target.hasPrefix("/") else {
             throw .invalidRequest("the method or target has a character that is not allowed")
         }
@@ -27,7 +29,12 @@ package struct HTTPClientRequest: Sendable {
         fields["host"] = endpoint.authority
         let hasBody: Bool = !body.isEmpty || ["PUT", "POST", "PATCH"].contains(method)
         fields["content-length"] = hasBody ? String(body.count) : nil
-        var text: String = "\(method) \(target) HTTP/1.1\r\n"
+        var origin: String = ""
+        // Only the server sees the requests in a tunnel.
+        if let proxy, !endpoint.usesTLS {
+            (origin, fields["proxy-authorization"]) = (endpoint.description, proxy.authorization)
+        }
+        var text: String = "\(method) \(origin)\(target) HTTP/1.1\r\n"
         for (name, value) in fields.sorted(by: { $0.key < $1.key }) {
             guard Self.isWord(name), !name.contains(":"),
                 value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f })

@@ -37,6 +37,9 @@ package enum GroupRead: Codable, Equatable, Sendable {
     case oldSnapshot(notAfter: LogIndex)
     /// A part of a snapshot on the node that has named it. Only the last part has fewer than `count` bytes.
     case snapshot(LogIndex, offset: Int, count: Int)
+    /// Reports the archives of the groups that a node leads to the directory's leader, from machine version 16 on.
+    /// The answer's bytes are an ``ArchiveSummary``.
+    case archiveProgress([ArchiveProgress], epoch: UInt64)
 
     /// The largest `count`.
     package static var maximumBytes: Int { 4 << 20 }

@@ -10,6 +10,9 @@ package func openObjectStore(url: String, settings: ObjectStoreSettings = Object
     throws(ObjectStoreError) -> any ObjectStore
 {
     if url.hasPrefix("file:///"), !url.utf8.contains(0) {
+        guard settings.encryption == nil, settings.kmsKeyID == nil else {
+            throw .configuration("server-side encryption requires an s3:// URL")
+        }
         return DirectoryStore(
             root: "/" + url.dropFirst(8).split(separator: "/").joined(separator: "/"))
     }
@@ -20,23 +23,16 @@ package func openObjectStore(url: String, settings: ObjectStoreSettings = Object
     }
     let location: S3Location = try S3Location(url: url, settings: settings)
     let credentials: CredentialSource = try CredentialSource(settings)
-    _ = try credentials.load()
-    let tls: TLSFiles = TLSFiles(authorities: settings.caFile ?? settings.variable("AWS_CA_BUNDLE"))
+    try credentials.checkFiles()
+    let encryption: ServerSideEncryption = try ServerSideEncryption(settings)
+    let proxy: HTTPProxy? = try settings.proxy(for: location.endpoint)
     do {
         let http: HTTPClient = try HTTPClient(
-            endpoint: location.endpoint, tls: tls, timeouts: settings.timeouts)
+            endpoint: location.endpoint, tls: TLSFiles(authorities: settings.authorities),
+            timeouts: settings.timeouts, proxy: proxy)
         return S3Store(
             S3Client(
                 location: location, credentials: credentials, transport: http,
-                attempts: settings.attempts))
+                attempts: settings.attempts, patience: settings.patience, encryption: encryption))
     } catch { throw .configuration("cannot open \(location.url): \(error); check the CA file") }
-}
-
-extension ObjectStoreSettings {
-    /// The first of these variables that is not blank, without surrounding white space.
-    func variable(_ names: String...) -> String? {
-        names.map { String(environment[$0, default: ""][...].withoutBlankEnds) }.first {
-            !$0.isEmpty
-        }
-    }
 }

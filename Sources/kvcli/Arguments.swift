@@ -245,7 +245,8 @@ struct Arguments: Equatable {
         fileprivate var factors: [String: Double] {
             switch self {
             case .count: ["k": 1e3, "m": 1e6]
-            case .seconds: ["ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600]
+            case .seconds:
+                ["ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800]
             case .bytes:
                 [
                     "b": 1, "k": 1e3, "m": 1e6, "kb": 1024, "ki": 1024, "kib": 1024,

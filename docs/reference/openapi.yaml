@@ -1144,9 +1144,11 @@ components:
             problem: {type: [string, "null"]}
         archive:
           type: object
-          description: Present only with --archive. It describes the groups that this member leads.
+          description: Present only with --archive. The lag and the restorable time are the cluster's. The rest describes the groups that this member leads.
           properties:
             lagMs: {type: integer}
+            uploadIntervalMs: {type: integer}
+            restorableTimeMs: {type: [integer, "null"]}
             snapshotAgeMs: {type: integer}
             gaps: {type: integer}
             damagedObjects: {type: integer}

@@ -57,6 +57,9 @@ struct Catalog: Codable, Equatable, Sendable {
     /// The newest snapshot, unless a gap follows it.
     var currentSnapshot: ArchivedSnapshot? { snapshots.last { $0.end == nil } }
 
+    /// The data groups that may have data now.
+    var liveGroups: [GroupNumber] { groups.filter { $0.until == nil }.map(\.group) }
+
     var isValid: Bool {
         snapshots.allSatisfy { $0.start.isValid && $0.end?.isValid != false && $0.bytes >= 0 }
             && groups.allSatisfy { 0..<1 << 54 ~= $0.since && 0..<1 << 54 ~= $0.until ?? 0 }
@@ -65,6 +68,20 @@ struct Catalog: Codable, Equatable, Sendable {
     mutating func noteGap(after end: LogPoint) {
         for index in snapshots.indices where snapshots[index].end == nil {
             snapshots[index].end = end
+        }
+    }
+
+    /// Ends the log of each snapshot before segments that cannot be read.
+    /// - Parameter end: The end of the segment before them, if that is intact.
+    mutating func noteLoss(of segments: Range<Int>, after end: LogPoint?) {
+        snapshots = snapshots.compactMap { snapshot in
+            guard snapshot.start.sequence < segments.upperBound,
+                snapshot.end?.sequence ?? .max >= segments.lowerBound
+            else { return snapshot }
+            guard let end, snapshot.start.sequence < segments.lowerBound else { return nil }
+            var shorter: ArchivedSnapshot = snapshot
+            shorter.end = end
+            return shorter
         }
     }
 

@@ -93,8 +93,12 @@ struct GroupFolder {
     }
 
     /// Passes on a snapshot in parts. They are verified only when this returns.
-    func read(_ snapshot: ArchivedSnapshot, into body: ([UInt8]) throws -> Void) throws {
-        var digest: SnapshotDigest = SnapshotDigest()
+    /// - Parameter start: The digest of the bytes that you already have.
+    func read(
+        _ snapshot: ArchivedSnapshot, after start: SnapshotDigest = SnapshotDigest(),
+        into body: ([UInt8]) throws -> Void
+    ) throws {
+        var digest: SnapshotDigest = start
         while digest.byteCount <= snapshot.bytes {
             let part: [UInt8] = try get(
                 key(of: snapshot), digest.byteCount..<digest.byteCount + 4 << 20)

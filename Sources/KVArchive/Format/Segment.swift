@@ -74,6 +74,17 @@ struct Segment: Codable, Equatable, Sendable {
     /// True if the cluster has had no other group up to here.
     var isOnlyGroup: Bool { group == .directory && catalog.lastGroup == 0 }
 
+    var summary: ArchiveProgress.Tail {
+        ArchiveProgress.Tail(sequence: sequence, checksum: checksum, time: end.time)
+    }
+
+    /// The times since the latest gap to which the group can be restored.
+    var currentCuts: ClosedRange<Int64>? {
+        catalog.snapshots.first { $0.end == nil }.map(cuts).flatMap {
+            $0.isEmpty ? nil : ClosedRange($0)
+        }
+    }
+
     /// The next segment, without entries.
     var successor: Segment {
         var next: Segment = self

@@ -2,17 +2,22 @@
 
 import KVStateMachine
 import Raft
+import SwiftRaftObjectStore
 
 /// A group's archive as its newest segment describes it.
 struct ArchivedGroup {
     let folder: GroupFolder
-    let tail: Segment
+    var tail: Segment
     /// Above the tail's number if the newest segments are damaged.
     let highest: Int
 
     init?(_ folder: GroupFolder) throws {
         guard let newest = try folder.newest() else { return nil }
         (self.folder, tail, highest) = (folder, newest.segment, newest.highest)
+    }
+
+    init(_ folder: GroupFolder, tail: Segment) {
+        (self.folder, self.tail, highest) = (folder, tail, tail.sequence)
     }
 
     var cuts: RangeSet<Int64> { RangeSet(tail.catalog.snapshots.map(tail.cuts)) }
@@ -49,12 +54,18 @@ struct ArchivedGroup {
     /// - Parameters:
     ///   - progress: Gets the size of each read.
     ///   - report: Gets each problem, its number of objects, and whether it affects the newest state.
-    func verify(progress: (Int) throws -> Void, report: (String, Int, Bool) -> Void) throws {
+    /// - Returns: The catalog of what can be restored despite the problems.
+    @discardableResult
+    func verify(progress: (Int) throws -> Void, report: (String, Int, Bool) -> Void) throws
+        -> Catalog
+    {
+        var intact: Catalog = tail.catalog
         let newest: Int = tail.catalog.snapshots.last?.start.sequence ?? 0
         for snapshot in tail.catalog.snapshots {
             do { try folder.read(snapshot) { try progress($0.count) } } catch ArchiveError.damaged(
                 let key, let reason)
             {
+                intact.snapshots.removeAll { $0 == snapshot }
                 // Retention may have removed it in the meantime.
                 guard
                     try currentTail().catalog.snapshots.contains(where: {
@@ -78,9 +89,23 @@ struct ArchivedGroup {
                         next > number + 1 ? ", and \(next - number - 1) after it are missing" : ""
                     report("\(key) \(reason)\(more)", next - number, next > newest)
                 }
+                var end: LogPoint? = previous?.end
+                // A restore of the last millisecond would read the next segment.
+                if tail.isOnlyGroup { end?.time -= 1 }
+                intact.noteLoss(of: number..<next, after: end)
                 (number, previous) = (next, nil)
             }
             try progress(previous?.bodyBytes ?? 0)
+        }
+        return intact
+    }
+
+    /// Drops the snapshots that the store lacks, or has with another size.
+    mutating func dropMissingSnapshots() throws {
+        let stored: Set<ObjectEntry> = Set(
+            try folder.store.listAll(prefix: folder.prefix + "snapshots/"))
+        tail.catalog.snapshots.removeAll { [folder] in
+            !stored.contains(ObjectEntry(key: folder.key(of: $0), size: $0.bytes))
         }
     }
 

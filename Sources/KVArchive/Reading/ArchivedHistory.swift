@@ -10,7 +10,9 @@ import SwiftRaftPlatform
 package struct ArchivedHistory {
     package let history: History
     /// Sorted by group.
-    let groups: [ArchivedGroup]
+    private(set) var groups: [ArchivedGroup]
+    /// True if some groups have gone on for a minute without the others.
+    private var isStalled: Bool = false
 
     /// The histories in a store, sorted by cluster and epoch.
     package static func all(in store: any ObjectStore) throws -> [History] {
@@ -31,6 +33,13 @@ package struct ArchivedHistory {
                 try ArchivedGroup(
                     GroupFolder(store: store, history: history, group: $0, prefetcher: prefetcher))
             }
+        guard let last = ranges.last?.upperBound, lastTime > last + 60_000,
+            let leading = groups.max(by: { $0.tail.end.time < $1.tail.end.time })
+        else { return }
+        // After an idle period, the first group to upload is far ahead for a moment. So the minute starts with that upload.
+        let first: Int = try leading.firstSegment { $0.time > last + 5000 }
+        let start: Int64 = try leading.folder.intactHeader(first)?.end.time ?? last
+        isStalled = lastTime > start + 60_000
     }
 
     package var hasEnded: Bool { directory?.endsHistory == true }
@@ -55,27 +64,47 @@ package struct ArchivedHistory {
         let closed: [String] = zip(ranges, ranges.dropFirst()).map {
             "gap from \(Timestamp(milliseconds: $0.upperBound)) to \(Timestamp(milliseconds: $1.lowerBound))"
         }
-        guard let last = ranges.last?.upperBound else { return [] }
-        let live: [GroupNumber] =
-            directory?.catalog.groups.filter { $0.until == nil }.map(\.group) ?? []
-        let awaitsSnapshot: Bool = ([.directory] + live).contains {
-            group($0)?.tail.catalog.snapshots.last?.end != nil
-        }
-        // Some groups have gone on for a minute without the others.
-        let isOpen: Bool = awaitsSnapshot || lastTime > last + 60_000
-        return closed + (isOpen ? ["gap since \(Timestamp(milliseconds: last))"] : [])
+        guard let last = ranges.last?.upperBound, hasOpenGap else { return closed }
+        return closed + ["gap since \(Timestamp(milliseconds: last))"]
     }
 
-    /// Reads every object, and returns the problems.
-    package func verify() throws -> [String] {
+    /// The groups whose archives end well before those of the others, so that later writes cannot be restored.
+    package var laggingGroups: [Int] {
+        guard let last = ranges.last?.upperBound, lastTime > last + 5000 else { return [] }
+        return liveGroups.filter { group($0)?.cuts.ranges.last?.upperBound ?? 0 <= last + 1 + 1000 }
+            .map { Int($0) }
+    }
+
+    var hasOpenGap: Bool {
+        isStalled || liveGroups.contains { group($0)?.tail.catalog.snapshots.last?.end != nil }
+    }
+
+    /// Reads every object, and returns the problems. Afterwards, ``ranges`` has only what the intact objects restore.
+    package mutating func verify() throws -> [String] {
         var problems: [String] =
             ranges.isEmpty ? ["no time can be restored: a group has no snapshot or no log"] : gaps
-        for group in groups where !hasExpired(group.folder.group) {
-            try group.verify(progress: { _ in }, report: { text, _, _ in problems.append(text) })
+        for (index, group) in groups.enumerated() where !hasExpired(group.folder.group) {
+            groups[index].tail.catalog = try group.verify(
+                progress: { _ in }, report: { text, _, _ in problems.append(text) })
         }
         return problems
     }
 
+    /// Removes from ``ranges`` what needs a snapshot that the store lacks.
+    package mutating func dropMissingSnapshots() throws {
+        for index in groups.indices { try groups[index].dropMissingSnapshots() }
+    }
+
+    /// Drops from the catalogs, in memory, what no restore to `time` or later needs. The newest restorable state stays.
+    /// - Returns: The time that was used.
+    @discardableResult
+    mutating func expire(before time: Int64) -> Int64 {
+        let bound: Int64 = min(time, ranges.last?.upperBound ?? 0)
+        for index in groups.indices { groups[index].tail.catalog.expire(before: bound) }
+        return bound
+    }
+
+    private var liveGroups: [GroupNumber] { [.directory] + (directory?.catalog.liveGroups ?? []) }
     var directory: Segment? { group(.directory)?.tail }
     var lastTime: Int64 { groups.map(\.tail.end.time).max() ?? 0 }
 

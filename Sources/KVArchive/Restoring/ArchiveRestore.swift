@@ -64,9 +64,10 @@ package struct ArchiveRestore {
                 "the groups do not hold every slot once at that point: \(problem)")
         }
         try writer.commitUnverified()
+        scratch.discardProgress()
     }
 
-    /// - Returns: The path of the group's snapshot at the cut. The next call replaces the file.
+    /// - Returns: The path of the group's snapshot at the cut. The next call may replace the file.
     private mutating func replay(_ number: GroupNumber, in scratch: ScratchDirectory) throws
         -> String
     {
@@ -76,12 +77,8 @@ package struct ArchiveRestore {
         guard let group = archive.group(number) else { throw failure }
         let replay: GroupReplay = GroupReplay(group: group, cut: cut, memoryBytes: memoryBytes)
         for snapshot in replay.snapshots {
-            let work: ScratchDirectory = try ScratchDirectory(scratch.path + "/replay")
-            defer { work.remove() }
             do {
-                guard try replay.run(from: snapshot, in: work.path) else { continue }
-                try Files.rename(work.path + "/backup", to: scratch.path + "/group")
-                return scratch.path + "/group"
+                if let path = try replay.run(from: snapshot, in: scratch) { return path }
             } catch ArchiveError.damaged(let key, let reason)
                 where key == group.folder.key(of: snapshot)
             {

@@ -2,7 +2,7 @@
 
 import SwiftRaftPlatform
 
-/// A locked directory for temporary files. It replaces what an interrupted process has left there.
+/// A locked directory for temporary files. Of what an interrupted restore has left there, it keeps the ``SavedProgress``.
 package final class ScratchDirectory {
     package let path: String
     private let lock: FileDescriptor
@@ -15,20 +15,37 @@ package final class ScratchDirectory {
             throw ArchiveError.refused("another restore is using \(path)")
         }
         (self.path, self.lock) = (path, lock)
-        Self.empty(path)
+        Self.empty(path, keepingProgress: true)
     }
 
     deinit { lock.close() }
+
+    /// The files from which a restore can resume.
+    var savedFiles: [String] {
+        ((try? Files.list(path)) ?? []).filter { $0.hasPrefix(SavedProgress.prefix) }
+    }
+
+    package var hasProgress: Bool { !savedFiles.isEmpty }
+
+    /// Removes the other files, and the directory if that leaves it empty.
+    package func keepProgress() {
+        Self.empty(path, keepingProgress: true)
+        try? Files.removeDirectory(path)
+    }
+
+    func discardProgress() { for name in savedFiles { try? Files.unlink("\(path)/\(name)") } }
 
     package func remove() {
         Self.empty(path)
         try? Files.removeDirectory(path)
     }
 
-    private static func empty(_ path: String) {
+    private static func empty(_ path: String, keepingProgress: Bool = false) {
         guard (try? Files.readLink(path)) == nil else { return }
         for name in (try? Files.list(path)) ?? []
-        where (try? Files.unlink("\(path)/\(name)")) == nil {
+        where !(keepingProgress && name.hasPrefix(SavedProgress.prefix))
+            && (try? Files.unlink("\(path)/\(name)")) == nil
+        {
             empty("\(path)/\(name)")
             try? Files.removeDirectory("\(path)/\(name)")
         }

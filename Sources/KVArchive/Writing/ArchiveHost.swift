@@ -10,8 +10,7 @@ import SwiftRaftPlatform
 package protocol ArchiveHost: Sendable {
     var node: MemberID { get }
     func ledGroups() -> [GroupNumber]
-    /// The other groups of which the node has a replica.
-    func followedGroups() -> [GroupNumber]
+    func directoryLeader() -> MemberID?
     /// True if the cluster is empty, and was started to become a standby.
     func mayBecomeStandby() -> Bool
     func ship(_ request: ShipRequest) -> KVReply
@@ -27,12 +26,22 @@ package struct ArchiveSchedule: Equatable, Sendable {
     let snapshotInterval: Int64
     /// 0 for never.
     let verifyInterval: Int64
+    /// The time between two uploads of a group's log while it changes.
+    package let uploadInterval: Int64
 
-    package init(retention: Int64, snapshotInterval: Int64, verifyInterval: Int64) {
+    package static var defaultUploadInterval: Int64 { 500 }
+
+    package init(
+        retention: Int64, snapshotInterval: Int64, verifyInterval: Int64, uploadInterval: Int64
+    ) {
+        self.uploadInterval = uploadInterval
         (self.retention, self.snapshotInterval, self.verifyInterval) = (
             retention, snapshotInterval, verifyInterval
         )
     }
+
+    /// The time between two uploads of an idle sharded cluster, which let a restore name a time while it was idle.
+    var idleInterval: Int64 { max(uploadInterval, min(600_000, retention / 4)) }
 }
 
 extension SystemClock {
@@ -41,6 +50,19 @@ extension SystemClock {
 
 extension ArchiveHost {
     func describe() throws -> ClusterDescription { try ask(.describe).decoded() }
+
+    /// The history that the cluster is writing, or whose end may yet have to be archived.
+    func ownHistory(in description: ClusterDescription) -> History? {
+        let record: RegionRecord = description.record
+        let isOwn: Bool =
+            switch record.phase {
+            case .primary:
+                record != RegionRecord() || description.layout.isSharded || !mayBecomeStandby()
+            case .yielding, .superseded, .copying: record.hasData && record.parent == nil
+            case .following, .promoting: false
+            }
+        return isOwn ? description.history : nil
+    }
 
     func ask(_ request: ShipRequest) throws -> [UInt8] {
         let reply: KVReply = ship(request)
@@ -68,10 +90,10 @@ struct GroupSource: Sendable {
             host.ask(.read(cluster: history.cluster, group: group, node: host.node, read)))
     }
 
-    /// It asks for entries beyond the log's end, so that it does not delay compaction.
-    func appliedIndex() throws -> LogIndex {
+    /// The group's clock. It asks for entries beyond the log's end, so that it does not delay compaction.
+    func time() throws -> Int64 {
         try read(.entries(after: LogIndex(1 << 60), offset: 0, count: 1, heartbeat: nil)).header
-            .index
+            .time
     }
 
     /// - Returns: nil if the committed log ends before the index.

@@ -6,9 +6,13 @@ import SwiftRaftPlatform
 
 /// Archives the groups that a node leads. Its threads end with the process, because a store's calls cannot be cancelled.
 package final class Archiver: Sendable {
-    /// The state of the groups that this node archives. Durations are in milliseconds.
+    /// The state of the archive. The lag and the restorable time are the whole cluster's, and the rest is that of the
+    /// groups that this node leads. Durations are in milliseconds.
     package struct Figures: Sendable {
         package var lag: Int64 = 0
+        /// The newest time to which the cluster can be restored, since the Unix epoch.
+        package var restorableTime: Int64?
+        package var uploadInterval: Int64 = 0
         package var snapshotAge: Int64 = 0
         package var errors: Int = 0
         package var gaps: Int = 0
@@ -23,22 +27,26 @@ package final class Archiver: Sendable {
         /// Why groups that this node leads cannot begin, and since when.
         var obstacle: (text: String, since: Int64)?
         var monitor: ArchiveMonitor = ArchiveMonitor()
+        var cleaner: ArchiveCleaner = ArchiveCleaner()
+        /// Monotonic times in milliseconds.
+        var lastCheck: Int64 = SystemClock.monotonicMilliseconds
+        var nextWarning: Int64 = 0
     }
 
     private let host: any ArchiveHost
     private let schedule: ArchiveSchedule
+    private let cluster: ClusterProgress
     private let state: Locked<State> = Locked(State())
 
     package init(_ host: any ArchiveHost, _ schedule: ArchiveSchedule) {
-        (self.host, self.schedule) = (host, schedule)
+        (self.host, self.schedule, cluster) = (host, schedule, ClusterProgress(host))
     }
 
     package func start() {
         repeatForever("kvd-archive", every: 200) { $0.assignTasks() }
-        repeatForever("kvd-archive-gc", every: min(60_000, schedule.retention / 2)) { $0.clean() }
-        repeatForever("kvd-archive-mon", every: min(60_000, max(3000, schedule.retention / 2))) {
-            $0.monitor()
-        }
+        repeatForever("kvd-archive-net", every: 75) { $0.exchange() }
+        repeatForever("kvd-archive-gc", every: 500) { $0.clean() }
+        repeatForever("kvd-archive-mon", every: 3000) { $0.monitor() }
         if schedule.verifyInterval > 0 {
             repeatForever("kvd-archive-vfy", every: 1000) { $0.verify() }
         }
@@ -48,8 +56,12 @@ package final class Archiver: Sendable {
         let (now, current): (Int64, State) = (
             SystemClock.monotonicMilliseconds, state.withLock { $0 }
         )
-        var sum: Figures = Figures(errors: current.errors)
-        if let (text, since) = current.obstacle { (sum.problem, sum.lag) = (text, now - since) }
+        var sum: Figures = Figures(
+            lag: cluster.lag, restorableTime: cluster.restorableTime,
+            uploadInterval: schedule.uploadInterval, errors: current.errors)
+        if let (text, since) = current.obstacle {
+            (sum.problem, sum.lag) = (text, max(sum.lag, now - since))
+        }
         for task in current.tasks {
             let group: GroupTask.State = task.state.withLock { $0 }
             sum.errors += group.errors
@@ -65,7 +77,20 @@ package final class Archiver: Sendable {
         if let (text, since) = current.monitor.stall {
             (sum.problem, sum.lag) = (sum.problem ?? text, max(sum.lag, now - since))
         }
+        sum.problem = sum.problem ?? delay?.text
         return sum
+    }
+
+    /// Says which group holds the archive back, once it is well behind.
+    private var delay: (group: GroupNumber, text: String)? {
+        guard cluster.lag > schedule.uploadInterval + 10_000, let history = cluster.history else {
+            return nil
+        }
+        let group: GroupNumber = cluster.summary(of: history)?.slowest ?? .directory
+        return (
+            group,
+            "the newest writes cannot be restored, because group \(group) is not being archived: check that it has a leader, that leader's log, and that all members have the same --archive"
+        )
     }
 
     private var owningTasks: [GroupTask] {
@@ -99,7 +124,7 @@ package final class Archiver: Sendable {
             !tasks.contains { $0.source.group == group && $0.isActive }
         }
         do {
-            let history: History? = idle.isEmpty ? nil : try ownHistory()
+            let history: History? = idle.isEmpty ? nil : host.ownHistory(in: try host.describe())
             state.withLock { $0.obstacle = nil }
             guard let history else { return }
             for group in idle
@@ -109,7 +134,8 @@ package final class Archiver: Sendable {
                 let task: GroupTask = GroupTask(
                     GroupSource(host: host, history: history, group: group), schedule)
                 state.withLock { $0.tasks.append(task) }
-                Thread.spawn(name: "kvd-archive-log") { LogArchiver.run(task) }
+                Thread.spawn(name: "kvd-archive-log") { [cluster] in LogArchiver.run(task, cluster)
+                }
             }
         } catch {
             state.withLock {
@@ -118,34 +144,46 @@ package final class Archiver: Sendable {
         }
     }
 
-    /// The history that the cluster is writing, or whose end may yet have to be archived.
-    private func ownHistory() throws -> History? {
-        let description: ClusterDescription = try host.describe()
-        let record: RegionRecord = description.record
-        let isOwn: Bool =
-            switch record.phase {
-            case .primary:
-                record != RegionRecord() || description.layout.isSharded || !host.mayBecomeStandby()
-            case .yielding, .superseded, .copying: record.hasData && record.parent == nil
-            case .following, .promoting: false
-            }
-        return isOwn ? description.history : nil
+    /// A failure shows as lag.
+    private func exchange() {
+        try? cluster.exchange(state.withLock { $0.tasks })
+        if !cluster.isBusy { Thread.pause(milliseconds: 150) }
     }
 
-    /// The writers report it if the store or the cluster is unavailable.
     private func monitor() {
-        for task in owningTasks { try? ArchiveMonitor.checkSnapshot(of: task) }
-        var monitor: ArchiveMonitor = state.withLock { $0.monitor }
-        try? monitor.checkLeaders(from: host)
-        state.withLock { $0.monitor = monitor }
+        let now: Int64 = SystemClock.monotonicMilliseconds
+        var (monitor, lastCheck): (ArchiveMonitor, Int64) = state.withLock {
+            ($0.monitor, $0.lastCheck)
+        }
+        // While a check fails, it is repeated sooner, so that a recovery shows at once.
+        let isDue: Bool = now >= lastCheck + min(60_000, schedule.retention / 2)
+        for task in owningTasks where isDue || task.state.withLock({ $0.problems[.check] != nil }) {
+            do {
+                try ArchiveMonitor.checkObjects(of: task)
+                task.succeed(.check)
+            } catch { task.fail(.check, error) }
+        }
+        if isDue || monitor.stall != nil { monitor.checkLeader(cluster, from: host) }
+        let problem: (group: GroupNumber, text: String)? =
+            monitor.stall.map { (.directory, $0.text) } ?? delay
+        let warns: Bool = state.withLock { [monitor] state in
+            (state.monitor, state.lastCheck) = (monitor, isDue ? now : lastCheck)
+            guard problem != nil, now >= state.nextWarning else { return false }
+            state.nextWarning = now + 60_000
+            return true
+        }
+        if warns, let problem {
+            host.log(
+                "the archive is behind", isWarning: true, group: problem.group,
+                detail: ("error", problem.text))
+        }
     }
 
     private func clean() {
         for task in owningTasks where task.source.group == .directory {
-            do {
-                try ArchiveCleaner(task: task, store: host.openStore()).run()
-                task.succeed(.retention)
-            } catch { task.fail(.retention, error) }
+            var cleaner: ArchiveCleaner = state.withLock { $0.cleaner }
+            cleaner.runIfDue(for: task, in: cluster)
+            state.withLock { [cleaner] in $0.cleaner = cleaner }
         }
     }
 
@@ -156,6 +194,8 @@ package final class Archiver: Sendable {
             do {
                 try BackgroundVerifier(task: task).run()
                 task.succeed(.verification)
+            } catch ArchiveError.unavailable {
+                pause = min(pause, 60_000)
             } catch {
                 task.fail(.verification, error)
                 pause = min(pause, 60_000)

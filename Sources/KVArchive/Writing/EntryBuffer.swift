@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVShipping
+import KVStateMachine
 import Raft
 import SwiftRaftPlatform
 
@@ -14,8 +15,11 @@ struct EntryBuffer {
     /// The group's clock at the latest read, and the monotonic time then.
     private(set) var clock: (time: Int64, at: Int64) = (0, 0)
     private var decoder: ShipmentDecoder
-    private var time: Int64
-    private var byteCount: Int = 0
+    /// The order time of the newest entry that has been read.
+    private(set) var time: Int64
+    private(set) var byteCount: Int = 0
+    /// The newest entry that is not just a stamp.
+    private var lastChange: LogIndex = .zero
 
     init(after point: LogPoint) {
         (decoder, time) = (ShipmentDecoder(after: point.index), point.time)
@@ -23,15 +27,17 @@ struct EntryBuffer {
 
     var isFull: Bool { byteCount >= 16 << 20 }
 
-    /// The monotonic time before which all entries have left the buffer.
-    var takenUntil: Int64 {
-        clock.at - max(0, clock.time - (entries.first?.time ?? (isBehind ? time : clock.time)))
+    /// True if it holds more than stamps, or so many of them that the log could be compacted.
+    var hasNews: Bool {
+        end != nil || byteCount > 256 << 10 || entries.first.map { $0.index <= lastChange } == true
     }
 
     /// True if the group had more entries than the buffer could take.
     private(set) var isBehind: Bool = false
 
-    mutating func fill(from source: GroupSource, heartbeat: Int64?) throws {
+    /// - Parameter stamps: Whether a sharded group first logs an `OrderStamp`.
+    /// - Parameter noteChange: Gets the order time of each new entry that is not just a stamp.
+    mutating func fill(from source: GroupSource, stamps: Bool, noteChange: (Int64) -> Void) throws {
         var goal: LogIndex?
         while end == nil, !isFull, goal.map({ decoder.index < $0 }) ?? true {
             let shipment: GroupShipment
@@ -39,7 +45,7 @@ struct EntryBuffer {
                 shipment = try source.read(
                     .entries(
                         after: decoder.index, offset: decoder.offset, count: GroupSource.partBytes,
-                        heartbeat: heartbeat))
+                        heartbeat: stamps && goal == nil ? 10 : nil))
             } catch ArchiveError.gone {
                 return end = .compacted
             }
@@ -49,6 +55,9 @@ struct EntryBuffer {
                 guard !shipped.endsHistory else { return end = .history }
                 entries.append(TimedEntry(shipped, advancing: &time))
                 byteCount += shipped.entry.bytes.count
+                guard !Self.isStamp(shipped) else { continue }
+                lastChange = shipped.entry.index
+                noteChange(time)
             }
             isBehind = isFull
             if shipment.bytes.isEmpty { return }
@@ -61,4 +70,20 @@ struct EntryBuffer {
         byteCount -= taken.reduce(0) { $0 + $1.shipped.entry.bytes.count }
         return taken
     }
+
+    private static func isStamp(_ shipped: ShippedEntry) -> Bool {
+        guard shipped.entry.kind == .commands, shipped.skipDecision == nil else { return false }
+        var stampCount: UInt32 = 0
+        shipped.forEachCommand { _, bytes in
+            var reader: ByteReader = bytes
+            if (try? reader.read(UInt16.self)) == stampNumber { stampCount += 1 }
+        }
+        return stampCount > 0 && stampCount == shipped.entry.commandCount
+    }
+
+    /// The first two bytes of an encoded stamp.
+    private static let stampNumber: UInt16 = {
+        var reader: ByteReader = ByteReader(OrderStamp.command(0, isHeartbeat: false).encoded)
+        return (try? reader.read()) ?? 0
+    }()
 }

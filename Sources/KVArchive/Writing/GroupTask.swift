@@ -12,6 +12,7 @@ final class GroupTask: Sendable {
         case snapshot = "write a snapshot to"
         case retention = "delete expired objects from"
         case verification = "verify"
+        case check = "read from"
     }
 
     /// Times are monotonic, in milliseconds.
@@ -19,8 +20,10 @@ final class GroupTask: Sendable {
         var isActive: Bool = true
         /// True once this node has found that the archive is its cluster's.
         var isOwner: Bool = false
-        var archivedUntil: Int64 = SystemClock.monotonicMilliseconds
-        /// It falls behind ``archivedUntil`` while the log has no snapshot to start from.
+        /// The newest segment that this node knows to be in the store.
+        var tail: Segment?
+        var progress: ArchiveProgress?
+        /// The group's changes before this time can be restored.
         var restorableUntil: Int64 = SystemClock.monotonicMilliseconds
         /// When the task began, as long as no snapshot is known.
         var snapshotTime: Int64 = SystemClock.monotonicMilliseconds
@@ -31,6 +34,8 @@ final class GroupTask: Sendable {
         var nextVerification: Int64 = 0
         var errors: Int = 0
         var problems: [Activity: (text: String, loggedAt: Int64)] = [:]
+
+        var isFailing: Bool { problems[.log] != nil || problems[.snapshot] != nil }
     }
 
     let source: GroupSource
@@ -46,6 +51,16 @@ final class GroupTask: Sendable {
     }
 
     var isActive: Bool { state.withLock { $0.isActive } }
+
+    /// nil until the group's archive has been read, and after the task has ended.
+    var report: ArchiveProgress? {
+        let now: Int64 = SystemClock.monotonicMilliseconds
+        return state.withLock { state in
+            guard state.isActive, var progress = state.progress else { return nil }
+            (progress.lag, progress.isFailing) = (now - state.restorableUntil, state.isFailing)
+            return progress
+        }
+    }
 
     func end() { state.withLock { $0.isActive = false } }
 

@@ -17,41 +17,45 @@ final class LogArchiver {
     }
 
     private let task: GroupTask
+    private let cluster: ClusterProgress
     private let folder: GroupFolder
     private let uploader: SnapshotUploader
     private var ownership: Ownership
+    private var pacer: UploadPacer
+    private var isStorePrepared: Bool = false
     /// nil if it has to be read from the store.
     private var progress: Progress?
     /// It is sent until the store has an object with its number.
     private var unsent: (segment: Segment, bytes: [UInt8])?
-    /// Monotonic times in milliseconds.
-    private var nextSegment: Int64 = 0
+    /// Monotonic, in milliseconds.
     private var lastWrite: Int64 = 0
 
     private var source: GroupSource { task.source }
 
-    private init(_ task: GroupTask) throws {
-        (self.task, folder) = (task, try task.openFolder())
+    private init(_ task: GroupTask, _ cluster: ClusterProgress) throws {
+        (self.task, self.cluster, folder) = (task, cluster, try task.openFolder())
         (uploader, ownership) = (SnapshotUploader(task), Ownership(task.source))
-        try folder.store.prepareForWriting()
+        pacer = UploadPacer(task.source.group, task.schedule)
     }
 
     /// Returns when the task has ended.
-    static func run(_ task: GroupTask) {
+    static func run(_ task: GroupTask, _ cluster: ClusterProgress) {
         var archiver: LogArchiver?
+        var lastSuccess: Int64 = SystemClock.monotonicMilliseconds
         while task.isActive {
-            var pause: Int = 250
+            var pause: Int = cluster.isBusy ? 100 : 250
             do {
-                archiver = try archiver ?? LogArchiver(task)
+                archiver = try archiver ?? LogArchiver(task, cluster)
                 try archiver?.advance()
+                lastSuccess = SystemClock.monotonicMilliseconds
                 if let buffer = archiver?.progress?.buffer, buffer.isBehind {
                     pause = buffer.isFull ? 100 : 0
                 }
             } catch ArchiveError.unavailable(let text) {
                 // An election is no error.
-                let lag: Int64 =
-                    SystemClock.monotonicMilliseconds - task.state.withLock { $0.archivedUntil }
-                if lag > 10_000 { task.fail(.log, ArchiveError.unavailable(text)) }
+                if SystemClock.monotonicMilliseconds > lastSuccess + 10_000 {
+                    task.fail(.log, ArchiveError.unavailable(text))
+                }
             } catch {
                 task.fail(.log, error)
                 if case ObjectStoreError.temporary = error { pause = 500 } else { pause = 5000 }
@@ -61,15 +65,19 @@ final class LogArchiver {
     }
 
     private func advance() throws {
+        try prepareStore()
         try send()
         if progress == nil { progress = try resume() }
         guard progress != nil, progress?.tail?.endsHistory != true else { return task.end() }
-        let now: Int64 = SystemClock.monotonicMilliseconds
-        try progress?.buffer.fill(from: source, heartbeat: now >= nextSegment ? 250 : nil)
-        guard now >= nextSegment || progress?.buffer.isFull == true else { return }
-        nextSegment = now + 500
-        try seal()
-        try send()
+        try read(stamps: situation().map { pacer.takeStamp($0) } ?? false)
+        publish()
+        if let state = situation(), pacer.isDue(state) || progress?.buffer.isFull == true {
+            // The data groups can upload what precedes this stamp.
+            if source.group == .directory, state.isSharded { try read(stamps: true) }
+            try seal(state.cluster)
+            try send()
+            publish()
+        }
         guard let current = progress else { return }
         if current.buffer.end == .compacted, current.buffer.entries.isEmpty {
             progress = try current.tail.flatMap { try startRun(after: $0, at: $0.sequence + 1) }
@@ -78,8 +86,61 @@ final class LogArchiver {
             if current.buffer.end == nil {
                 uploader.startIfDue(after: tail, at: current.buffer.clock.time)
             }
-            publish(tail, current.buffer)
+            task.succeed(.log)
         }
+    }
+
+    private func prepareStore() throws {
+        guard !isStorePrepared else { return }
+        do { try folder.store.prepareForWriting() } catch {
+            // A full store fails here. Its expired objects are deleted only once the archive is known to be this cluster's.
+            if let tail = try? folder.newest()?.segment, (try? ownership.check(tail)) != nil {
+                task.state.withLock { $0.isOwner = true }
+            }
+            throw error
+        }
+        isStorePrepared = true
+    }
+
+    private func situation() -> UploadPacer.Situation? {
+        guard let progress else { return nil }
+        let summary: ArchiveSummary? = cluster.summary(of: source.history)
+        return UploadPacer.Situation(
+            now: SystemClock.monotonicMilliseconds, cluster: summary,
+            isSharded: !progress.next.isOnlyGroup, logged: progress.buffer.time,
+            archived: progress.tail?.end.time,
+            hasNews: progress.buffer.hasNews || uploader.isFinished
+                || expiring(progress.next, summary) != progress.next.catalog)
+    }
+
+    private func read(stamps: Bool) throws {
+        var hasChanged: Bool = false
+        try progress?.buffer.fill(from: source, stamps: stamps) { time in
+            pacer.noteChanges(time...time)
+            hasChanged = true
+        }
+        guard let progress, let state = situation() else { return }
+        pacer.noteClock(progress.buffer.clock.time, in: state)
+        var isUrgent: Bool =
+            progress.buffer.isBehind || progress.buffer.end != nil
+            || progress.tail?.currentCuts == nil
+        if hasChanged, source.group == .directory,
+            task.schedule.uploadInterval > ArchiveSchedule.defaultUploadInterval,
+            let layout = try source.describePrimary()?.layout
+        {
+            isUrgent =
+                isUrgent || Set(layout.groups.dropFirst()) != Set(progress.next.catalog.liveGroups)
+        }
+        if isUrgent { pacer.hurry(until: state.now + 2000) }
+    }
+
+    /// The catalog without what has expired. It keeps the cluster's newest restorable state, however old that is.
+    private func expiring(_ segment: Segment, _ summary: ArchiveSummary?) -> Catalog {
+        var time: Int64 = (progress?.buffer.clock.time ?? 0) - task.schedule.retention
+        if let summary, !segment.isOnlyGroup { time = min(time, summary.restorableUntil ?? 0) }
+        var catalog: Catalog = segment.catalog
+        catalog.expire(before: time)
+        return catalog
     }
 
     /// - Returns: nil if there is nothing more to archive in this history.
@@ -94,10 +155,13 @@ final class LogArchiver {
                 "the archive says that this epoch has ended, so this cluster runs on an old copy of its data directories: use another --archive URL"
             )
         }
-        guard try ownership.check(tail), highest == tail.sequence else {
+        let isContinued: Bool = try ownership.check(tail)
+        task.state.withLock { $0.isOwner = true }
+        guard isContinued, highest == tail.sequence else {
             return try startRun(after: tail, at: highest + 1)
         }
         ownership.trust(tail)
+        pacer.noteArchived(tail.end.time)
         return Progress(tail: tail, next: tail.successor, buffer: EntryBuffer(after: tail.end))
     }
 
@@ -144,9 +208,10 @@ final class LogArchiver {
     }
 
     /// Makes the next segment, if there is anything to record.
-    private func seal() throws {
+    private func seal(_ summary: ArchiveSummary?) throws {
         guard var current = progress else { return }
-        let limit: Int64 = try ownership.confirmedTime(beside: folder)
+        let limit: Int64 = try ownership.confirmedTime(
+            beside: folder, reported: current.buffer.end == .history ? nil : summary?.directory)
         guard current.next.start.time <= limit else {
             throw ArchiveError.unavailable("waiting for the archive of the directory")
         }
@@ -158,11 +223,18 @@ final class LogArchiver {
             try describeCluster(in: &segment, at: current.buffer.clock)
         }
         uploader.record(in: &segment)
-        segment.catalog.expire(before: current.buffer.clock.time - task.schedule.retention)
+        if let snapshot = segment.catalog.snapshots.last,
+            snapshot != current.next.catalog.snapshots.last
+        {
+            // Only a later time can be restored from it.
+            pacer.noteArchived(snapshot.start.time)
+        }
+        segment.catalog = expiring(segment, summary)
         guard current.tail == nil || segment != current.next else { return }
         let bytes: [UInt8] = segment.encode(body: body.bytes)
         ownership.trust(segment)
         (progress, unsent) = (current, (segment, bytes))
+        pacer.noteUpload(at: SystemClock.monotonicMilliseconds)
     }
 
     private func describeCluster(in segment: inout Segment, at clock: (time: Int64, at: Int64))
@@ -170,9 +242,14 @@ final class LogArchiver {
     {
         guard let description = try source.describePrimary() else { return }
         segment.writers = Ownership.writers(description)
-        let now: Int64 = clock.time + SystemClock.monotonicMilliseconds - clock.at
-        segment.catalog.note(
-            description.layout, since: segment.start.time, until: max(now, segment.end.time))
+        let now: Int64 = SystemClock.monotonicMilliseconds
+        let time: Int64 = max(clock.time + now - clock.at, segment.end.time)
+        let live: [GroupNumber] = segment.catalog.liveGroups
+        segment.catalog.note(description.layout, since: segment.start.time, until: time)
+        guard !Set(live).isSubset(of: segment.catalog.liveGroups) else { return }
+        // An emptied group has to be archived up to that time before it is removed, 10 seconds later.
+        pacer.noteChanges(time...time)
+        pacer.hurry(until: now + 10_000)
     }
 
     private func send() throws {
@@ -195,15 +272,40 @@ final class LogArchiver {
         unsent = nil
     }
 
-    private func publish(_ tail: Segment, _ buffer: EntryBuffer) {
-        task.succeed(.log)
-        task.state.withLock { state in
-            (state.isOwner, state.archivedUntil) = (true, buffer.takenUntil)
-            let isRestorable: Bool = tail.catalog.currentSnapshot != nil && !state.needsSnapshot
-            if isRestorable { state.restorableUntil = buffer.takenUntil }
-            state.gaps.own = tail.catalog.gapCount
+    /// Updates what the metrics and the other groups know about this one.
+    private func publish() {
+        guard let progress, let state = situation() else { return }
+        let (tail, clock): (Segment?, (time: Int64, at: Int64)) = (
+            progress.tail, progress.buffer.clock
+        )
+        var report: ArchiveProgress = ArchiveProgress(group: source.group)
+        report.restorable = task.state.withLock { $0.needsSnapshot } ? nil : tail?.currentCuts
+        let isAlone: Bool = !state.isSharded || state.cluster == nil
+        if let time = isAlone ? report.restorable?.upperBound : state.cluster?.restorableUntil {
+            pacer.noteRestorable(until: time)
+        }
+        (report.lastChange, report.logged, report.tail) = (
+            pacer.lastChange, state.logged, tail?.summary
+        )
+        if source.group != .directory, pacer.wantsUpload(state) {
+            report.awaited = max(state.logged, ownership.unconfirmedTime.map { $0 + 1 } ?? 0)
+        }
+        report.isUrgent = pacer.isUrgent(at: state.now)
+        if let tail {
+            let emptied: Int = tail.catalog.groups.count { $0.until != nil }
+            report.revision = tail.firstSequence + tail.catalog.gapCount + emptied
+        }
+        let oldest: Int64 =
+            pacer.oldestChange ?? (progress.buffer.isBehind ? state.logged : clock.time)
+        task.state.withLock { [report] shared in
+            (shared.progress, shared.tail) = (report, tail)
+            if report.restorable != nil {
+                shared.restorableUntil = clock.at - max(0, clock.time - oldest)
+            }
+            guard let tail else { return }
+            (shared.isOwner, shared.gaps.own) = (true, tail.catalog.gapCount)
             if let newest = tail.catalog.snapshots.last {
-                state.snapshotTime = buffer.clock.at - (buffer.clock.time - newest.start.time)
+                shared.snapshotTime = clock.at - (clock.time - newest.start.time)
             }
         }
     }

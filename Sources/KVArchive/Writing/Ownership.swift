@@ -15,6 +15,10 @@ struct Ownership {
     /// The directory's newest segment that is known to be this cluster's, and when it was found.
     private var directory: (segment: Segment, since: Int64)?
     private var foreignRun: LogPoint?
+    /// The monotonic time before which the directory's archive is not read again.
+    private var nextLookup: Int64 = 0
+    /// Set if the directory's newest segment could not be confirmed, so that it has to write one after this time.
+    private(set) var unconfirmedTime: Int64?
 
     private static var foreign: ArchiveError {
         .refused(
@@ -34,7 +38,12 @@ struct Ownership {
 
     /// - Returns: True if the log continues the segment, and false if it may only follow after a gap.
     mutating func check(_ tail: Segment) throws -> Bool {
-        if trusted.contains(tail) { return true }
+        // `kvcli archive prune` adds a segment without entries.
+        if trusted.contains(where: {
+            ($0.run, $0.end.index, $0.fingerprint) == (tail.run, tail.end.index, tail.fingerprint)
+        }) {
+            return true
+        }
         if let isOwn = try source.has(endOf: tail) {
             foreignRun = isOwn ? nil : tail.run
             if isOwn { return true }
@@ -56,37 +65,55 @@ struct Ownership {
 
     /// The order time up to which the directory's archive is this cluster's. A data group archives no further, so that
     /// two clusters cannot each win some of the groups.
-    mutating func confirmedTime(beside own: GroupFolder) throws -> Int64 {
-        guard source.group != .directory, directory?.segment.endsHistory != true else {
-            return .max
-        }
-        let folder: GroupFolder = GroupFolder(
-            store: own.store, history: own.history, group: .directory)
+    /// - Parameter reported: The directory's newest segment according to its leader. Without it, the store is searched.
+    mutating func confirmedTime(beside own: GroupFolder, reported: ArchiveProgress.Tail?) throws
+        -> Int64
+    {
+        guard source.group != .directory else { return .max }
         let now: Int64 = SystemClock.monotonicMilliseconds
-        var newest: Segment? = directory?.segment
-        if let directory, now < directory.since + 3000 {
-            for step in 1...8 {
-                guard let next = try folder.intactHeader(directory.segment.sequence + step) else {
-                    break
-                }
-                newest = next
-            }
-        } else {
-            newest = try folder.newest()?.segment
-        }
-        if let newest, newest != directory?.segment {
-            let isOwn: Bool? = try GroupSource(
-                host: source.host, history: source.history, group: .directory
-            ).has(endOf: newest)
-            guard isOwn != false else { throw Self.foreign }
-            // A cluster that has become a standby soon replaces its log.
-            if try isOwn
-                ?? (newest.endsHistory && newest.run == directory?.segment.run
-                    && source.describePrimary() == nil)
+        if directory?.segment.endsHistory != true, now >= nextLookup,
+            reported == nil || reported != directory?.segment.summary
+        {
+            let folder: GroupFolder = GroupFolder(
+                store: own.store, history: own.history, group: .directory)
+            nextLookup = now + 500
+            if let newest = try findNewest(in: folder, reported: reported, at: now),
+                newest != directory?.segment,
+                try isOwn(newest)
             {
                 directory = (newest, now)
+                if reported != nil { nextLookup = 0 }
             }
+            unconfirmedTime = reported == directory?.segment.summary ? nil : reported?.time
         }
         return directory.map { $0.segment.endsHistory ? .max : $0.segment.end.time } ?? -1
+    }
+
+    private func findNewest(in folder: GroupFolder, reported: ArchiveProgress.Tail?, at now: Int64)
+        throws -> Segment?
+    {
+        if let reported { return try folder.intactHeader(reported.sequence) }
+        guard let directory, now < directory.since + 3000 else {
+            return try folder.newest()?.segment
+        }
+        var newest: Segment = directory.segment
+        for step in 1...8 {
+            guard let next = try folder.intactHeader(directory.segment.sequence + step) else {
+                break
+            }
+            newest = next
+        }
+        return newest
+    }
+
+    private func isOwn(_ segment: Segment) throws -> Bool {
+        let isOwn: Bool? = try GroupSource(
+            host: source.host, history: source.history, group: .directory
+        ).has(endOf: segment)
+        guard isOwn != false else { throw Self.foreign }
+        // A cluster that has become a standby soon replaces its log.
+        return try isOwn
+            ?? (segment.endsHistory && segment.run == directory?.segment.run
+                && source.describePrimary() == nil)
     }
 }

@@ -17,6 +17,9 @@ final class SnapshotUploader {
 
     init(_ task: GroupTask) { self.task = task }
 
+    /// True if ``record(in:)`` has a result to take.
+    var isFinished: Bool { upload?.outcome.withLock { $0 != nil } ?? false }
+
     /// - Parameter time: The group's clock.
     func startIfDue(after tail: Segment, at time: Int64) {
         guard upload == nil, SystemClock.monotonicMilliseconds >= nextAttempt else { return }

@@ -181,6 +181,7 @@ final class LogFollower {
                 $0.download = GroupNote.Download(
                     node: header.node, index: header.index, time: header.time)
             }
+        case .archiveProgress: break
         case .oldSnapshot:
             // The log of a promoted group begins with another history.
             guard header.index == .zero, header.fork == nil else {

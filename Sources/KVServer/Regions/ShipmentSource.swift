@@ -15,6 +15,7 @@ final class ShipmentSource {
     /// When this member last marked the log as shipped, in milliseconds.
     private var lastHeartbeat: UInt64 = 0
     private var latestHash: GroupShipment.StateHash?
+    private var archives: ArchiveBoard = ArchiveBoard()
 
     init(_ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard) {
         (member, writes, self.calls, self.switchboard) = (
@@ -36,6 +37,11 @@ final class ShipmentSource {
                     answer)
             }
         case .oldSnapshot(let index): ship(.snapshot(notAfter: index), answer)
+        case .archiveProgress(let progress, let epoch):
+            guard member.view.isLeader else { return answer(nil) }
+            archives.add(progress, epoch: epoch, at: member.now)
+            let layout: GroupLayout = member.node.inspect { GroupLayout($0.clusterMap) }
+            answer(reply(.zero, .encoding(archives.summary(of: layout.groups, at: member.now))))
         case .newSnapshot:
             catchUp(heartbeat: nil, answer) {
                 $0.beginSnapshot(from: $0.member.appliedIndex, until: $0.member.now + 2000, answer)

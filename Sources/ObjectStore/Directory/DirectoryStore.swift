@@ -21,7 +21,7 @@ final class DirectoryStore: ObjectStore {
             try Files.makeDurableDirectory(root)
         } catch {
             throw .configuration(
-                "cannot create \(url): \(error); check that its parent directory exists and is writable"
+                "cannot create \(url): \(error); check that its parent directory exists and is writable (under systemd, see ReadWritePaths)"
             )
         }
         let probe: String = "\(staging)/\(SystemRandom.hexadecimal(byteCount: 16))"

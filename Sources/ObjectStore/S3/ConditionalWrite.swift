@@ -16,11 +16,14 @@ struct ConditionalWrite {
 
     /// The headers for the request that sets the object's metadata.
     var metadata: [String: String] {
-        [Self.header: id, "content-type": "application/octet-stream"]
+        client.encryption.headers.merging([
+            Self.header: id, "content-type": "application/octet-stream",
+        ]) { $1 }
     }
 
     func put(_ bytes: [UInt8]) throws(ObjectStoreError) {
-        try commit(S3Request(method: "PUT", key: key, headers: metadata, body: bytes))
+        try commit(
+            S3Request(method: "PUT", key: key, headers: metadata, body: bytes, checksum: .body))
     }
 
     /// Sends the request that makes the object visible.

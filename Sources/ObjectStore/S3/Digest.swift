@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CSwiftRaftChecksum
+internal import SwiftRaftHTTPClient
 
 /// A SHA-256 hash or HMAC, computed by `CSwiftRaftChecksum`.
 struct Digest {
@@ -24,16 +25,5 @@ struct Digest {
 
     var hexadecimal: String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 
-    var base64: String {
-        let alphabet: [Character] = Array(
-            "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/")
-        let padded: [UInt8] = bytes + [0]
-        var text: String = ""
-        for bit in stride(from: 0, to: 256, by: 6) {
-            let pair: Int = Int(padded[bit / 8]) << 8 | Int(padded[bit / 8 + 1])
-            let shift: Int = 10 - bit % 8
-            text.append(alphabet[pair >> shift & 63])
-        }
-        return text + "="
-    }
+    var base64: String { Base64.encode(bytes) }
 }

@@ -22,6 +22,7 @@ struct S3Request {
     var query: [String: String] = [:]
     var headers: [String: String] = [:]
     var body: [UInt8] = []
+    var checksum: UploadChecksum.Use?
     /// The root element of a successful response, if that is XML.
     var result: String?
     var bodyLimit: Int = 8 << 20
@@ -34,6 +35,8 @@ struct S3Reply {
     let document: XMLNode
     /// True if the server may have executed an earlier attempt.
     let wasRetried: Bool
+    /// The SHA-256 checksum that the request carried, if any.
+    let sentChecksum: String?
     var error: ObjectStoreError?
 
     var status: Int { response.status }
@@ -46,6 +49,9 @@ struct S3Client {
     let credentials: CredentialSource
     let transport: any S3Transport
     var attempts: Int
+    var patience: RetryPeriod?
+    var encryption: ServerSideEncryption = ServerSideEncryption()
+    let checksum: UploadChecksum = UploadChecksum()
 
     /// Sends a request, and throws unless it succeeds.
     @discardableResult
@@ -57,25 +63,51 @@ struct S3Client {
 
     /// Sends a request. An error response is returned, so that the caller can interpret it.
     func send(_ request: S3Request) throws(ObjectStoreError) -> S3Reply {
-        for attempt in 0..<max(0, attempts - 1) {
-            do {
-                let reply: S3Reply = try sendOnce(request, isRetry: attempt > 0)
-                // A lost upload needs a new upload, not the same request again.
-                guard case .temporary? = reply.error, reply.code != "NoSuchUpload" else {
-                    return reply
-                }
-            } catch {
-                guard case .temporary = error else { throw error }
+        var (attempt, firstFailure): (Int, UInt64?) = (0, nil)
+        while true {
+            let outcome: Result<S3Reply, ObjectStoreError> = Result { () throws(ObjectStoreError) in
+                try sendAdapting(request, isRetry: attempt > 0)
             }
-            let longest: Int = 100 << min(attempt, 6)
+            let failure: ObjectStoreError? =
+                switch outcome {
+                // A lost upload needs a new upload, not the same request again.
+                case .success(let reply): reply.code == "NoSuchUpload" ? nil : reply.error
+                case .failure(let error): error
+                }
+            guard case .temporary(let text)? = failure else { return try outcome.get() }
+            let now: UInt64 = SystemClock.monotonicNanoseconds() / 1_000_000
+            let since: UInt64 = firstFailure ?? now
+            (attempt, firstFailure) = (attempt + 1, since)
+            if attempt >= attempts {
+                guard let patience, now - since < patience.milliseconds else {
+                    return try outcome.get()
+                }
+                if attempt == attempts { patience.announce(text) }
+            }
+            let longest: Int = 100 << min(attempt - 1, 5)
             transport.pause(milliseconds: Int.random(in: longest / 2...longest))
         }
-        return try sendOnce(request, isRetry: attempts > 1)
     }
 
     /// The error for a successful response that breaks the S3 protocol.
     func invalidResponse(_ problem: String) -> ObjectStoreError {
         .temporary("invalid response from \(location.endpoint) for \(location.url): \(problem)")
+    }
+
+    /// Repeats a request that the server has refused for its checksum's algorithm or an expired token.
+    private func sendAdapting(_ request: S3Request, isRetry: Bool) throws(ObjectStoreError)
+        -> S3Reply
+    {
+        let reply: S3Reply = try sendOnce(request, isRetry: isRetry)
+        if S3Diagnosis.tokenCodes.contains(reply.code), credentials.requestRenewal() {
+            return try sendOnce(request, isRetry: isRetry)
+        }
+        guard request.checksum != nil, checksum.fallBack(after: reply) else { return reply }
+        guard request.query["partNumber"] == nil else {
+            throw .temporary(
+                "\(location.endpoint) refuses SHA-256 checksums of parts; the next upload uses MD5")
+        }
+        return try sendOnce(request, isRetry: isRetry)
     }
 
     private func sendOnce(_ request: S3Request, isRetry: Bool) throws(ObjectStoreError) -> S3Reply {
@@ -85,17 +117,21 @@ struct S3Client {
             time: Timestamp(milliseconds: SystemClock.wallMilliseconds()))
         let diagnosis: S3Diagnosis = S3Diagnosis(
             request: request, location: location, source: credentials, credentials: keys)
+        let digest: Digest = Digest(of: request.body)
+        var complete: S3Request = request
+        complete.headers.merge(checksum.headers(for: request, payload: digest)) { $1 }
         let response: HTTPClientResponse
         do {
             response = try transport.send(
-                signer.sign(request, path: location.path(of: request.key)),
+                signer.sign(complete, path: location.path(of: request.key), digest: digest),
                 bodyLimit: request.bodyLimit)
         } catch { throw diagnosis.explain(error) }
         let isSuccess: Bool = (200..<300).contains(response.status)
         let document: XMLNode? =
             isSuccess && request.result == nil ? nil : XMLNode.parse(response.body)
         var reply: S3Reply = S3Reply(
-            response: response, document: document ?? XMLNode(), wasRetried: isRetry)
+            response: response, document: document ?? XMLNode(), wasRetried: isRetry,
+            sentChecksum: complete.headers[UploadChecksum.sha256Header])
         // With status 200, the root can be an error, and a batch delete has one for each failed key.
         let nested: XMLNode? = document?.all("Error").first
         if !isSuccess || document?.name != request.result || nested != nil {

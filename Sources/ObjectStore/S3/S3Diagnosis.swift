@@ -14,6 +14,9 @@ struct S3Diagnosis {
         "ConditionalRequestConflict", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch",
         "NoSuchUpload",
     ]
+    static let tokenCodes: Set<String> = [
+        "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired",
+    ]
     private static let endpointAdvice: String =
         "check that the endpoint has the scheme and port of the S3 API"
 
@@ -45,6 +48,10 @@ struct S3Diagnosis {
         let details: String = credentials.redact(
             ["HTTP \(status)", code, document["Message"] ?? ""].filter { !$0.isEmpty }.joined(
                 separator: ": "))
+        if status == 507 || code.hasSuffix("QuotaExceeded") || code.hasSuffix("StorageFull") {
+            return .configuration(
+                "\(context): the store is full; add space or shorten the retention (\(details))")
+        }
         if Self.temporaryCodes.contains(code) || [408, 429].contains(status)
             || (status >= 500 && status != 501)
         {
@@ -59,7 +66,7 @@ struct S3Diagnosis {
         switch document["Code"] {
         case "InvalidAccessKeyId": return "the access key ID is unknown; check \(source)"
         case "SignatureDoesNotMatch": return "the secret access key is wrong; check \(source)"
-        case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired":
+        case let code? where Self.tokenCodes.contains(code):
             return "the session token is invalid or has expired; renew it in \(source)"
         case "NoSuchBucket":
             return "the bucket '\(location.bucket)' does not exist; create it or correct the URL"
@@ -67,7 +74,7 @@ struct S3Diagnosis {
             return "the clocks of this machine and the server differ too much; synchronize them"
         case "AccessDenied":
             return
-                "access is denied; allow the key in \(source) to list, read, write and delete under this prefix"
+                "access is denied; allow the key in \(source) to list, read, write and delete under this prefix, and check whether the bucket requires server-side encryption"
         default: break
         }
         let isRedirect: Bool = (300..<400).contains(response.status)
@@ -77,6 +84,9 @@ struct S3Diagnosis {
         {
             return
                 "the region '\(location.region)' is wrong; set the region to '\(credentials.redact(region))'"
+        }
+        if response.status == 407 {
+            return "the proxy requires a valid user and password in its URL"
         }
         if isRedirect { return "redirects are not followed; check the region and the endpoint" }
         if response.status == 501, request.headers["if-none-match"] != nil {

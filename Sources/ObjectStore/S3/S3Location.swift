@@ -24,25 +24,23 @@ struct S3Location {
         prefix = rest.split(separator: "/").dropFirst().map { "\($0)/" }.joined()
         try ObjectKey.check(prefix: prefix)
 
+        let profile: AWSProfile = AWSProfile(settings)
+        // A profile's endpoint must not redirect a store whose region is given explicitly.
         let custom: String? =
             settings.endpoint ?? settings.variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-        let named: String? =
-            settings.region ?? settings.variable("AWS_REGION", "AWS_DEFAULT_REGION")
+            ?? (settings.explicitRegion == nil ? profile["endpoint_url"] : nil)
+        let named: String? = settings.explicitRegion ?? profile["region"]
         guard custom != nil || named != nil else {
             throw .configuration(
                 "no endpoint or region for s3://\(bucket); set the region (AWS_REGION) for AWS, "
                     + "or the endpoint (AWS_ENDPOINT_URL) for another server")
         }
         region = named ?? "us-east-1"
-        guard Self.isName(region, punctuation: "-_") else {
-            throw .configuration(
-                "invalid region '\(region.sanitized)': expected a name such as eu-west-1")
-        }
+        let domain: String = try Self.domain(of: region)
         // The wildcard certificate of AWS does not match a bucket name with dots.
         isVirtualHosted =
             custom == nil && Self.isName(bucket, punctuation: "-") && bucket == bucket.lowercased()
-        let domain: String = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
-        let host: String = (isVirtualHosted ? "\(bucket)." : "") + "s3.\(region).\(domain)"
+        let host: String = (isVirtualHosted ? "\(bucket)." : "") + "s3.\(domain)"
         guard let endpoint = HTTPEndpoint(url: custom ?? "https://\(host)") else {
             throw .configuration(
                 "invalid S3 endpoint: expected https://HOST[:PORT] or http://HOST[:PORT], without credentials or a path"
@@ -63,6 +61,15 @@ struct S3Location {
     func relativeKey(_ key: String) -> String? {
         guard key.utf8.starts(with: prefix.utf8) else { return nil }
         return String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
+    }
+
+    /// The domain of a region's services on AWS.
+    static func domain(of region: String) throws(ObjectStoreError) -> String {
+        guard isName(region, punctuation: "-_") else {
+            throw .configuration(
+                "invalid region '\(region.sanitized)': expected a name such as eu-west-1")
+        }
+        return region + (region.hasPrefix("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com")
     }
 
     private static func isName(_ text: String, punctuation: String) -> Bool {

@@ -80,29 +80,30 @@ final class S3Store: ObjectStore {
     /// Writes one byte, and returns false if the server refuses because the object exists.
     private func accepts(_ key: String, isMultipart: Bool) throws(ObjectStoreError) -> Bool {
         let upload: S3Upload = S3Upload(key, client: client, firstPartSize: isMultipart ? 1 : 2)
+        let usedMD5: Bool = client.checksum.usesMD5
         do {
             try upload.write([0])
             try upload.finish()
             return true
         } catch {
+            if client.checksum.usesMD5 != usedMD5 {
+                return try accepts(key, isMultipart: isMultipart)
+            }
             guard case .exists = error else { throw error }
             return false
         }
     }
 
-    /// Returns false if the server has no batch delete, or accepts only an MD5 checksum for it.
+    /// Returns false if the server has no batch delete.
     private func deleteBatch(_ keys: ArraySlice<String>) throws(ObjectStoreError) -> Bool {
         let objects: String = keys.map {
             "<Object><Key>\(XMLNode.escape(client.location.prefix + $0))</Key></Object>"
         }.joined()
         let body: [UInt8] = Array("<Delete><Quiet>true</Quiet>\(objects)</Delete>".utf8)
-        let headers: [String: String] = [
-            "content-type": "application/xml", "x-amz-sdk-checksum-algorithm": "SHA256",
-            "x-amz-checksum-sha256": Digest(of: body).base64,
-        ]
         let reply: S3Reply = try client.send(
             S3Request(
-                method: "POST", query: ["delete": ""], headers: headers, body: body,
+                method: "POST", query: ["delete": ""], headers: ["content-type": "application/xml"],
+                body: body, checksum: .body,
                 result: "DeleteResult"))
         guard let error = reply.error else { return true }
         let unsupported: [String] = [

@@ -11,7 +11,7 @@ final class S3Upload: ObjectUpload {
     private var buffer: [UInt8] = []
     /// The server's ID of the upload, from the first part until the upload ends.
     private var uploadID: String?
-    /// The ETags of the uploaded parts.
+    /// The XML elements that name each uploaded part: its ETag and its checksum.
     private var tags: [String] = []
     private var isOpen: Bool = true
 
@@ -45,7 +45,7 @@ final class S3Upload: ObjectUpload {
         guard let id = uploadID else { return try target.put(buffer) }
         if !buffer.isEmpty { try sendPart() }
         let parts: String = zip(1..., tags).map {
-            "<Part><PartNumber>\($0)</PartNumber><ETag>\(XMLNode.escape($1))</ETag></Part>"
+            "<Part><PartNumber>\($0)</PartNumber>\($1)</Part>"
         }.joined()
         try target.commit(
             S3Request(
@@ -63,7 +63,7 @@ final class S3Upload: ObjectUpload {
         // The retry covers a connection that the server closed after an error. If it fails too, the
         // cleanup of abandoned uploads removes the parts.
         var client: S3Client = target.client
-        client.attempts = min(client.attempts, 2)
+        (client.attempts, client.patience) = (min(client.attempts, 2), nil)
         _ = try? client.send(S3Request(method: "DELETE", key: target.key, query: ["uploadId": id]))
     }
 
@@ -76,6 +76,7 @@ final class S3Upload: ObjectUpload {
         if uploadID == nil {
             let start: S3Request = S3Request(
                 method: "POST", key: target.key, query: ["uploads": ""], headers: target.metadata,
+                checksum: .parts,
                 result: "InitiateMultipartUploadResult")
             uploadID = try client.require(start).document["UploadId"].flatMap {
                 $0.isEmpty ? nil : $0
@@ -85,11 +86,14 @@ final class S3Upload: ObjectUpload {
         let reply: S3Reply = try client.require(
             S3Request(
                 method: "PUT", key: target.key,
-                query: ["partNumber": String(tags.count + 1), "uploadId": uploadID], body: buffer))
+                query: ["partNumber": String(tags.count + 1), "uploadId": uploadID], body: buffer,
+                checksum: .body))
         guard let tag = reply.response.headers["etag"] else {
             throw client.invalidResponse("a part has no ETag")
         }
-        tags.append(tag)
+        let checksum: String =
+            reply.sentChecksum.map { "<ChecksumSHA256>\($0)</ChecksumSHA256>" } ?? ""
+        tags.append("<ETag>\(XMLNode.escape(tag))</ETag>\(checksum)")
         buffer.removeAll(keepingCapacity: true)
     }
 }

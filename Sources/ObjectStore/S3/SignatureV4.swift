@@ -11,11 +11,12 @@ struct SignatureV4 {
     let time: Timestamp
 
     /// Builds the signed HTTP request. The path is not yet percent-encoded.
-    func sign(_ request: S3Request, path: String) -> HTTPClientRequest {
+    /// - Parameter digest: That of the body, if you have it.
+    func sign(_ request: S3Request, path: String, digest: Digest? = nil) -> HTTPClientRequest {
         let stamp: String = time.description.prefix(19).filter { $0 != "-" && $0 != ":" } + "Z"
         let scopeParts: [String] = [String(stamp.prefix(8)), region, "s3", "aws4_request"]
         let scope: String = scopeParts.joined(separator: "/")
-        let payload: String = Digest(of: request.body).hexadecimal
+        let payload: String = (digest ?? Digest(of: request.body)).hexadecimal
         var headers: [String: String] = request.headers
         headers["host"] = host
         headers["x-amz-date"] = stamp

@@ -27,6 +27,8 @@ struct ArchiveRunner {
             case .list: try runner.list()
             case .search(let search, let limit): try runner.find(search, limit: limit)
             case .verify: try runner.verify()
+            case .prune(let retention, let isDryRun):
+                try runner.prune(retention: retention, isDryRun: isDryRun)
             case .restore(let point, let destination, let bytes):
                 try runner.restore(point, to: destination, memoryBytes: bytes)
             }
@@ -68,43 +70,70 @@ struct ArchiveRunner {
     }
 
     private func open(_ history: History) throws -> ArchivedHistory {
-        let (url, settings): (String, ObjectStoreSettings) = (command.url, command.storeSettings)
+        var (url, settings): (String, ObjectStoreSettings) = (command.url, command.storeSettings)
+        // The main thread repeats what a prefetch has failed to read.
+        settings.patience = nil
         return try ArchivedHistory(
             history, in: store,
-            prefetcher: SegmentPrefetcher { try openObjectStore(url: url, settings: settings) })
+            prefetcher: SegmentPrefetcher { [url, settings] in
+                try openObjectStore(url: url, settings: settings)
+            })
     }
 
     private func list() throws {
         var (text, rows): (String, [JSON]) = ("", [])
         for history in try histories() {
-            let archive: ArchivedHistory = try ArchivedHistory(history, in: store)
-            let ranges: [(String, String)] = archive.ranges.map {
-                (Self.time($0.lowerBound), Self.time($0.upperBound))
-            }
+            var archive: ArchivedHistory = try ArchivedHistory(history, in: store)
+            try archive.dropMissingSnapshots()
+            let coverage: ArchiveCoverage = ArchiveCoverage(archive)
             text +=
                 "\(history)\(archive.hasEnded ? " (ended)" : "")\n  groups: \(archive.groupCount), snapshots: \(archive.snapshotCount)\n"
-            text +=
-                ranges.isEmpty
-                ? "  nothing can be restored\n"
-                : ranges.map { "  restorable from \($0) to \($1)\n" }.joined()
-            text += archive.gaps.map { "  \($0)\n" }.joined()
-            rows.append(
-                Self.json(
-                    history,
-                    [
-                        ("ended", .bool(archive.hasEnded)),
-                        ("groups", .integer(archive.groupCount)),
-                        ("snapshots", .integer(archive.snapshotCount)),
-                        (
-                            "ranges",
-                            .array(
-                                ranges.map {
-                                    .object([("from", .string($0)), ("to", .string($1))])
-                                })
-                        ),
-                    ]))
+            text += coverage.text + archive.gaps.map { "  \($0)\n" }.joined()
+            let counts: [(String, JSON)] = [
+                ("groups", .integer(archive.groupCount)),
+                ("snapshots", .integer(archive.snapshotCount)),
+            ]
+            rows.append(Self.json(history, counts + coverage.fields))
         }
         try show(text, .array(rows))
+    }
+
+    private func prune(retention: Int64?, isDryRun: Bool) throws {
+        let chosen: [History] = try histories()
+        guard retention == nil || Set(chosen.map(\.cluster)).count == 1 else {
+            throw Complaint(
+                "the archive has several clusters, and nothing was deleted. Choose one with --cluster: \(Self.choices(chosen))",
+                .invalidInput)
+        }
+        let start: Int64? = retention.map { SystemClock.wallMilliseconds() - $0 }
+        var (text, rows): (String, [JSON]) = ("", [])
+        // The newest epoch goes first, because it can make the others expire.
+        var remaining: [History] = chosen
+        while let history = remaining.popLast() {
+            var pruner: ArchivePruner = ArchivePruner(store, isDryRun: isDryRun)
+            let archive: ArchivedHistory = try pruner.prune(history, before: start)
+            if let start, command.epoch == nil,
+                try pruner.deleteEpochs(before: archive, windowStart: start)
+            {
+                remaining = []
+            }
+            let coverage: ArchiveCoverage = ArchiveCoverage(archive)
+            text +=
+                "\(history): \(isDryRun ? "would delete" : "deleted") \(pruner.objectCount) objects (\(pruner.byteCount) bytes)\n"
+                + coverage.text
+            let counts: [(String, JSON)] = [
+                ("dryRun", .bool(isDryRun)), ("objects", .integer(pruner.objectCount)),
+                ("bytes", .integer(pruner.byteCount)),
+            ]
+            rows.append(Self.json(history, counts + coverage.fields))
+        }
+        try ArchivePruner(store, isDryRun: isDryRun).removeAbandonedUploads()
+        try show(text, .array(rows))
+        if retention == nil {
+            Console.show(
+                "To delete more than the cluster has let expire, give a shorter --retention.\n",
+                to: .standardError)
+        }
     }
 
     private func find(_ search: CommandSearch, limit: Int) throws {
@@ -141,16 +170,28 @@ struct ArchiveRunner {
 
     private func verify() throws {
         var (text, rows, count): (String, [JSON], Int) = ("", [], 0)
+        let newestEpoch: UInt64? = try ArchivedHistory.all(in: store).map(\.epoch).max()
         for history in try histories() {
-            let problems: [String]
-            do { problems = try open(history).verify() } catch let error
-                as ArchiveError
-            { problems = ["\(error)"] }
-            text += "\(history): \(problems.isEmpty ? "ok" : "FAILED")\n"
+            var (problems, coverage): ([String], ArchiveCoverage?) = ([], nil)
+            do {
+                var archive: ArchivedHistory = try open(history)
+                problems = try archive.verify()
+                coverage = ArchiveCoverage(archive)
+            } catch let error as ArchiveError { problems = ["\(error)"] }
+            text += "\(history): \(problems.isEmpty ? "ok" : "FAILED")\n" + (coverage?.text ?? "")
             text += problems.map { "  " + $0.wrapped(to: 76).joined(separator: "\n    ") + "\n" }
                 .joined()
-            rows.append(Self.json(history, [("problems", .array(problems.map { .string($0) }))]))
+            rows.append(
+                Self.json(
+                    history,
+                    [("problems", .array(problems.map { .string($0) }))] + (coverage?.fields ?? []))
+            )
             count += problems.count
+            if coverage?.hasEnded == true, history.epoch == newestEpoch {
+                Console.complain(
+                    "warning: epoch \(history.epoch) has ended, and \(store.url) has no later one: check that the new primary has --archive"
+                )
+            }
         }
         try show(text, .array(rows))
         if count > 0 {
@@ -166,14 +207,14 @@ struct ArchiveRunner {
         var restoration: ArchiveRestore = try ArchiveRestore(
             to: point, in: archive, memoryBytes: memoryBytes)
         Interruption.setFarewell(
-            "interrupted; run the restore again, which also removes its temporary files")
+            "interrupted; run the same command again to resume")
         let (backup, advice): (BackupFile, String)
         switch destination {
         case .file(let path):
-            let scratch: ScratchDirectory = try ScratchDirectory(path + ".archive-restore.tmp")
-            defer { scratch.remove() }
-            try restoration.write(to: path, using: scratch)
-            backup = try BackupFile(path)
+            backup = try Self.withScratch(path + ".archive-restore.tmp") { scratch in
+                try restoration.write(to: path, using: scratch)
+                return try BackupFile(path)
+            }
             advice =
                 "Saved as \(path).\nUse it with kvcli snapshot restore on every member of the new cluster.\n"
         case .directory(let path):
@@ -217,10 +258,29 @@ struct ArchiveRunner {
         try Files.makeDurableDirectory(directory)
         // This succeeds only after a failure, when the directory is empty.
         defer { if isNew { try? Files.removeDirectory(directory) } }
-        let scratch: ScratchDirectory = try ScratchDirectory(directory + "/archive-restore.tmp")
-        defer { scratch.remove() }
-        try restoration.write(to: scratch.path + "/backup", using: scratch)
-        return try BackupFile.restore(scratch.path + "/backup", into: directory)
+        return try withScratch(directory + "/archive-restore.tmp") { scratch in
+            try restoration.write(to: scratch.path + "/backup", using: scratch)
+            return try BackupFile.restore(scratch.path + "/backup", into: directory)
+        }
+    }
+
+    /// Removes the directory afterwards, unless the store has failed and the next attempt can resume from it.
+    private static func withScratch(_ path: String, _ body: (ScratchDirectory) throws -> BackupFile)
+        throws -> BackupFile
+    {
+        let scratch: ScratchDirectory = try ScratchDirectory(path)
+        if scratch.hasProgress { Console.show("Resuming from \(path).\n", to: .standardError) }
+        var keepsProgress: Bool = false
+        defer { if keepsProgress { scratch.keepProgress() } else { scratch.remove() } }
+        do { return try body(scratch) } catch let error as ObjectStoreError
+            where scratch.hasProgress
+        {
+            keepsProgress = true
+            Console.show(
+                "The progress is saved in \(path). Run the same command again to resume.\n",
+                to: .standardError)
+            throw error
+        }
     }
 
     private func show(_ text: String, _ json: JSON) throws {

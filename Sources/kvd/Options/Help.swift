@@ -156,9 +156,18 @@ enum Help {
           --archive-endpoint URL      The S3 server (default: $AWS_ENDPOINT_URL or AWS).
           --archive-region NAME       The bucket's region (default: $AWS_REGION).
           --archive-credentials-file FILE
-                                      An AWS credentials file (default: the keys in
-                                      $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY).
+                                      An AWS credentials file (default: the keys, web
+                                      identity or container credentials in the $AWS_
+                                      variables, or ~/.aws/credentials).
           --archive-ca-cert-file FILE The S3 server's CA (default: the system's CAs).
+          --archive-proxy URL         An HTTP proxy for S3 and STS, or env for the one
+                                      in $HTTPS_PROXY or $HTTP_PROXY (default: none).
+          --archive-sse ALGORITHM     Server-side encryption: AES256, aws:kms or
+                                      aws:kms:dsse (default: that of the bucket).
+          --archive-sse-kms-key-id KEY
+                                      The KMS key. It implies aws:kms.
+          --archive-upload-interval DURATION
+                                      Upload new writes this often (default: 500ms).
           --archive-retention DURATION
                                       How far back you can restore (default: 7d).
           --archive-snapshot-interval DURATION

@@ -174,6 +174,7 @@ struct ServerOptions: Equatable {
         clientMemory = try Self.clientMemory(settings["client-memory"], under: residentMemory)
         snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40)
         archive = try ArchiveOptions(settings)
+        warnings += ArchiveOptions.warnings(settings)
         scrub = try ScrubOptions(settings)
         standby = try StandbyOptions(settings, tls: try TLSSettings(settings))
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")

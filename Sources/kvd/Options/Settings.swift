@@ -25,7 +25,8 @@ struct Settings {
     private static let neutralValues: [String: [String]] = [
         "proxy-address": ["off", "OFF", "Off"], "value-cache": ["-1"], "standby-user": ["default"],
         "archive-retention": ["7d"], "archive-snapshot-interval": ["1d"],
-        "archive-verify-interval": ["1d"], "requirepass": [""],
+        "archive-verify-interval": ["1d"], "archive-upload-interval": ["500ms"],
+        "requirepass": [""],
     ]
 
     /// The setting of that name, if it was given.

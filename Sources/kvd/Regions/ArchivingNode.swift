@@ -19,7 +19,7 @@ struct ArchivingNode: ArchiveHost, @unchecked Sendable {
 
     func ledGroups() -> [GroupNumber] { reports().filter { $0.leader == node }.map(\.group) }
 
-    func followedGroups() -> [GroupNumber] { reports().filter { $0.leader != node }.map(\.group) }
+    func directoryLeader() -> MemberID? { reports().first { $0.group == .directory }?.leader }
 
     func mayBecomeStandby() -> Bool {
         hasPrimary && reports().allSatisfy { $0.statistics.keys == 0 }
@@ -97,6 +97,8 @@ extension Archiver {
             figures.errors, figures.gaps, figures.damagedObjects
         )
         report.problem = figures.problem
+        report.restorableTime = figures.restorableTime.map { UInt64(clamping: $0) }
+        report.uploadInterval = UInt64(clamping: figures.uploadInterval)
         return report
     }
 }

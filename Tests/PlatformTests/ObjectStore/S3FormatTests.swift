@@ -47,6 +47,14 @@ import Testing
         #expect(Digest(of: []).base64 == "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=")
     }
 
+    @Test func md5MatchesItsSpecification() {
+        let examples: [String: String] = [
+            "": "1B2M2Y8AsgTpgAmY7PhCfg==", "abc": "kAFQmDzST7DWlj99KOF/cg==",
+            String(repeating: "1234567890", count: 8): "V+30oivjyVWsSdouIQe2eg==",
+        ]
+        for (text, hash) in examples { #expect(Base64.encode(MD5.hash(Array(text.utf8))) == hash) }
+    }
+
     @Test func onlyCompleteXMLIsParsed() {
         let bytes: [UInt8] = Array(
             "<?xml version='1.0'?>\n<a x='y'><b>&lt;&#34;&#xe9;</b><c/></a>".utf8)

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import ssl
 import subprocess
 import tempfile
 import time
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import Any, Self
 
 import conda_tools
+from cloud_mocks import Cloud
 from cluster import Member, binary, clean_environment, expect, free_ports, wait_until
 from regions import Region
 from sharded import TIMEOUT, expect_equal, with_http
@@ -31,10 +33,10 @@ def fetch(member: Member, path: str) -> str:
         return str(reply.read().decode())
 
 
-def metric(cluster: Region, name: str) -> float:
-    """The highest value of an archive metric on the running nodes."""
+def metric(cluster: Region, name: str, choose: Callable[..., float] = max) -> float:
+    """By default, the highest value of an archive metric on the running nodes."""
     pattern = re.compile(rf"^kv_archive_{name} (\S+)", re.MULTILINE)
-    return max(float(pattern.findall(fetch(member, "/metrics"))[0]) for member in cluster.alive)
+    return choose(float(pattern.findall(fetch(member, "/metrics"))[0]) for member in cluster.alive)
 
 
 def eventually(what: str, condition: Callable[[], Any]) -> Any:
@@ -52,6 +54,8 @@ class Archive:
         self._variables = clean_environment(KVCLI_ENDPOINTS=f"127.0.0.1:{free_ports(1)[0]}")
         #: The options that kvd and kvcli share.
         self.access: dict[str, object] = {}
+        #: The variables that they share.
+        self.environment: dict[str, str] = {}
 
     def __enter__(self) -> Self:
         return self
@@ -62,15 +66,20 @@ class Archive:
     def cluster(self, size: int = 1, groups: int = 1, **settings: Any) -> Region:
         cluster = Region(size, groups, **({"archive": self.url} | self.access | settings))
         with_http(cluster)
+        for member in cluster.members:
+            member.environment |= self.environment
         return cluster
 
-    def run(self, verb: str, *words: object) -> subprocess.CompletedProcess[str]:
+    def command(self, verb: str, *words: object) -> list[str]:
         access = [f"--{name.replace('_', '-')}={value}" for name, value in self.access.items()]
+        return [str(binary("kvcli")), "archive", verb, self.url, *access, *map(str, words)]
+
+    def run(self, verb: str, *words: object) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [binary("kvcli"), "archive", verb, self.url, *access, *map(str, words)],
+            self.command(verb, *words),
             capture_output=True,
             text=True,
-            env=self._variables,
+            env=self._variables | self.environment,
             timeout=5 * TIMEOUT,
             check=False,
         )
@@ -131,6 +140,43 @@ class Archive:
             expect_equal(difference, set(), f"differences after a restore with {words}")
 
 
+def make_certificate(folder: Path, host: str) -> Path:
+    """Writes `private.key` and a self-signed `public.crt`, and returns the latter."""
+    folder.mkdir(parents=True, exist_ok=True)
+    command = (
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=store"
+        f" -addext subjectAltName=IP:{host} -keyout private.key -out public.crt"
+    )
+    subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+    return folder / "public.crt"
+
+
+class MockArchive(Archive):
+    """An archive in a mock of S3. kvd and kvcli see none of the machine's AWS settings."""
+
+    def __init__(self, uses_tls: bool = False) -> None:
+        super().__init__()
+        self.root.mkdir()
+        self.url = "s3://backups/kvd"
+        tls = None
+        if uses_tls:
+            self.access["archive_ca_cert_file"] = make_certificate(self.folder, "127.0.0.1")
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(self.folder / "public.crt", self.folder / "private.key")
+        self.cloud = Cloud(tls)
+        inherited = [n for n in os.environ if n.startswith("AWS_") or n.lower().endswith("_proxy")]
+        self.environment = dict.fromkeys(inherited, "") | {
+            "HOME": str(self.folder),
+            "AWS_ENDPOINT_URL": self.cloud.server.url,
+            "AWS_ACCESS_KEY_ID": "environment",
+            "AWS_SECRET_ACCESS_KEY": "secret",
+        }
+
+    def __exit__(self, *_: object) -> None:
+        self.cloud.server.stop()
+        super().__exit__()
+
+
 class MinioArchive(Archive):
     """An archive in a MinIO server, by default on the loopback interface."""
 
@@ -158,15 +204,9 @@ class MinioArchive(Archive):
         super().__exit__()
 
     def _enable_tls(self) -> None:
-        folder = self.folder / ".minio" / "certs"
-        folder.mkdir(parents=True)
-        command = (
-            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=minio"
-            f" -addext subjectAltName=IP:{self._host} -keyout private.key -out public.crt"
-        )
-        subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+        certificate = make_certificate(self.folder / ".minio" / "certs", self._host)
         self.access["archive_endpoint"] = f"https://{self._address}"
-        self.access["archive_ca_cert_file"] = folder / "public.crt"
+        self.access["archive_ca_cert_file"] = certificate
 
     def write_credentials(self, secret: str) -> None:
         text = f"[default]\naws_access_key_id = {self.KEY}\naws_secret_access_key = {secret}\n"

@@ -83,7 +83,12 @@ def one_group_behind() -> None:
         archive.catch_up(cluster.start())
         segments = "*/1/1/log/*/*/*"
         early = set(archive.root.glob(segments))
-        eventually("more log", lambda: len(set(archive.root.glob(segments)) - early) > 14)
+        eventually(
+            "more log",
+            lambda: (
+                cluster.call("INCR", "n") and len(set(archive.root.glob(segments)) - early) > 14
+            ),
+        )
         cluster.end()
         for path in set(archive.root.glob(segments)) - early:
             path.unlink()

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import SwiftRaftPlatform
+package import SwiftRaftPlatform
 
 extension Timestamp {
     /// Reads an RFC 3339 time from 1970 on. Digits after the milliseconds are ignored.
-    init?(parsing text: String) {
+    package init?(parsing text: String) {
         func numbers(_ part: Substring, as pattern: String) -> [Int64]? {
             guard part.map({ $0.isASCII && $0.isNumber ? "0" : $0 }) == Array(pattern) else {
                 return nil
