@@ -1,15 +1,75 @@
 # SPDX-License-Identifier: Apache-2.0
-# Prometheus alert rules for kvd, which expect the job name "kvd".
-# alerts_test.yml and Tests/Process/operations/alerts.py trigger each of them.
+# Prometheus alert rules for any number of kvd clusters. Two clusters must differ in one of the target labels
+# cluster, namespace, job, service or kvd_cluster. The rules for total outages also tell them apart by their ids.
+# alerts_test.yml and Tests/Process/operations/alerts.py trigger each rule.
 groups:
   - name: kvd
     rules:
+      # `up` for the targets that are kvd members. A member that has answered once is remembered while it is a target.
+      - record: kvd:member_up
+        expr: >-
+          up{kvd_cluster!=""} or up{job="kvd"}
+          or up and (last_over_time(raft_has_leader[1d]) or last_over_time(kvd:member_up[1d]))
+      - alert: KvdClusterIsDown
+        # Pods that are pending or deleted are no targets, so the first term looks for clusters that have disappeared.
+        expr: >-
+          count by (cluster, namespace, job, service, kvd_cluster) (last_over_time(kvd:member_up[6h]))
+          unless max by (cluster, namespace, job, service, kvd_cluster) (kvd:member_up) == 1
+          or on (cluster, namespace, job, service, kvd_cluster)
+          max by (cluster, namespace, job, service, kvd_cluster, cluster_id)
+          (last_over_time(raft_cluster_info[1d]) * ignoring (cluster_id) group_left () kvd:member_up) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of {{ or $labels.kvd_cluster $labels.job }} answers"
+          description: Start the members, or check the network and the password of the scrapes. If you have deleted the cluster, silence this alert; it ends after six hours.
+      - alert: KvdHasNoReadyPod
+        # It needs kube-state-metrics.
+        expr: >-
+          kube_statefulset_status_replicas_ready == 0
+          and on (cluster, namespace, statefulset) kube_statefulset_replicas > 0
+          and on (cluster, namespace, statefulset) (
+            kube_statefulset_labels{label_app_kubernetes_io_name="kvd"}
+            or label_replace(
+              kube_pod_container_resource_requests{container="kvd"} or kube_pod_container_info{container="kvd"}
+              or last_over_time(kvd:member_up[7d]),
+              "statefulset", "$1", "pod", "(.*)-[0-9]+"))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No pod of {{ $labels.namespace }}/{{ $labels.statefulset }} is ready"
+          description: Run `kubectl describe pod` to see why the pods are pending or not ready.
+      - alert: KvdIsNotScraped
+        expr: absent(last_over_time(kvd:member_up[6h])) and absent({__name__=~"raft_.+|kv_.+"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus finds no kvd member
+          description: Either no member runs, or the scrape configuration is wrong.
+      - alert: KvdServesNothing
+        expr: max by (cluster, namespace, job, service, kvd_cluster) (kv_serving) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of {{ or $labels.kvd_cluster $labels.job }} accepts commands"
+          description: The members are loading, halted or without a working disk. Run `kvcli endpoint health`.
+      - alert: KvdIsOutOfDiskSpace
+        expr: avg by (cluster, namespace, job, service, kvd_cluster) (raft_disk_full) >= 0.5
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "At least half of the disks of {{ or $labels.kvd_cluster $labels.job }} are full"
+          description: Writes that add data fail with -NOSPACE. Free disk space or delete keys.
       - alert: KvdHasNoLeader
-        expr: max by (job) (raft_has_leader) == 0
+        expr: >-
+          max by (cluster, namespace, job, service, kvd_cluster) (raft_has_leader) == 0
+          or on (cluster, namespace, job, service, kvd_cluster)
+          max by (cluster, namespace, job, service, kvd_cluster, cluster_id)
+          (raft_cluster_info * ignoring (cluster_id) group_left () raft_has_leader) == 0
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no leader; writes and linearizable reads are failing"
+          summary: "{{ or $labels.kvd_cluster $labels.job }} has no leader; writes and linearizable reads are failing"
           description: A majority of the members must be running and able to reach each other. Check with `kvcli endpoint status`. Use `kvd recover` only if a majority is permanently lost.
       - alert: KvdMemberIsHalted
         expr: raft_halt_info == 1
@@ -25,24 +85,24 @@ groups:
           summary: "{{ $labels.instance }} has skipped a command that crashed the members or needed a lost value"
           description: The member's log names the command. Stop the client that sent it, and report the bug.
       - alert: KvdMemberIsDown
-        expr: up{job="kvd"} == 0
+        expr: kvd:member_up == 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is down"
           description: Restart the member. If its disk was lost, start it with an empty data directory and `--join`.
       - alert: KvdBearsNoMoreFailure
-        expr: sum by (job) (up{job="kvd"}) <= floor(max by (job) (raft_voters) / 2) + 1 and max by (job) (raft_voters) > 2
+        expr: sum by (cluster, namespace, job, service, kvd_cluster) (kvd:member_up) <= floor(max by (cluster, namespace, job, service, kvd_cluster) (raft_voters) / 2) + 1 and max by (cluster, namespace, job, service, kvd_cluster) (raft_voters) > 2
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} cannot tolerate another member failure"
+          summary: "{{ or $labels.kvd_cluster $labels.job }} cannot tolerate another member failure"
           description: Restart the members that are down, or replace them with `kvd --join`.
       - alert: KvdChangesLeaderOften
-        expr: max by (job) (increase(raft_leader_changes_total[15m])) > 4
+        expr: max by (cluster, namespace, job, service, kvd_cluster) (increase(raft_leader_changes_total[15m])) > 4
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} changed leader {{ printf `%.0f` $value }} times in 15 minutes"
+          summary: "{{ or $labels.kvd_cluster $labels.job }} changed leader {{ printf `%.0f` $value }} times in 15 minutes"
           description: Check for stalled disks, packet loss and CPU starvation.
       - alert: KvdMemberIsBehind
         # Under load, one log entry holds hundreds of writes.
@@ -53,7 +113,7 @@ groups:
           summary: "Member {{ $labels.member }} is {{ $value | humanize }} log entries behind the leader"
           description: Writes stall if another member fails before this one catches up. Check its disk and network.
       - alert: KvdDiskIsSlow
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(raft_log_write_duration_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (cluster, namespace, job, service, kvd_cluster, instance, le) (rate(raft_log_write_duration_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -164,14 +224,21 @@ groups:
   - name: kvd-sharding
     rules:
       - alert: KvdGroupHasNoLeader
-        expr: max by (job, group) (kv_group_slots{group!="0"}) > 0 unless max by (job, group) (raft_group_has_leader) == 1
+        expr: >-
+          max by (cluster, namespace, job, service, kvd_cluster, group) (kv_group_slots{group!="0"}) > 0
+          unless max by (cluster, namespace, job, service, kvd_cluster, group) (raft_group_has_leader) == 1
+          or on (cluster, namespace, job, service, kvd_cluster, group)
+          (max by (cluster, namespace, job, service, kvd_cluster, cluster_id, group)
+          (kv_group_slots{group!="0"} * ignoring (group, cluster_id) group_left (cluster_id) raft_cluster_info) > 0
+          unless max by (cluster, namespace, job, service, kvd_cluster, cluster_id, group)
+          (raft_group_has_leader * ignoring (group, cluster_id) group_left (cluster_id) raft_cluster_info) == 1)
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "Group {{ $labels.group }} has no leader; commands for its {{ $value }} slots are failing"
+          summary: "Group {{ $labels.group }} of {{ or $labels.kvd_cluster $labels.job }} has no leader; commands for its {{ $value }} slots are failing"
           description: A majority of the group's nodes must be running and able to reach each other. `kvcli group list` names them.
       - alert: KvdGroupBearsNoMoreFailure
-        expr: sum by (job, group) (raft_group_has_leader{group!="0"}) == floor(max by (job, group) (raft_group_voters) / 2) + 1 and max by (job, group) (raft_group_voters) > 2
+        expr: sum by (cluster, namespace, job, service, kvd_cluster, group) (raft_group_has_leader{group!="0"}) == floor(max by (cluster, namespace, job, service, kvd_cluster, group) (raft_group_voters) / 2) + 1 and max by (cluster, namespace, job, service, kvd_cluster, group) (raft_group_voters) > 2
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -192,51 +259,51 @@ groups:
           summary: "Group {{ $labels.group }} holds {{ $value | humanize1024 }}B of data, over 90% of what the other groups leave free"
           description: At the limit, the group's writes that add data fail with -OOM. Rebalance, add nodes, or raise `--max-memory`.
       - alert: KvdMovesAreStuck
-        expr: min by (job) (kv_sharding_remaining_slots) > 0 unless max by (job) (changes(kv_sharding_remaining_slots[10m])) > 0
+        expr: min by (cluster, namespace, job, service, kvd_cluster) (kv_sharding_remaining_slots) > 0 unless max by (cluster, namespace, job, service, kvd_cluster) (changes(kv_sharding_remaining_slots[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} slots of {{ $labels.job }} are waiting to move, and none has moved for at least 15 minutes"
+          summary: "{{ $value }} slots of {{ or $labels.kvd_cluster $labels.job }} are waiting to move, and none has moved for at least 15 minutes"
           description: Check that the source and target groups have leaders, free memory and free disk space.
       - alert: KvdTransactionIsStuck
-        expr: max by (job, group) (kv_group_oldest_transaction_age_seconds and raft_group_is_leader == 1) > 10
+        expr: max by (cluster, namespace, job, service, kvd_cluster, group) (kv_group_oldest_transaction_age_seconds and raft_group_is_leader == 1) > 10
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "A transaction has been open in group {{ $labels.group }} for {{ $value | humanizeDuration }}"
           description: Commands on its locked keys fail with -TRYAGAIN. It ends once all of its groups have a majority. See `kvcli group status`.
       - alert: KvdStandbyIsBehind
-        expr: min by (job) (kv_standby_lag_seconds) > 30
+        expr: min by (cluster, namespace, job, service, kvd_cluster) (kv_standby_lag_seconds) > 30
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The standby {{ $labels.job }} is {{ $value | humanizeDuration }} behind its primary"
+          summary: "The standby {{ or $labels.kvd_cluster $labels.job }} is {{ $value | humanizeDuration }} behind its primary"
           description: A promotion would lose the newer writes. See `kvcli region status`.
       - alert: KvdRegionHasProblem
-        expr: min by (job) (kv_region_has_problem) == 1
+        expr: min by (cluster, namespace, job, service, kvd_cluster) (kv_region_has_problem) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Replication between {{ $labels.job }} and its other region has a problem"
+          summary: "Replication between {{ or $labels.kvd_cluster $labels.job }} and its other region has a problem"
           description: Run `kvcli region status`, which names the cause.
       - alert: KvdRegionHasStopped
-        expr: max by (job) (kv_region_info{state=~"yielding|superseded"}) == 1
+        expr: max by (cluster, namespace, job, service, kvd_cluster) (kv_region_info{state=~"yielding|superseded"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} neither takes writes nor follows another region"
+          summary: "{{ or $labels.kvd_cluster $labels.job }} neither takes writes nor follows another region"
           description: Run `kvcli region rejoin` after a promotion. If a switch is stuck, check the standby.
       - alert: KvdArchiveIsBehind
-        expr: max by (job) (kv_archive_lag_seconds) > 60
+        expr: max by (cluster, namespace, job, service, kvd_cluster) (kv_archive_lag_seconds) > 60
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
+          summary: "The archive of {{ or $labels.kvd_cluster $labels.job }} is {{ $value | humanizeDuration }} behind"
           description: The newest writes are not backed up, and a long stall leaves a gap. The leader's log names the cause.
       - alert: KvdArchiveIsDamaged
-        expr: max by (job) (kv_archive_gaps + kv_archive_damaged_objects) > 0
+        expr: max by (cluster, namespace, job, service, kvd_cluster) (kv_archive_gaps + kv_archive_damaged_objects) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The archive of {{ $labels.job }} has a gap or a damaged object"
+          summary: "The archive of {{ or $labels.kvd_cluster $labels.job }} has a gap or a damaged object"
           description: Some times cannot be restored. Run `kvcli archive verify`.

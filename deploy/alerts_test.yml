@@ -170,3 +170,142 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="KvdCannotBuildIndex",instance="a"}', value: 1}
+  - name: all members of a cluster with any name are down, beside another program that is down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="shop",instance="a"}', values: '1x4 0x30'}
+      - {series: 'raft_has_leader{job="shop",instance="a"}', values: '1x4 stale'}
+      - {series: 'up{job="shop",instance="b"}', values: '1x4 0x30'}
+      - {series: 'raft_has_leader{job="shop",instance="b"}', values: '1x4 stale'}
+      - {series: 'up{job="web",instance="w"}', values: '0x35'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KvdClusterIsDown",job="shop"}', value: 1}
+  - name: members that have never answered are down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kvd",instance="a"}', values: '0x10'}
+      - {series: 'up{job="kvd",instance="b"}', values: '0x10'}
+      - {series: 'up{job="shop",kvd_cluster="shop",instance="a"}', values: '0x10'}
+      - {series: 'up{job="shop",kvd_cluster="shop",instance="b"}', values: '0x10'}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvdClusterIsDown",job="kvd"}', value: 1}
+          - {labels: '{alertname="KvdClusterIsDown",job="shop"}', value: 1}
+  - name: all pods of one of two clusters with the same name are pending
+    interval: 1m
+    input_series:
+      - {series: 'up{job="shop",namespace="one",instance="a"}', values: '1x4 stale'}
+      - {series: 'raft_has_leader{job="shop",namespace="one",instance="a"}', values: '1x4 stale'}
+      - {series: 'up{job="shop",namespace="one",instance="b"}', values: '1x4 stale'}
+      - {series: 'raft_has_leader{job="shop",namespace="one",instance="b"}', values: '1x4 stale'}
+      - {series: 'up{job="shop",namespace="two",instance="a"}', values: '1x30'}
+      - {series: 'raft_has_leader{job="shop",namespace="two",instance="a"}', values: '1x30'}
+      - {series: 'up{job="shop",namespace="two",instance="b"}', values: '1x30'}
+      - {series: 'raft_has_leader{job="shop",namespace="two",instance="b"}', values: '1x30'}
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KvdClusterIsDown",namespace="one"}', value: 1}
+  - name: a healthy cluster does not hide those in its job that are down or have no leader
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pods",instance="a"}', values: '1x10'}
+      - {series: 'raft_has_leader{job="pods",instance="a"}', values: '1x10'}
+      - {series: 'raft_cluster_info{job="pods",instance="a",cluster_id="1"}', values: '1x10'}
+      - {series: 'up{job="pods",instance="b"}', values: '1x10'}
+      - {series: 'raft_has_leader{job="pods",instance="b"}', values: '1x10'}
+      - {series: 'raft_cluster_info{job="pods",instance="b",cluster_id="1"}', values: '1x10'}
+      - {series: 'up{job="pods",instance="c"}', values: '1x2 0x8'}
+      - {series: 'raft_has_leader{job="pods",instance="c"}', values: '1x2 stale'}
+      - {series: 'raft_cluster_info{job="pods",instance="c",cluster_id="2"}', values: '1x2 stale'}
+      - {series: 'up{job="pods",instance="d"}', values: '1x2 0x8'}
+      - {series: 'raft_has_leader{job="pods",instance="d"}', values: '1x2 stale'}
+      - {series: 'raft_cluster_info{job="pods",instance="d",cluster_id="2"}', values: '1x2 stale'}
+      - {series: 'up{job="pods",instance="e"}', values: '1x10'}
+      - {series: 'raft_has_leader{job="pods",instance="e"}', values: '0x10'}
+      - {series: 'raft_cluster_info{job="pods",instance="e",cluster_id="3"}', values: '1x10'}
+      - {series: 'up{job="pods",instance="f"}', values: '1x10'}
+      - {series: 'raft_has_leader{job="pods",instance="f"}', values: '0x10'}
+      - {series: 'raft_cluster_info{job="pods",instance="f",cluster_id="3"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_id) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvdClusterIsDown",cluster_id="2"}', value: 1}
+          - {labels: '{alertname="KvdHasNoLeader",cluster_id="3"}', value: 1}
+  - name: a healthy cluster does not hide another's group without a leader
+    interval: 1m
+    input_series:
+      - {series: 'raft_cluster_info{job="pods",instance="a",cluster_id="a"}', values: '1x5'}
+      - {series: 'kv_group_slots{job="pods",instance="a",group="1"}', values: '16384x5'}
+      - {series: 'raft_group_has_leader{job="pods",instance="a",group="1"}', values: '1x5'}
+      - {series: 'raft_cluster_info{job="pods",instance="b",cluster_id="b"}', values: '1x5'}
+      - {series: 'kv_group_slots{job="pods",instance="b",group="1"}', values: '16384x5'}
+      - {series: 'raft_group_has_leader{job="pods",instance="b",group="1"}', values: '0x5'}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_id) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="KvdGroupHasNoLeader",cluster_id="b"}', value: 1}
+  - name: a cluster that is restored at the same addresses raises no alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="shop",instance="a"}', values: '1x10'}
+      - {series: 'raft_has_leader{job="shop",instance="a"}', values: '1x10'}
+      - {series: 'raft_cluster_info{job="shop",instance="a",cluster_id="old"}', values: '1x3 stale'}
+      - {series: 'raft_cluster_info{job="shop",instance="a",cluster_id="new"}', values: '_x4 1x6'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples: []
+  - name: the pods of a new cluster stay pending, and those of another program too
+    interval: 1m
+    input_series:
+      - {series: 'up{job="other",instance="a"}', values: '1x10'}
+      - {series: 'raft_has_leader{job="other",instance="a"}', values: '1x10'}
+      - {series: 'kube_statefulset_status_replicas_ready{namespace="one",statefulset="shop"}', values: '0x10'}
+      - {series: 'kube_statefulset_replicas{namespace="one",statefulset="shop"}', values: '3x10'}
+      - {series: 'kube_pod_container_resource_requests{namespace="one",pod="shop-0",container="kvd"}', values: '1x10'}
+      - {series: 'kube_statefulset_status_replicas_ready{namespace="one",statefulset="web"}', values: '0x10'}
+      - {series: 'kube_statefulset_replicas{namespace="one",statefulset="web"}', values: '3x10'}
+      - {series: 'kube_pod_container_resource_requests{namespace="one",pod="web-0",container="nginx"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, statefulset) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvdHasNoReadyPod",statefulset="shop"}', value: 1}
+  - name: nothing is scraped
+    interval: 1m
+    input_series: []
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvdIsNotScraped"}', value: 1}
+  - name: all members are loading, or most disks are full
+    interval: 1m
+    input_series:
+      - {series: 'kv_serving{job="one",instance="a"}', values: '0x10'}
+      - {series: 'kv_serving{job="two",instance="a"}', values: '0x10'}
+      - {series: 'kv_serving{job="two",instance="b"}', values: '1x10'}
+      - {series: 'raft_disk_full{job="one",instance="a"}', values: '1x10'}
+      - {series: 'raft_disk_full{job="one",instance="b"}', values: '0x10'}
+      - {series: 'raft_disk_full{job="one",instance="c"}', values: '0x10'}
+      - {series: 'raft_disk_full{job="two",instance="a"}', values: '1x10'}
+      - {series: 'raft_disk_full{job="two",instance="b"}', values: '1x10'}
+      - {series: 'raft_disk_full{job="two",instance="c"}', values: '0x10'}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvdServesNothing",job="one"}', value: 1}
+          - {labels: '{alertname="KvdIsOutOfDiskSpace",job="two"}', value: 1}

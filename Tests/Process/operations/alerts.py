@@ -387,7 +387,8 @@ def body(_):
             ({"KvdHasNoLeader"}, stopped(cluster, 2)),
         ]
         caused = check_all(cluster, reasons, text)
-    alerts = set(re.findall(r"alert: (\w+)", text))
+    # outage_alerts.py causes the rules that come first, and alerts_test.yml those that fire without any member.
+    alerts = set(re.findall(r"alert: (\w+)", text[text.index("alert: KvdHasNoLeader"):]))
     uncaused = alerts - caused - check_sharded(text) - check_transactions(text) - check_certificates(text) - check_containment(text) - check_damage(text) - check_shipping(text) - check_mishaps(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")

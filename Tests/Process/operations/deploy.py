@@ -95,7 +95,7 @@ def check_files(places, folder):
     known |= set(re.findall(r"^\| `(\w+)", sharding, re.MULTILINE))
     dashboard = json.loads((DEPLOY / "grafana/kvd.json").read_text())
     queries = [target["expr"] for panel in dashboard["panels"] for target in panel["targets"]]
-    queries += re.findall(r"expr: (.*)", (DEPLOY / "alerts.yml").read_text())
+    queries += re.findall(r"expr: (.*(?:\n {10}.*)*)", (DEPLOY / "alerts.yml").read_text())
     asked = set(re.findall(r"\b(?:raft|kv|process)_[a-z_]+\b|\bup\b", " ".join(queries)))
     unknown = {name for name in asked if name.removesuffix("_bucket") not in known}
     expect(not unknown, f"no such metrics: {sorted(unknown)}")
