@@ -94,6 +94,13 @@ package final class Gateway {
         return agent.awaitsInitialGroups || agent.awaitsRestoredGroups
     }
 
+    /// nil until ``allowSharding(_:_:)``.
+    package var maintenance: Maintenance? { agent?.maintenance }
+    package var relay: MemberRelay? { agent?.relay }
+
+    /// Call it before work that arrives between two iterations sets a timer.
+    package func advanceTime(to now: MonotonicTime) { backEnd.member.advanceTime(to: now) }
+
     /// nil unless the cluster is, or has been, one of a pair of regions.
     package var regionStatus: RegionStatus? { agent?.regions.status }
 

@@ -196,11 +196,15 @@ extension Arguments {
     private mutating func takeMemberCommand(
         from rest: inout ArraySlice<[UInt8]>
     ) throws(Complaint) {
+        ownOptions = CanStopCommand.options
         let words = try takeWords(from: &rest)
         if action != .prompt { return }
-        let command = try MemberCommand(words)
         if takesValueFromInput { throw Self.usage("-x does not apply to member") }
-        action = .member(command)
+        if words.first == "can-stop" {
+            return action = .canStop(try CanStopCommand(words.dropFirst(), ownValues))
+        }
+        guard ownValues.isEmpty else { throw Self.usage("--wait applies only to member can-stop") }
+        action = .member(try MemberCommand(words))
     }
 
     private mutating func takeSuccessor(from rest: inout ArraySlice<[UInt8]>) throws(Complaint) {

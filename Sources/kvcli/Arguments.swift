@@ -30,6 +30,7 @@ struct Arguments: Equatable {
         /// Another member is to lead, the one with this id if any.
         case moveLeader(String?)
         case member(MemberCommand)
+        case canStop(CanStopCommand)
         case skip(SkipCommand)
         case clock(ClockCommand)
         case region(RegionCommand)
@@ -50,7 +51,8 @@ struct Arguments: Equatable {
             switch self {
             case .bench, .importData, .exportData: true
             case .help, .explain, .version, .completion, .checkHistory, .archive, .prompt, .pipe,
-                .command, .endpoint, .snapshot, .moveLeader, .member, .group, .watch, .skip, .clock,
+                .command, .endpoint, .snapshot, .moveLeader, .member, .canStop, .group, .watch,
+                .skip, .clock,
                 .region, .checkPerformance, .checkConsistency, .checkDisk, .bundle:
                 false
             }
@@ -62,7 +64,8 @@ struct Arguments: Equatable {
             case .help, .explain, .version, .completion, .snapshot(.status), .snapshot(.restore),
                 .checkHistory, .archive:
                 false
-            case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
+            case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .canStop,
+                .group,
                 .watch, .skip, .clock, .region,
                 .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .checkDisk,
                 .bundle:

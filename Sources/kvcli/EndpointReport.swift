@@ -26,10 +26,13 @@ struct EndpointReport {
     var isHealthy: Bool {
         answersPing && leader != nil && !isLoading && startingGroupCount == 0
             && HaltedReplica.all(in: self).isEmpty && reportedProblem == nil
+            && startupProblem == nil
     }
 
     /// What the member itself finds wrong, such as a missing link.
     private var reportedProblem: String? { raft["raft_problem"].flatMap { $0.isEmpty ? nil : $0 } }
+
+    private var startupProblem: String? { raft["raft_starting"].flatMap { $0.isEmpty ? nil : $0 } }
 
     /// The members that this one knows to be degraded.
     var degradedMembers: [(id: String, cause: Substring)] {
@@ -75,6 +78,8 @@ struct EndpointReport {
                 text = "still loading its data"
             } else if startingGroupCount > 0 {
                 text = "replicas are catching up"
+            } else if let startupProblem {
+                text = startupProblem
             } else {
                 return nil
             }

@@ -12,6 +12,10 @@ enum Help {
         ("endpoint health", "Check that each member is up and has a leader."),
         ("endpoint hash", "Show and compare the members' state hashes."),
         ("member list", "List the members and their addresses."),
+        (
+            "member can-stop [ID] [--wait SECONDS]",
+            "Check that the cluster can spare a member now. Exit code 8 means no."
+        ),
         ("member add HOST:PORT [learner]", "Add a member at this peer address."),
         ("member remove ID", "Remove a member from the cluster."),
         ("member promote ID", "Make a learner a voter."),

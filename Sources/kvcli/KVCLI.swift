@@ -86,6 +86,7 @@ import SwiftRaftPlatform
             return try await Runner(arguments, .none).run(endpointCommand: command)
         case .snapshot(let command): return try await run(command, arguments)
         case .member(let command): return try await Runner(arguments, .none).run(command)
+        case .canStop(let command): return try await command.run(arguments)
         case .group(let command): return try await GroupRunner(arguments).run(command)
         case .clock(let command):
             return try await command.run(try await Runner(arguments, .none).everybody(), arguments)

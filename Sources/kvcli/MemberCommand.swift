@@ -27,7 +27,7 @@ struct MemberCommand: Equatable {
     init(_ words: [String]) throws(Complaint) {
         let usages = Verb.allCases.map { $0.rawValue + $0.usage }.joined(separator: ", ")
         guard let first = words.first, let verb = Verb(rawValue: first) else {
-            throw Arguments.usage("member needs one of: \(usages)")
+            throw Arguments.usage("member needs one of: \(usages), can-stop [ID]")
         }
         self.verb = verb
         self.words = Array(words.dropFirst())

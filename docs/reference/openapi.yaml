@@ -568,6 +568,7 @@ paths:
       operationId: getSlowLog
       summary: Get this member's slow commands, newest first.
       parameters:
+        - $ref: "#/components/parameters/member"
         - name: limit
           in: query
           description: The maximum number of entries.
@@ -583,6 +584,8 @@ paths:
     get:
       operationId: getClients
       summary: List this member's client connections.
+      parameters:
+        - $ref: "#/components/parameters/member"
       responses:
         "200":
           description: The connections.
@@ -595,6 +598,7 @@ paths:
       operationId: disconnectClient
       summary: Close a client connection of this member.
       parameters:
+        - $ref: "#/components/parameters/member"
         - name: client
           in: path
           required: true
@@ -673,6 +677,30 @@ paths:
       summary: Remove a member.
       responses:
         "200": {$ref: "#/components/responses/MembershipChange"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/cluster/members/{id}/status:
+    parameters:
+      - $ref: "#/components/parameters/idOrSelf"
+    get:
+      operationId: getMemberStatus
+      summary: Get another member's status through this one.
+      responses:
+        "200":
+          description: The status.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Cluster"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/cluster/members/{id}/can-stop:
+    parameters:
+      - $ref: "#/components/parameters/idOrSelf"
+    get:
+      operationId: canStopMember
+      summary: Ask whether the cluster can spare a member now.
+      responses:
+        "200": {$ref: "#/components/responses/StopVerdict"}
+        "409": {$ref: "#/components/responses/StopVerdict"}
+        "404": {$ref: "#/components/responses/NotFound"}
         default: {$ref: "#/components/responses/Error"}
   /v1/cluster/members/{id}/promote:
     parameters:
@@ -767,6 +795,17 @@ components:
     basic: {type: http, scheme: basic, description: An ACL user and its password.}
     bearer: {type: http, scheme: bearer, description: The password of the user `default`.}
   parameters:
+    member:
+      name: member
+      in: query
+      description: Another member to which this one relays the request.
+      schema: {type: integer, minimum: 1, maximum: 65535}
+    idOrSelf:
+      name: id
+      in: path
+      required: true
+      description: A member id, or `self`.
+      schema: {type: string}
     id:
       name: id
       in: path
@@ -892,6 +931,18 @@ components:
     TokenMismatch:
       description: The Idempotency-Key was used for a different request.
       content: *error
+    StopVerdict:
+      description: Whether the member may stop, and why.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [id, canStop, permanent, reason]
+            properties:
+              id: {type: integer, description: The member's id.}
+              canStop: {type: boolean, description: True if every group keeps a healthy majority without it.}
+              permanent: {type: boolean, description: True if waiting will not change a no.}
+              reason: {type: string, description: The reason for the answer.}
     MembershipChange:
       description: The change is in the log.
       content:

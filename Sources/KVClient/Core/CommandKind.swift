@@ -65,7 +65,7 @@ enum CommandKind: Sendable, Equatable {
         "LATENCY": ["DOCTOR", "GRAPH", "HELP", "HISTOGRAM", "HISTORY", "LATEST"],
         "SLOWLOG": ["GET", "HELP", "LEN"],
         "KV.GROUP": ["HELP", "LIST", "STATUS"],
-        "KV.MEMBER": ["HELP", "LIST"],
+        "KV.MEMBER": ["CANSTOP", "HELP", "LIST"],
         "SENTINEL": [
             "CKQUORUM", "GET-MASTER-ADDR-BY-NAME", "HELP", "MASTER", "MASTERS", "MYID", "REPLICAS",
             "SENTINELS", "SLAVES",

@@ -17,6 +17,8 @@ final class MemberState {
     /// Set in the directory's back end, if the cluster can be sharded.
     weak var groups: GroupAdmin?
     weak var regions: RegionService?
+    weak var maintenance: Maintenance?
+    weak var relay: MemberRelay?
     /// True while the group follows another cluster, or has stopped taking writes in order to.
     var isStandby: Bool = false
     /// The ``KVStore/era`` that ``MemberView/usersVersion`` belongs to.

@@ -171,6 +171,9 @@ enum AdminRequest {
     case leader(LeaderQuestion, ClientView)
     case clusterInfo, nodeID
     case listMembers
+    /// nil for this member.
+    case canStop(MemberID?)
+    indirect case relay(RelayedQuestion, to: MemberID)
     case groups(GroupRequest)
     case changeMembers([MembershipChange])
     case transferLeadership(to: MemberID?)

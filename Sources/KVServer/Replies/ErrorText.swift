@@ -163,7 +163,7 @@ enum ErrorText {
     }
 
     private static let ownSubcommands = [
-        "KV.MEMBER": "LIST, ADD, REMOVE, PROMOTE, DEMOTE, MOVE",
+        "KV.MEMBER": "LIST, ADD, REMOVE, PROMOTE, DEMOTE, MOVE, CANSTOP, RELAY",
         "KV.SESSION": "NEW, KEEPALIVE, CLOSE",
         "KV.SNAPSHOT": "READ",
         "KV.SCRUB": "STATUS",

@@ -104,6 +104,8 @@ extension CommandSpec {
                 PROMOTE member
                 DEMOTE member
                 MOVE member address
+                CANSTOP [member]
+                RELAY member command [argument ...]
                 """,
             complexity: subcommand),
         gateway(

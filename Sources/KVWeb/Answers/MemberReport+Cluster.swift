@@ -6,6 +6,8 @@ internal import Raft
 internal import SwiftRaftJSON
 
 extension MemberReport {
+    package var clusterBody: [UInt8] { Array((cluster.text() + "\n").utf8) }
+
     /// What `GET /v1/cluster` answers: this member, and the others as far as it knows.
     var cluster: JSON {
         let store: KVStore.Statistics = data

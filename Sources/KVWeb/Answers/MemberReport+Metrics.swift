@@ -248,6 +248,13 @@ extension MemberReport {
 
     private func writeProcess(to out: inout MetricsWriter) {
         out.add(
+            .gauge, "raft_cluster_info", "Always 1, once the member belongs to a cluster.",
+            status.cluster.map { [([("cluster_id", $0.description)], "1")] } ?? [])
+        out.add("kv_serving", "1 if the member accepts data commands, else 0.", isServing)
+        out.add(
+            "raft_disk_full", "1 if the disk has no room for more data, else 0.",
+            statuses.contains(where: \.isDiskFull))
+        out.add(
             .gauge, "kv_build_info", "Always 1. The version label has the version of kvd.",
             [([("version", version)], "1")])
         out.add(

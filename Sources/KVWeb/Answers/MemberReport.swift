@@ -68,6 +68,8 @@ package struct MemberReport: Sendable {
     package var isServing: Bool = false
     /// The groups whose local replicas keep the node from being ready.
     package var startingGroups: [GroupNumber] = []
+    /// The votes, replicas or links that the node has yet to get after its start.
+    package var startupProblem: String?
     /// Without the node's replicas of data groups.
     package var indexes: IndexStatus = IndexStatus()
 

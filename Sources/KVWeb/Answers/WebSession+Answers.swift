@@ -1,18 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVServer
+package import KVServer
 internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
+/// What the shell has found out for a ``WebQuestion``.
+package enum WebAnswer: Sendable {
+    case report(MemberReport)
+    case verdict(StopVerdict)
+    /// The body of another member's `GET /v1/cluster`; nil if it does not answer.
+    case relayed([UInt8]?)
+}
+
 extension WebSession {
     /// Answers what ``takeQuestion()`` asked for.
+    package mutating func answer(_ answer: WebAnswer) {
+        guard !progress.isAnswered, case .question = exchange?.route else { return }
+        switch answer {
+        case .report(let report): self.answer(report)
+        case .verdict(let verdict): tell(verdict)
+        case .relayed(let body?): respond(.ok, "application/json", body)
+        case .relayed(nil):
+            fail(WebError(.unavailable, "TRYAGAIN", "that member does not answer this member"))
+        }
+    }
+
+    private mutating func tell(_ verdict: StopVerdict) {
+        guard verdict.answer != .unknownMember else {
+            return fail(WebError(.notFound, "NOTFOUND", verdict.reason))
+        }
+        let body: JSON = [
+            "id": .integer(verdict.node.rawValue), "canStop": .bool(verdict.answer == .yes),
+            "permanent": .bool(verdict.answer == .never), "reason": .string(verdict.reason),
+        ]
+        respond(verdict.answer == .yes ? .ok : .conflict, "application/json", body.text() + "\n")
+    }
+
     package mutating func answer(_ report: MemberReport) {
         guard let exchange, !progress.isAnswered, case .question(let question) = exchange.route
         else { return }
         switch question {
-        case .cluster: respond(.ok, "application/json", report.cluster.text() + "\n")
+        case .cluster, .report: respond(.ok, "application/json", report.clusterBody)
+        case .canStop:
+            tell(StopVerdict(report.status.member, .notNow, "this member is starting"))
         case .groups: respond(.ok, "application/json", report.groups.text() + "\n")
         case .metrics: respond(.ok, MetricsWriter.type, report.metrics)
         case .snapshot:
@@ -54,6 +86,9 @@ extension WebSession {
             let groups: String = report.startingGroups.map { String($0) }.joined(separator: ", ")
             checks.append(
                 ("groups", groups.isEmpty, "replicas are catching up, in groups \(groups)"))
+        }
+        if let problem = report.startupProblem, report.startingGroups.isEmpty {
+            checks.append(("startup", false, problem))
         }
         if let problem = report.indexes.problem { checks.append(("indexes", false, problem)) }
         if let problem = report.health.unreadiness { checks.append(("progress", false, problem)) }

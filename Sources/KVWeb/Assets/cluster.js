@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Speaks to the members: with all of them about how they are, with one of them about keys. Where one is gone, the
-// others go on, whose addresses the first has told.
+// Asks all members for their status, and one of them about keys. A member that the browser cannot reach, as behind a
+// forwarded port, is asked through the member that served the page.
 
 const REQUEST_TIMEOUT_MS = 1500
 const ROUND = 500
@@ -15,7 +15,7 @@ const UNDER_WAY = 100
 const RETRY = 15000
 
 export class Cluster extends EventTarget {
-  /** By id: `{id, http, client, peer, base, report, isReached, isAway, isUnknown, lag}`. */
+  /** By id: `{id, http, client, peer, base, report, isReached, isRelayed, isAway, isUnknown, lag}`. */
   members = new Map()
   /** What happened in the last two minutes, oldest first. */
   history = []
@@ -23,6 +23,12 @@ export class Cluster extends EventTarget {
   /** The last response of `GET /v1/groups`; null unless the cluster is sharded. */
   map = null
   #home = location.origin
+  /** The member that last answered at the page's address. */
+  #homeId = null
+  /** True unless the page's address is one that a member advertises. The others then refuse its requests. */
+  #isForwarded = true
+  /** True if different members have answered at the page's address. */
+  #isBalanced = false
   #credentials = sessionStorage.getItem('credentials')
   #last = new Map()
   #ledAt = 0
@@ -69,8 +75,12 @@ export class Cluster extends EventTarget {
 
   /** Sends a request to the member with the ID `member`, or else to any member that answers. */
   async request(path, {member, ...options} = {}) {
-    if (member) return this.#fetch(this.members.get(member).base + path, options)
-    const bases = [...this.members.values()].filter(m => m.isReached).map(m => m.base)
+    if (member) {
+      const {base, isRelayed} = this.members.get(member)
+      const isDirect = !isRelayed && !(this.#isForwarded && (this.#isBalanced || member !== this.#homeId))
+      return this.#fetch(isDirect ? base + path : `${this.#home}${path}${path.endsWith('?') ? '' : '&'}member=${member}`, options)
+    }
+    const bases = this.#direct.map(m => m.base)
     bases.sort((a, b) => (b === this.#home) - (a === this.#home))
     let failure
     for (const base of bases.length ? bases : [this.#home]) {
@@ -97,16 +107,20 @@ export class Cluster extends EventTarget {
     })
   }
 
+  /** The members that have answered the browser itself. */
+  get #direct() { return [...this.members.values()].filter(m => m.isReached && !m.isRelayed) }
+
   async #ask() {
     const now = performance.now()
-    const asked = [...this.members.values()].filter(m => m.base && this.#isWorthAsking(m, now))
-    if (!asked.some(m => m.base === this.#home) && !this.#isHomeKnown()) asked.push({base: this.#home})
-    const answers = await Promise.all(asked.map(member => this.#report(member)))
+    const asked = [...this.members.values()]
+      .filter(m => this.#isWorthAsking(m, now) && !(this.#isForwarded && !this.#isBalanced && m.id === this.#homeId))
+    if (this.#isForwarded) asked.push({})
+    const answers = await Promise.all(asked.map(member => this.#status(member)))
     for (const member of this.members.values()) member.isReached = false
-    this.needsPassword = answers.includes(401)
-    answers.forEach((report, index) => {
+    this.needsPassword = answers.some(({report}) => report === 401)
+    answers.forEach(({report, base}, index) => {
       // A newcomer answers before it knows the members, itself included.
-      if (report?.members?.some(m => m.id === report.id)) this.#learn(report, asked[index].base)
+      if (report?.members?.some(m => m.id === report.id)) this.#learn(report, base)
       // One that was there a moment ago may have been slow, or be starting again.
       else if (asked[index].id) asked[index].retryAt = now + Math.min(RETRY, now - (asked[index].reachedAt ?? -RETRY))
     })
@@ -123,9 +137,9 @@ export class Cluster extends EventTarget {
 
   /** Asks the member that has applied the most of the directory's log. */
   async #readMap() {
-    const sharded = [...this.members.values()].filter(m => m.isReached && m.report.replicas)
+    const sharded = this.#direct.filter(m => m.report.replicas)
     const [member] = sharded.sort((a, b) => b.report.appliedIndex - a.report.appliedIndex)
-    const map = member && await this.#report(member, this.map ? ROUND : REQUEST_TIMEOUT_MS, '/v1/groups')
+    const map = member && await this.#report(member.base, this.map ? ROUND : REQUEST_TIMEOUT_MS, '/v1/groups')
     if (map?.sharded) this.map = map
   }
 
@@ -133,15 +147,25 @@ export class Cluster extends EventTarget {
   async #leadsOn() {
     const {leader} = this
     if (!leader || ![...this.members.values()].every(m => m.isReached)) return false
-    const report = await this.#report(this.members.get(leader.id), ROUND)
+    const {report} = await this.#status(this.members.get(leader.id), ROUND)
     return report?.role === 'leader' && report.term === leader.term && !report.members.some(m => m.silentMs >= ROUND)
   }
 
-  #isHomeKnown() { return [...this.members.values()].some(m => m.base === this.#home) }
+  /** Returns `{report, base}`, without `base` if another member has relayed the report. A member without an ID is the page's own. */
+  async #status({id, base, isRelayed, reachedAt}, timeoutMs = REQUEST_TIMEOUT_MS) {
+    if (!id) return {report: await this.#report(this.#home, timeoutMs), base: this.#home}
+    if (base && !isRelayed && !this.#isForwarded) {
+      const report = await this.#report(base, timeoutMs)
+      // Through a tunnel, the loopback address of every member leads to the same one.
+      if (report?.id === id || reachedAt) return {report, base}
+    }
+    const via = this.#direct.find(m => m.base === this.#home) ?? this.#direct[0]
+    return {report: await this.#report(via?.base ?? this.#home, timeoutMs, `/v1/cluster/members/${id}/status`)}
+  }
 
   #isWorthAsking(member, now) { return member.isReached || now >= (member.retryAt ?? 0) }
 
-  async #report({base}, timeoutMs = REQUEST_TIMEOUT_MS, path = '/v1/cluster') {
+  async #report(base, timeoutMs = REQUEST_TIMEOUT_MS, path = '/v1/cluster') {
     try {
       const response = await this.#fetch(base + path, {signal: AbortSignal.timeout(timeoutMs)})
       return response.ok ? await response.json() : response.status
@@ -161,7 +185,12 @@ export class Cluster extends EventTarget {
       this.members.set(id, member)
     }
     const own = this.members.get(report.id)
-    Object.assign(own, {base, report, isReached: true, reachedAt: performance.now()})
+    Object.assign(own, {base: base ?? own.base, report, isReached: true, isRelayed: !base, reachedAt: performance.now()})
+    if (base === this.#home) {
+      this.#isBalanced ||= this.#homeId !== null && this.#homeId !== own.id
+      this.#homeId = own.id
+      this.#isForwarded = !isSameAddress(own.http ?? '', location.host)
+    }
     this.members = new Map([...this.members].sort(([a], [b]) => a - b))
   }
 
@@ -216,6 +245,12 @@ export class Cluster extends EventTarget {
     this.history.push(moment)
     while (this.history[0].time < moment.time - 125000) this.history.shift()
   }
+}
+
+/** Whether two `HOST:PORT` are equal. All names of the local machine count as one. */
+function isSameAddress(...addresses) {
+  const [a, b] = addresses.map(text => text.toLowerCase().replace(/^(localhost|127(\.\d+){3}|\[::1\]):/, 'localhost:'))
+  return a === b
 }
 
 /** The time within which so many were done, in milliseconds; null if there were none. */

@@ -3,53 +3,71 @@
 internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
-/// A request about this member's slow log or clients, which takes one command.
-enum MemberQuery: WebOperation {
-    case slowLog(limit: Int)
-    case clients
-    case disconnect(client: Int)
+/// A request about a member's slow log or clients, which takes one command.
+struct MemberQuery: WebOperation {
+    private enum Subject {
+        case slowLog(limit: Int)
+        case clients
+        case disconnect(client: Int)
+    }
+
+    private let subject: Subject
+    /// nil for this member.
+    private let member: Int?
 
     /// Parses a request for `/v1/slowlog`, `/v1/clients` or `/v1/clients/ID`.
     init(_ path: String, _ method: HTTPMethod, _ query: QueryParameters) throws(WebError) {
         var query: QueryParameters = query
+        member = try query.integer("member", in: 1...65535)
         switch path {
-        case "/v1/slowlog": self = .slowLog(limit: try query.integer("limit", in: 1...1000) ?? 100)
-        case "/v1/clients": self = .clients
+        case "/v1/slowlog":
+            subject = .slowLog(limit: try query.integer("limit", in: 1...1000) ?? 100)
+        case "/v1/clients": subject = .clients
         default:
             let text = String(path.dropFirst("/v1/clients/".count))
             guard let id = Int(text), id > 0 else {
                 throw QueryParameters.invalid(
                     "client id", text, expected: "an id from GET /v1/clients")
             }
-            self = .disconnect(client: id)
+            subject = .disconnect(client: id)
         }
         try WebRoute.allow(isWrite ? [.delete] : [.get, .head], method)
         try query.finish()
     }
 
-    var isWrite: Bool { if case .disconnect = self { true } else { false } }
+    var isWrite: Bool { if case .disconnect = subject { true } else { false } }
 
     /// `CLIENT LIST` replies with one string for all clients.
     var longestString: Int {
-        if case .clients = self { ReplyCollector.softLimit } else { ReplyCollector.longestString }
+        if case .clients = subject {
+            ReplyCollector.softLimit
+        } else {
+            ReplyCollector.longestString
+        }
     }
 
     func proceed(after replies: [StoreReply]) throws(WebError) -> OperationStep {
-        guard let reply = try replies.first?.checked() else { return .send([command]) }
-        switch self {
+        guard let reply = try replies.first?.checked() else {
+            var command: StoreCommand = command
+            if let member {
+                command.words = StoreCommand("KV.MEMBER", "RELAY", member).words + command.words
+            }
+            return .send([command])
+        }
+        switch subject {
         case .slowLog: return .respond(["entries": .array(reply.elements.map(Self.slowEntry))])
         case .clients: return .respond(Self.clientList(reply))
         case .disconnect(let id):
             guard reply.integer != 0 else {
                 throw WebError(
-                    .notFound, "NOTFOUND", "this member has no other client with the id \(id)")
+                    .notFound, "NOTFOUND", "the member has no other client with the id \(id)")
             }
             return .respond(nil)
         }
     }
 
     private var command: StoreCommand {
-        switch self {
+        switch subject {
         case .slowLog(let limit): StoreCommand("SLOWLOG", "GET", limit)
         case .clients: StoreCommand("CLIENT", "LIST")
         case .disconnect(let id): StoreCommand("CLIENT", "KILL", "ID", id)

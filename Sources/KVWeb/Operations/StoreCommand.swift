@@ -2,7 +2,7 @@
 
 /// A command for the gateway.
 struct StoreCommand {
-    private(set) var words: [[UInt8]]
+    var words: [[UInt8]]
 
     init(_ words: any CommandWord...) { self.words = words.map(\.commandBytes) }
 

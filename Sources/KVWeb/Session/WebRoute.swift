@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+public import Raft
 internal import SwiftRaftHTTP
 
 /// What the shell is to find out for a session.
@@ -15,6 +16,10 @@ public enum WebQuestion: Sendable, Equatable {
     case snapshot
     /// Whether this member can answer commands; `verbose` if each reason is wanted.
     case readiness(verbose: Bool)
+    /// Whether a member may stop now; nil for this one.
+    case canStop(MemberID?)
+    /// Another member's answer to ``cluster``.
+    case report(of: MemberID)
 }
 
 /// What a request asks for.
@@ -116,6 +121,11 @@ enum WebRoute {
                 self = try Self.events(query, head)
                 try Self.allow([.get], head.method)
             case _ where path.hasPrefix("/v1/cluster/"):
+                if let question = try Self.question(about: path.dropFirst(12)) {
+                    try QueryParameters(query).finish()
+                    self = .question(question)
+                    break
+                }
                 self = try Self.change(String(path.dropFirst(12)), head.method, query)
                 return
             default:
@@ -133,6 +143,19 @@ enum WebRoute {
         var parameters = QueryParameters(query)
         defer { query = parameters.remaining }
         return try parameters.integer("db", in: 0...KVStore.databaseCount - 1) ?? 0
+    }
+
+    /// `members/ID/can-stop` and `members/ID/status`; nil for any other path.
+    private static func question(about path: Substring) throws(WebError) -> WebQuestion? {
+        let words: [Substring] = path.split(separator: "/", omittingEmptySubsequences: false)
+        guard words.count == 3, words[0] == "members", ["can-stop", "status"].contains(words[2])
+        else { return nil }
+        if words[1] == "self" { return words[2] == "status" ? .cluster : .canStop(nil) }
+        guard let id = UInt64(words[1]).flatMap({ MemberID($0) }) else {
+            throw QueryParameters.invalid(
+                "member id", String(words[1]), expected: "a number from 1 to 65535, or self")
+        }
+        return words[2] == "status" ? .report(of: id) : .canStop(id)
     }
 
     /// `POST members?address=H:P[&learner]`, `POST members/ID/promote` and `…/demote`, `DELETE members/ID`, `POST transfer-leadership[?to=ID]`

@@ -106,6 +106,7 @@ final class ClientServer: @unchecked Sendable {
         report.groupCounters = gateway.groupCounters
         report.isCreatingGroups = gateway.isCreatingGroups
         report.startingGroups = gateway.startingGroups
+        report.startupProblem = gateway.maintenance?.startupProblem
         report.indexes = backEnd.currentIndexStatus()
         report.isServing = backEnd.isServing
     }

@@ -73,9 +73,9 @@ final class HTTPConnection: IOHandler, GatewayClient {
         let commands = session.takeCommands()
         if !commands.isEmpty, isConnected { server.clients.received(commands, on: id) }
         if let question = session.takeQuestion() {
-            server.answer(question) { [weak self] report in
+            server.answer(question) { [weak self] answer in
                 guard let self else { return }
-                session.answer(report)
+                session.answer(answer)
                 server.lookAfter(self)
             }
         }

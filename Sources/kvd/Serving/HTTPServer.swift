@@ -56,10 +56,10 @@ final class HTTPServer {
         loop.execute { [self] in admit(socket, from: address) }
     }
 
-    /// Gets the report that answers a question, and calls back on this loop.
-    func answer(_ question: WebQuestion, _ body: @escaping (MemberReport) -> Void) {
+    /// Finds the answer to a question, and calls back on this loop.
+    func answer(_ question: WebQuestion, _ body: @escaping (WebAnswer) -> Void) {
         applyLoop.execute { [self] in
-            reporter.answer(question) { [self] report in loop.execute { body(report) } }
+            reporter.answer(question) { [self] answer in loop.execute { body(answer) } }
         }
     }
 

@@ -64,9 +64,17 @@ final class MemberReporter: @unchecked Sendable {
     }
 
     /// Finds out what a question needs, and calls back in this turn or a later one.
-    func answer(_ question: WebQuestion, _ body: @escaping (MemberReport) -> Void) {
-        let body = Handover(body)
+    func answer(_ question: WebQuestion, _ answer: @escaping (WebAnswer) -> Void) {
+        let body = Handover { answer(.report($0)) }
         switch question {
+        case .canStop(let member):
+            guard let maintenance = wokenGateway.maintenance else {
+                return report { body.take($0) }
+            }
+            maintenance.canStop(member ?? own.member) { answer(.verdict($0)) }
+        case .report(let member):
+            guard let relay = wokenGateway.relay else { return answer(.relayed(nil)) }
+            relay.report(of: member) { answer(.relayed($0)) }
         case .cluster, .groups, .metrics: report { body.take($0) }
         case .snapshot:
             Task { [self] in
@@ -85,17 +93,39 @@ final class MemberReporter: @unchecked Sendable {
             report { body.take($0) }
         case .readiness:
             node.read(.linearizable, timeout: Self.readTimeout) { [self] _, _ in
-                report { [self] in body.take(readiness($0, isReadable: true)) }
+                report { [self] in checkLinks(of: $0, body) }
             } failure: { [self] _ in
-                report { [self] in body.take(readiness($0, isReadable: false)) }
+                report { body.take($0) }
             }
         }
     }
 
-    private func readiness(_ report: MemberReport, isReadable: Bool) -> MemberReport {
+    /// Lets other members ask for this one's `GET /v1/cluster`.
+    func answerOtherMembers() {
+        clients.gateway.relay?.describe = { [weak self] reply in
+            let body: Handover = Handover { reply($0.clusterBody) }
+            self?.report { body.take($0) }
+        }
+    }
+
+    /// The gateway, for work that arrives between its iterations.
+    private var wokenGateway: Gateway {
+        clients.gateway.advanceTime(to: MonotonicTime(nanoseconds: loop.now))
+        loop.wake()
+        return clients.gateway
+    }
+
+    /// Completes the readiness of a member that has confirmed a read.
+    private func checkLinks(of report: MemberReport, _ body: Handover) {
         var report: MemberReport = report
-        report.isReadable = isReadable
-        return report
+        report.isReadable = true
+        guard report.startupProblem == nil, let maintenance = wokenGateway.maintenance else {
+            return body.take(report)
+        }
+        maintenance.checkLinks { problem in
+            report.startupProblem = problem
+            body.take(report)
+        }
     }
 
     func report(_ body: @escaping @Sendable (MemberReport) -> Void) {

@@ -170,6 +170,7 @@ final class Server: @unchecked Sendable {
         wiring = ReplicaWiring(node, clients.backEnd, files, group: .directory, in: process)
         replicas.onCountChanged = { [self] in loop.perform { [self] in fitClientsToDescriptors() } }
         clients.start()
+        reporter.answerOtherMembers()
         threads.attach(clients.gateway, reporter: reporter, httpNames: options.httpNames)
         do throws(SystemError) {
             try ports.startHTTP(encryption, servedBy: threads)

@@ -238,8 +238,18 @@ def check_cluster(call, cluster):
 
         wait_until(f"the cluster has {count} voters", settled, 20)
 
+    call(leader, f"GET /v1/cluster/members/{other.id}/status", 200)
+    call(leader, "GET /v1/cluster/members/self/can-stop", 200)
+    call(leader, "GET /v1/cluster/members/99/can-stop", 404)
+    for request, status in (
+        ("GET /v1/slowlog", 200),
+        ("GET /v1/clients", 200),
+        ("DELETE /v1/clients/999999", 404),
+    ):
+        call(leader, f"{request}?member={other.id}", status)
     call(leader, f"POST /v1/cluster/members/{other.id}/demote", 200)
     wait_for_voters(2)
+    call(leader, "GET /v1/cluster/members/self/can-stop", 409)
     call(leader, f"POST /v1/cluster/members/{other.id}/promote", 200)
     wait_for_voters(3)
     address = f"127.0.0.1:{free_ports(1)[0]}"

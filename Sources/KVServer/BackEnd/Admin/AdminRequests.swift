@@ -21,6 +21,8 @@ final class AdminRequests {
     private let cluster: ClusterRequests
     private var refusals = RefusalLog()
 
+    private static var isolated: String { "ERR this server cannot ask other members" }
+
     init(
         _ member: MemberState, _ clients: ClientTable, _ reads: ReadBatcher, _ dataLimit: DataLimit,
         _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport,
@@ -55,6 +57,13 @@ final class AdminRequests {
         case .clusterInfo: cluster.describeCluster(ticket)
         case .nodeID: cluster.identify(ticket)
         case .listMembers: cluster.listMembers(ticket)
+        case .canStop(let node):
+            guard let maintenance = member.maintenance, let node = node ?? member.status?.member
+            else { return ticket.refuse(Self.isolated) }
+            maintenance.canStop(node, ticket)
+        case .relay(let question, let node):
+            guard let relay = member.relay else { return ticket.refuse(Self.isolated) }
+            relay.ask(question, of: node, ticket)
         case .groups(let request):
             guard let groups = member.groups else {
                 return ticket.refuse("ERR this server cannot be sharded")

@@ -44,6 +44,17 @@ final class ClientControl {
         run(survey) { completion(Self.lines(of: $0)) }
     }
 
+    /// Runs another member's `CLIENT LIST` or `CLIENT KILL`.
+    func answer(_ words: [[UInt8]], kills: Bool, _ reply: @escaping (KVReply?) -> Void) {
+        let filter: ClientFilter? = RequestArguments.with(words) {
+            try? ClientFilter($0, forKill: kills, users: member.view.users)
+        }
+        guard let filter else { return reply(nil) }
+        run(ClientSurvey(action: kills ? .kill : .list, filter: filter, caller: 0)) {
+            reply(kills ? .number($0.count) : .bytes(Array(Self.lines(of: $0).utf8)))
+        }
+    }
+
     private func run(_ survey: ClientSurvey, completion: @escaping ([SurveyedClient]) -> Void) {
         clients.broadcast(.survey(number: surveys.nextNumber, survey))
         surveys.append(

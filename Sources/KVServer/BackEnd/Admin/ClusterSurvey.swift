@@ -79,14 +79,7 @@ final class ClusterSurvey {
     /// Answers another member.
     func answer(_ question: ClientQuestion, _ reply: @escaping (KVReply?) -> Void) {
         switch question {
-        case .list(let words):
-            let filter: ClientFilter? = RequestArguments.with(words) {
-                try? ClientFilter($0, forKill: false, users: member.view.users)
-            }
-            guard let filter else { return reply(nil) }
-            control.list(ClientSurvey(action: .list, filter: filter, caller: 0)) {
-                reply(.bytes(Array($0.utf8)))
-            }
+        case .list(let words): control.answer(words, kills: false, reply)
         case .names(let topic, let pattern):
             reply(.array(pubSub.subscribers[topic].names(matching: pattern).map { .bytes($0) }))
         case .counts(let topic, let names):
@@ -113,25 +106,15 @@ final class ClusterSurvey {
         var answers: [KVReply?] = others.map { _ in nil }
         let pending: Countdown = Countdown { body(answers.compactMap(\.self)) }
         for (index, other) in others.enumerated() {
+            guard let calls else { break }
             pending.enter()
-            ask(other, question, until: member.now + Self.timeout, attempts: 2) {
+            calls.askAgainIfLost(
+                .clients(question), of: .directory, on: other, timeout: Self.timeout
+            ) {
                 answers[index] = $0
                 pending.leave()
             }
         }
         pending.leave()
-    }
-
-    /// The first message to a member that has restarted is lost, because it resets the channel. So there are two attempts.
-    private func ask(
-        _ other: MemberID, _ question: ClientQuestion, until deadline: UInt64, attempts: Int,
-        _ body: @escaping (KVReply?) -> Void
-    ) {
-        guard let calls, attempts > 0, member.now < deadline else { return body(nil) }
-        calls.ask(.clients(question), of: .directory, on: other, timeout: deadline - member.now) {
-            [weak self] answer in
-            guard answer == nil, let self else { return body(answer) }
-            ask(other, question, until: deadline, attempts: attempts - 1, body)
-        }
     }
 }

@@ -4,7 +4,7 @@ package import Raft
 
 /// The problems that any of a node's replicas knows of, with node ids in place of the member ids of data groups.
 package struct HealthSummary {
-    package struct Link: Equatable {
+    package struct Link: Codable, Equatable, Sendable {
         package let sender: MemberID
         package let receiver: MemberID
     }

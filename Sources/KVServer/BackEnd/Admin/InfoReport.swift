@@ -245,6 +245,7 @@ struct InfoReport {
                 "\(status.machineVersions.lowerBound)-\(status.machineVersions.upperBound)"
             ),
             ("raft_halted", String(halts.count)),
+            ("raft_starting", member.maintenance?.startupProblem ?? ""),
         ]
         return lines + health.infoLines(indexes) + halts.flatMap(\.infoLines)
     }

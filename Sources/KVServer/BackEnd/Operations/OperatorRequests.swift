@@ -34,7 +34,7 @@ final class OperatorRequests {
         let diagnostics: Diagnostics = member.diagnostics
         switch request {
         case .slowCommands(let count):
-            ticket.answer { diagnostics.slowLog.append(latest: count, with: $0, to: &$1) }
+            ticket.answer { $0.append(diagnostics.slowLog.latest(count), to: &$1) }
         case .slowLogLength: ticket.send(.output(.integer(Int64(diagnostics.slowLog.count))))
         case .resetSlowLog:
             diagnostics.slowLog.removeAll()

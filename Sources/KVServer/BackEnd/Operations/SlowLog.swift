@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RESP
+internal import KVStateMachine
 
 /// Owns the entries of `SLOWLOG`, from all front ends.
 struct SlowLog {
@@ -27,19 +27,16 @@ struct SlowLog {
 
     mutating func removeAll() { entries = [] }
 
-    /// Appends the reply to `SLOWLOG GET`.
-    func append(latest count: Int, with writer: ReplyWriter, to out: inout [UInt8]) {
-        writer.beginArray(min(count, entries.count), to: &out)
-        for entry in entries.suffix(count).reversed() {
-            writer.beginArray(6, to: &out)
-            writer.integer(entry.id, to: &out)
-            writer.integer(entry.time, to: &out)
-            writer.integer(Int64(entry.command.microseconds), to: &out)
-            writer.beginArray(entry.command.words.count, to: &out)
-            for word in entry.command.words { writer.bulk(word, to: &out) }
-            writer.bulk(entry.command.address, to: &out)
-            writer.bulk(entry.command.clientName, to: &out)
-        }
+    /// The reply to `SLOWLOG GET`.
+    func latest(_ count: Int) -> KVReply {
+        .array(
+            entries.suffix(count).reversed().map { id, time, command in
+                .array([
+                    .integer(id), .integer(time), .integer(Int64(command.microseconds)),
+                    .array(command.words.map { .bytes($0) }), .bytes(Array(command.address.utf8)),
+                    .bytes(Array(command.clientName.utf8)),
+                ])
+            })
     }
 
     /// A slice frees the dropped entries when it next grows.

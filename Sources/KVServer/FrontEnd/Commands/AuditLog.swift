@@ -38,7 +38,8 @@ enum AuditLog {
         return switch (arguments.string(at: 0).lowercased(), word) {
         case ("acl", _): word == "setuser" || word == "deluser"
         case ("config", _): word == "set"
-        case ("kv.member", _): word != "list"
+        case ("kv.member", "relay"): arguments.count > 4 && arguments.matches(4, "KILL")
+        case ("kv.member", _): word != "list" && word != "canstop"
         case ("kv.group", "upload"): arguments.count == 5 && arguments.matches(4, "")
         case ("kv.group", _): !["list", "status", "select"].contains(word)
         // A backup is read in many parts.

@@ -6,7 +6,7 @@ internal import Raft
 
 /// Validates the commands with which operators manage members, leadership and snapshots. It owns nothing.
 enum MemberCommands {
-    /// `KV.MEMBER LIST | ADD address [LEARNER] | REMOVE id | PROMOTE id | DEMOTE id | MOVE id address`
+    /// `KV.MEMBER LIST | ADD address [LEARNER] | REMOVE id | PROMOTE id | DEMOTE id | MOVE id address | CANSTOP [id] | RELAY id …`
     static func member(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let count = arguments.count
         let word = arguments.string(at: 1).lowercased()
@@ -34,10 +34,48 @@ enum MemberCommands {
                 case _: .demote(id)
                 }
             return connection.ask(.changeMembers([change]))
-        case "list", "add", "move", "remove", "promote", "demote":
+        case "canstop" where count == 2: return connection.ask(.canStop(nil))
+        case "canstop" where count == 3, "relay" where count > 3:
+            guard let id = arguments.unsigned(at: 2).flatMap({ MemberID($0) }) else {
+                return connection.refuse(ErrorText.memberID(arguments, 2))
+            }
+            guard word == "relay" else { return connection.ask(.canStop(id)) }
+            return RequestArguments.with(arguments.all(from: 3)) {
+                relay($0, to: id, on: connection)
+            }
+        case "list", "add", "move", "remove", "promote", "demote", "canstop", "relay":
             return connection.refuse(ErrorText.wrongArity("kv.member"))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.MEMBER"))
         }
+    }
+
+    /// The user needs the permission for the relayed command too.
+    private static func relay(
+        _ arguments: RequestArguments, to node: MemberID, on connection: Connection
+    ) -> Step {
+        func begins(_ words: String..., thenNumber: Bool) -> Bool {
+            arguments.count == words.count + (thenNumber ? 1 : 0)
+                && words.enumerated().allSatisfy { arguments.string(at: $0).uppercased() == $1 }
+                && (!thenNumber || arguments.unsigned(at: words.count) != nil)
+        }
+        let question: RelayedQuestion
+        if begins("SLOWLOG", "GET", thenNumber: true) {
+            question = .slowLog(count: Int(clamping: arguments.unsigned(at: 2) ?? 0))
+        } else if begins("CLIENT", "LIST", thenNumber: false)
+            || begins("CLIENT", "KILL", "ID", thenNumber: true)
+        {
+            question = .clients(arguments.all(from: 0), kills: arguments.count > 2)
+        } else {
+            return connection.refuse(
+                "ERR only SLOWLOG GET count, CLIENT LIST and CLIENT KILL ID id can be relayed")
+        }
+        if connection.login.isRestricted,
+            let command = unsafe connection.context.commands.find(arguments[0]),
+            let refusal = AccessControl.check(command.id, arguments, on: connection)
+        {
+            return refusal
+        }
+        return connection.ask(.relay(question, to: node))
     }
 
     /// `KV.MOVELEADER [id]`

@@ -48,6 +48,10 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     indirect case region(RegionChange?)
     /// For the directory.
     indirect case clients(ClientQuestion)
+    /// For a directory whose state has a ``ReplicaStanding``. The answer lists the nodes that have answered it.
+    case reach([MemberID])
+    /// For the directory.
+    indirect case relayed(RelayedQuestion)
 }
 
 /// What a replica knows about itself, also without a majority. The names are part of node protocol 2.
@@ -64,4 +68,6 @@ struct ReplicaState: Codable, Sendable {
     let slots: GroupSlots?
     /// True until the replica has caught up and built its indexes. Release 0.3.0 does not send it.
     var awaitsIndexes: Bool?
+    /// Release 0.3.0 does not send it.
+    var standing: ReplicaStanding?
 }

@@ -66,6 +66,20 @@ final class GroupCalls {
         switchboard.send(.question(add(to: node, timeout, completion), group, question), to: node)
     }
 
+    /// The first message to a node that has restarted is lost, because it resets the channel. So there are two attempts.
+    func askAgainIfLost(
+        _ question: GroupQuestion, of group: GroupNumber, on node: MemberID, timeout: UInt64,
+        completion: @escaping (KVReply?) -> Void
+    ) {
+        let deadline: UInt64 = member.now + timeout
+        ask(question, of: group, on: node, timeout: timeout) { [weak self] reply in
+            guard reply == nil, let self, member.now < deadline else { return completion(reply) }
+            ask(
+                question, of: group, on: node, timeout: deadline - member.now,
+                completion: completion)
+        }
+    }
+
     func askState(
         of group: GroupNumber, on node: MemberID, completion: @escaping (ReplicaState?) -> Void
     ) {

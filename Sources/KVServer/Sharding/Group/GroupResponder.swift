@@ -69,6 +69,8 @@ final class GroupResponder {
             } else {
                 answer(nil)
             }
+        case .reach(let nodes): NodeProbe(member: member, calls: calls).reach(nodes, answer)
+        case .relayed(let question): member.relay?.answer(question, answer)
         case .region(let change): member.regions?.lead(change, answer)
         case .standby(let order):
             guard backEnd.hasCaughtUp, member.view.isLeader,
@@ -124,7 +126,8 @@ final class GroupResponder {
                 lastTerm: status.lastTerm.rawValue, lastIndex: status.lastIndex.rawValue,
                 keyCount: store.totalCount, slots: store.slots,
                 awaitsIndexes: !member.isHalted
-                    && (!backEnd.hasCaughtUp || member.indexes.status.isRestoring))
+                    && (!backEnd.hasCaughtUp || member.indexes.status.isRestoring),
+                standing: ReplicaStanding(status, of: group, member))
         }
         return .bytes(.encoding(state))
     }

@@ -15,6 +15,8 @@ final class NodeAgent {
     private let options: NodeOptions
     private let admin: GroupAdmin
     let regions: RegionService
+    let maintenance: Maintenance
+    let relay: MemberRelay
     private var clock: OrderClockDriver = OrderClockDriver()
     /// Until when a node of an unsharded cluster may have an answer to transmit, in milliseconds.
     private var answersUntil: UInt64 = 0
@@ -71,6 +73,10 @@ final class NodeAgent {
         keyEvents = KeyEventRelay(backEnd.pubSub, service.calls, switchboard)
         nextReview = options.initialGroupCount > 1 ? 0 : .max
         regions = RegionService(backEnd, service, services, options)
+        maintenance = Maintenance(backEnd, admin)
+        relay = MemberRelay(
+            NodeProbe(member: backEnd.member, calls: service.calls), backEnd.admin.control)
+        (backEnd.member.maintenance, backEnd.member.relay) = (maintenance, relay)
         backEnd.member.regions = regions
         backEnd.member.groups = admin
         backEnd.agent = self
@@ -126,7 +132,7 @@ final class NodeAgent {
     /// Has the local replicas hand over their leadership, and starts no further ones.
     func retire() {
         replicas.isRetiring = true
-        presence.isStopping = true
+        (presence.isStopping, maintenance.isStopping) = (true, true)
         if map != nil { nextReview = 0 }
         for report in switchboard.reports.dropFirst() { switchboard.tell(report.group, .retire) }
     }
@@ -233,6 +239,7 @@ final class NodeAgent {
         }
         let isOffline: Bool = presence.review(map, backEnd, switchboard, health)
         admin.startingGroups = presence.startingGroups
+        maintenance.review()
         guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }
         if map.node(options.node)?.zone != options.zone {
             changes.propose(.node(options.node, zone: options.zone))
