@@ -9,14 +9,16 @@
 # cores = 0.5
 # no_sharded_setting = "the alerts are about whole processes"
 
+import itertools
 import shutil
 import subprocess
 from contextlib import contextmanager
 
 import _harness  # noqa: F401
 import mishaps
+import wire
 from alerts import check_all, give_disk
-from cluster import Cluster
+from cluster import Cluster, wait_until
 from prometheus import DEPLOY
 from script import run
 from sharded import with_http
@@ -42,7 +44,16 @@ def full_disks(members):
     for member in members:
         used = shutil.disk_usage(f"/proc/{member.process.pid}/root{member.data}").used
         resize(member, used + (1 << 20))
-    mishaps.attempt(members[0], "SET", "much", "x" * 100_000, timeout=5)
+
+    def is_refused():
+        try:
+            mishaps.call(members[0], "SET", next(keys), "x" * 500_000)
+        except wire.ReplyError as error:
+            return str(error).startswith("NOSPACE")
+        return False
+
+    keys = itertools.count()
+    wait_until("a write is refused", is_refused, 60)
     yield
     for member in members:
         resize(member, "4g")
