@@ -63,6 +63,15 @@ package final class RegionLink {
 
     package func describe() throws -> ClusterDescription { try ship(.describe).decoded() }
 
+    /// Drops the addresses that lead to other clusters than the expected one, except the last.
+    package func describe(expecting cluster: String?) throws -> ClusterDescription {
+        while true {
+            let found: ClusterDescription = try describe()
+            guard let cluster, found.cluster != cluster, servers.count > 1 else { return found }
+            (link, servers) = (nil, Array(servers.dropFirst()))
+        }
+    }
+
     /// The current position of a group. It has no hash if the group has stopped taking writes.
     package func header(of group: GroupNumber, in cluster: String) throws -> GroupShipment.Header {
         try read(

@@ -49,14 +49,48 @@ package struct RegionRecord: Codable, Equatable, Sendable {
     package var promotion: Promotion?
     /// The history of which the cluster holds a copy, or held one at its promotion; nil if the data is its own.
     package var parent: History?
-    /// True until the old primary has learned of the promotion.
+    /// True while the peer is one of the ``formerPrimaries``. Release 0.3.0 knows only this one.
     package var notifiesPeer: Bool = false
     /// The cluster that has logged the record. One that is restored from its backup has another id.
     package var owner: String?
     /// Why a standby keeps its data as it is, until an operator promotes it or names a primary.
     package var hold: String?
+    /// ``currentFormat``, or nil if release 0.3.0 has logged the record. That release ignores and drops the lineage.
+    package var format: Int?
+    private var ancestry: Lineage?
+
+    package static var currentFormat: Int { 2 }
 
     package init() {}
+
+    package var lineage: Lineage {
+        get { ancestry ?? Lineage() }
+        set { ancestry = newValue == Lineage() ? nil : newValue }
+    }
+
+    /// True for a primary, and for a cluster that is becoming one.
+    package var isInCharge: Bool { phase == .primary || phase == .promoting }
+
+    /// The replaced primaries that are not known to have stopped. A standby has those of its primary.
+    ///
+    /// Set it after the phase and the peer. Only a cluster that ``isInCharge`` lists its own peer.
+    package var formerPrimaries: [Peer] {
+        get { lineage.earlierPrimaries + (notifiesPeer ? [peer] : []) }
+        set {
+            notifiesPeer =
+                isInCharge && peer.cluster != nil
+                && newValue.contains { $0.cluster == peer.cluster }
+            var seen: Set<String?> = [nil, peer.cluster]
+            lineage.earlierPrimaries = newValue.filter { seen.insert($0.cluster).inserted }
+        }
+    }
+
+    /// True if the cluster has had clients as a primary, and knows which cluster has taken over.
+    package var redirectsClients: Bool {
+        peer.cluster != nil
+            && (phase == .superseded
+                || lineage.wasPrimary && (phase == .copying || phase == .following))
+    }
 
     /// True for a standby that has data.
     package var hasLag: Bool { hasData && (phase == .copying || phase == .following) }
@@ -87,6 +121,8 @@ package struct RegionStatus: Codable, Equatable, Sendable {
     package var lag: Int64?
     package var problem: String?
     package var groups: [Group] = []
+    /// Where a former primary sends its clients; nil while its peer does not answer.
+    package var clients: ClientLayout?
 
     package init(_ record: RegionRecord) { self.record = record }
 }

@@ -14,7 +14,7 @@ package struct History: Codable, Hashable, Sendable, CustomStringConvertible {
     package var description: String { "cluster \(cluster), epoch \(epoch)" }
 }
 
-/// The argument of `KV.SHIP`, in CBOR. The names in this file are part of shipping protocol 1.
+/// The argument of `KV.SHIP`, in CBOR. The names in this file are part of the shipping protocol. Version 2 adds only optional fields.
 package enum ShipRequest: Codable, Equatable, Sendable {
     /// The answer is a ``ClusterDescription``.
     case describe
@@ -23,7 +23,8 @@ package enum ShipRequest: Codable, Equatable, Sendable {
     ///   - cluster: Another cluster refuses the request.
     ///   - node: The node whose replica is to answer; nil for any.
     case read(cluster: String, group: GroupNumber, node: MemberID?, GroupRead)
-    /// Tells an old primary that its standby has taken over. It succeeds once that cluster has recorded it.
+    /// Tells an old primary that its standby has taken over. It succeeds once that cluster has recorded it, and its groups have stopped.
+    /// A primary of the same or a later epoch succeeds too, so only a description confirms a stop.
     case promoted(PromotionNotice)
 }
 
@@ -116,11 +117,18 @@ package struct PromotionNotice: Codable, Equatable, Sendable {
     package let primary: History
     package let isForced: Bool
     package let addresses: [String]
+    /// See ``Lineage/predecessors``. Release 0.3.0 does not send it.
+    package let predecessors: [String]?
 
-    package init(oldCluster: String, primary: History, isForced: Bool, addresses: [String]) {
-        (self.oldCluster, self.primary, self.isForced, self.addresses) = (
-            oldCluster, primary, isForced, addresses
-        )
+    /// - Parameters:
+    ///   - cluster: The id of the new primary.
+    ///   - record: Its record.
+    package init(
+        oldCluster: String, from cluster: String, _ record: RegionRecord, addresses: [String]
+    ) {
+        (self.oldCluster, self.addresses) = (oldCluster, addresses)
+        primary = History(cluster: cluster, epoch: record.epoch)
+        (isForced, predecessors) = (record.promotion?.isForced ?? true, record.lineage.predecessors)
     }
 }
 
@@ -132,6 +140,9 @@ package struct ClusterDescription: Codable, Equatable, Sendable {
     package let machineVersion: UInt32
     /// The client addresses of its nodes.
     package let addresses: [String]
+    /// Where its clients belong. A former primary passes on its successor's. Release 0.3.0 sends neither of these two.
+    package var clients: ClientLayout?
+    package var hasArchive: Bool?
 
     package init(
         cluster: String, record: RegionRecord, layout: GroupLayout, machineVersion: UInt32,

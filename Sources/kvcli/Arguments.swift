@@ -173,7 +173,8 @@ struct Arguments: Equatable {
                 rest = []
             case _
             where ownOptions.contains(name)
-                && (ImportCommand.flags + GroupCommand.flags + ["--merge"]).contains(name):
+                && (ImportCommand.flags + GroupCommand.flags + ["--merge", "--check"]).contains(
+                    name):
                 if isAssigned { throw Self.usage("\(name) takes no value") }
                 ownValues[name] = ""
             case _ where ownOptions.contains(name): ownValues[name] = try value()

@@ -89,6 +89,8 @@ enum Help {
         ("region status", "Show the cluster's role, peer and lag."),
         ("region switch", "Make this standby the primary, losing nothing."),
         ("  [--max-lag SECONDS]", "Refuse at a higher lag. Default: 2."),
+        ("  [--check]", "Only check the archive, logins and links."),
+        ("  [--force]", "Switch even if that check fails."),
         ("region promote [--yes]", "Make this standby replace a lost primary."),
         (
             "region rejoin [--dry-run]",

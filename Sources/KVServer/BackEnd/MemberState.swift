@@ -173,7 +173,7 @@ final class MemberState {
 
     /// The events that lead from the previous status to the latest.
     func takeSentinelEvents() -> [SentinelEvents.Event] {
-        sentinelEvents.update(to: topology(ledBy: status?.leader))
+        sentinelEvents.update(to: view.successor?.sentinel ?? topology(ledBy: status?.leader))
     }
 
     /// The members with their addresses and health.

@@ -24,6 +24,8 @@ struct MemberView {
     var isRetiring = false
     /// True while another region has taken over from this one.
     var isSuperseded: Bool = false
+    /// Set while this cluster, a former primary, sends its clients to another.
+    var successor: Successor?
     var machineVersion: MachineVersion
     var isLeader = false
     var observation = ObservationSettings()

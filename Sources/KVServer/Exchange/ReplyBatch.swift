@@ -129,6 +129,8 @@ enum Broadcast {
     case messagesLost
     /// Close every connection after its replies.
     case closeAll
+    /// Another cluster has taken over from this one.
+    case primaryMoved
     /// Asks for ``RequestBatch/Message/surveyed(number:_:)``.
     case survey(number: UInt64, ClientSurvey)
 }

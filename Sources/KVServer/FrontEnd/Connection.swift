@@ -30,6 +30,7 @@ final class Connection {
     var subscriptions = Subscriptions()
     var tokens = TokenQuota()
     var modes = ConnectionModes()
+    var redirection: Redirection = .none
     var exportOptions: ExportOptions = ExportOptions()
     /// nil unless the cluster is sharded.
     var router: ConnectionRouter?

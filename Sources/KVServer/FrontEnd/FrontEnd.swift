@@ -68,6 +68,7 @@ package final class FrontEnd {
         context.outbox.count { $0.connectionsReceived += 1 }
         connection.info.socket = socket
         connection.info.view.isOnSentinelPort = kind == .sentinel
+        connection.info.view.isOnClientPort = kind == .client
         connection.login.endsWithPassword = kind == .http
         if let links {
             connection.info.view.isClusterClient = kind == .client

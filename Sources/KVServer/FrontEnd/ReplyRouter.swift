@@ -260,6 +260,8 @@ struct ReplyRouter {
                 connection.beginClosing()
             }
         case .closeAll: for connection in connections.all { connection.beginClosing() }
+        case .primaryMoved:
+            for connection in connections.all { Redirection.primaryMoved(connection) }
         case .survey(let number, let survey):
             ClientAdminCommands.run(survey, on: connections.all) { [unowned context] in
                 context.outbox.send(.surveyed(number: number, $0))

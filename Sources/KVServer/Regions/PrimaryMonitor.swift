@@ -14,7 +14,7 @@ final class PrimaryMonitor {
 
     init(_ member: MemberState, _ calls: GroupCalls) {
         self.member = member
-        client = SourceClient(member, calls, channel: .max)
+        client = SourceClient(member, calls, channel: RegionChannel.monitor)
     }
 
     /// Returns a description that was asked for after a time, and asks for one if necessary.
@@ -22,13 +22,17 @@ final class PrimaryMonitor {
         let (now, isFresh): (UInt64, Bool) = (member.now, latest?.askedAt ?? 0 > time)
         if client.isReady, now > time, lastAsked <= time || now >= lastAsked + 500 {
             lastAsked = now
-            client.send(.describe, to: peer) {
-                (try? $0.decoded() as ClusterDescription).flatMap { $0.isValid ? $0 : nil }
-            } completion: { [weak self] result in
-                self?.latest = (try? result.get()).map { ($0, now) }
+            client.describe(peer.cluster, at: member.options.region.addresses(of: peer)) {
+                [weak self] found in
+                self?.latest = found.map { ($0, now) }
             }
         }
         return isFresh ? latest?.description : nil
+    }
+
+    /// Where the peer wants its clients, according to its latest description.
+    func clients(of peer: RegionRecord.Peer) -> ClientLayout? {
+        latest?.description.cluster == peer.cluster ? latest?.description.clients : nil
     }
 
     /// - Parameter map: The standby's own.
@@ -58,25 +62,12 @@ final class PrimaryMonitor {
     }
 }
 
-extension ClusterDescription {
-    fileprivate var isValid: Bool {
-        RegionCommands.isClusterID(cluster) && record.epoch < Promotion.maximumEpoch
-            && layout.groups.first == .directory
-            && layout.groups.count <= ClusterMap.maximumGroups + 1
-            && zip(layout.groups, layout.groups.dropFirst()).allSatisfy { $0 < $1 }
-    }
-}
-
 extension MemberState {
     /// The cluster's id as text.
     var clusterName: String { status?.cluster.map { "\($0)" } ?? "" }
 
     /// The advertised client addresses of the nodes.
     var clientAddresses: [String] {
-        Array(
-            (locate?() ?? []).map {
-                $0.host.contains(":") ? "[\($0.host)]:\($0.port)" : "\($0.host):\($0.port)"
-            }.prefix(
-                RegionCommands.maximumAddresses))
+        (locate?() ?? []).prefix(RegionCommands.maximumAddresses).map(\.clientAddress.text)
     }
 }

@@ -14,12 +14,13 @@ final class RegionCoordinator {
     private unowned let calls: GroupCalls
     private let follower: LogFollower
     private let monitor: PrimaryMonitor
+    private let notifier: PromotionNotifier
     private let changes: RecentChanges
     private let replicaCount: Int?
     /// The groups' answers in the current stage. Only looked up.
     private var progress: [GroupNumber: StandbyProgress] = [:]
     private var asking: Set<GroupNumber> = []
-    /// The record without its cut, and the time in milliseconds before which descriptions of the source are too old.
+    /// The record without its cut and its lineage, and the time in milliseconds before which descriptions of the source are too old.
     private var stage: (record: RegionRecord, since: UInt64)?
     /// When the copy, or the directory's log, was first seen to be complete.
     private var completedAt: UInt64?
@@ -33,6 +34,7 @@ final class RegionCoordinator {
             member, calls, follower, replicaCount
         )
         (monitor, changes) = (PrimaryMonitor(member, calls), RecentChanges(calls, member))
+        notifier = PromotionNotifier(member, calls)
     }
 
     var hasRequest: Bool { request != nil }
@@ -46,6 +48,7 @@ final class RegionCoordinator {
     func pause() {
         request.take()?.answer(nil)
         (stage, status) = (nil, nil)
+        notifier.reset()
     }
 
     /// Makes a cluster without data a standby.
@@ -91,8 +94,11 @@ final class RegionCoordinator {
 
     private func enterStage(of record: RegionRecord) {
         var current: RegionRecord = record
-        (current.cut, current.isFirstCut) = (0, false)
+        (current.cut, current.isFirstCut, current.lineage, current.format) = (
+            0, false, Lineage(), nil
+        )
         guard current != stage?.record else { return }
+        if record.generation != stage?.record.generation { notifier.reset() }
         (stage, progress, completedAt) = ((current, member.now), [:], nil)
 
         monitor.client.reset()
@@ -136,11 +142,11 @@ final class RegionCoordinator {
     {
         let record: RegionRecord = planner.record
         guard record.phase == .copying || record.phase == .following else {
-            guard record.notifiesPeer else { return nil }
-            problem = monitor.client.problem.map {
-                "the old primary has not learned of the promotion: \($0)"
-            }
-            return notifyPeer(record)
+            // A superseded cluster asks only where its clients belong.
+            if record.redirectsClients { _ = monitor.description(of: record.peer, after: 0) }
+            guard record.isInCharge else { return nil }
+            defer { problem = notifier.problem }
+            return notifier.review(record)
         }
         if let hold = record.hold {
             problem =
@@ -153,6 +159,12 @@ final class RegionCoordinator {
         if isComplete { completedAt = completedAt ?? member.now }
         var source: ClusterDescription? = monitor.description(
             of: record.peer, after: completedAt ?? stage?.since ?? 0)
+        if let source, record.phase == .following, source.history == record.parent,
+            source.record.phase == .primary || source.record.phase == .yielding,
+            case let next = record.inheriting(from: source, as: planner.cluster), next != record
+        {
+            return next
+        }
         if let theirs = source?.record, theirs.phase == .yielding,
             theirs.peer.cluster == planner.cluster, source?.history == record.parent,
             record.phase == .following, !planner.mustStartOver
@@ -210,28 +222,6 @@ final class RegionCoordinator {
         return source != nil && planner.isCopyComplete ? planner.following() : nil
     }
 
-    private func notifyPeer(_ record: RegionRecord) -> RegionRecord? {
-        guard completedAt == nil, let old = record.peer.cluster, let promotion = record.promotion
-        else {
-            var next: RegionRecord = record
-            next.notifiesPeer = false
-            return next
-        }
-        let notice: PromotionNotice = PromotionNotice(
-            oldCluster: old, primary: History(cluster: member.clusterName, epoch: record.epoch),
-            isForced: promotion.isForced,
-            addresses: member.clientAddresses)
-        monitor.client.send(.promoted(notice), to: record.peer) {
-            $0
-        } completion: { [weak self] result in
-            guard let self, case .success = result, stage?.record.epoch == record.epoch,
-                stage?.record.notifiesPeer == true
-            else { return }
-            completedAt = member.now
-        }
-        return nil
-    }
-
     private func answerRequest(_ planner: RegionPlanner, otherwise proposed: RegionRecord?)
         -> RegionRecord?
     {
@@ -259,10 +249,14 @@ final class RegionCoordinator {
         settings.cluster = member.status?.cluster?.high
         settings.replicaCount = replicaCount ?? min(3, max(1, member.status?.voters.count ?? 1))
         let stops: Bool = record.phase != .primary && !member.node.standby.isStandby
-        follower.steps.submit(stops ? .stop(.encoding(settings)) : .annotate) {
-            $0.record = record
-            $0.record?.owner = member.clusterName
+        var record: RegionRecord = record
+        (record.owner, record.format) = (member.clusterName, RegionRecord.currentFormat)
+        if record.phase == .promoting, record.notifiesPeer {
+            // The clusters that inherit the old primary do not have this one's `--standby-of`.
+            let addresses: [String] = member.options.region.addresses(of: record.peer)
+            record.peer.addresses = Array(addresses.prefix(RegionCommands.maximumAddresses))
         }
+        follower.steps.submit(stops ? .stop(.encoding(settings)) : .annotate) { $0.record = record }
     }
 
     private func report(_ planner: RegionPlanner, problem: String?) {
@@ -281,6 +275,9 @@ final class RegionCoordinator {
             let cut: Int64 = planner.record.cut == .max ? 0 : planner.record.cut
             status.replicatedTime = max(
                 cut, progress[.directory]?.replicatedTime ?? member.node.inspect { $0.orderTime })
+        }
+        if planner.record.redirectsClients {
+            status.clients = monitor.clients(of: planner.record.peer)
         }
         // Operators wait for this state before they read.
         if planner.isInstalling { status.record.phase = .copying }

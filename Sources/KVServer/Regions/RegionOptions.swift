@@ -8,10 +8,19 @@ package protocol RegionLinks: Sendable {
     /// Sends `KV.SHIP` to one of the addresses, and prefers another one after a failure. It is called on any thread.
     /// - Parameters:
     ///   - channel: Requests on different channels do not wait for each other.
+    ///   - skipsAddress: True if the channel's last reply has come from the wrong cluster.
     ///   - completion: Called later on any thread, with the reply or an error that names the cause.
     func send(
-        _ request: [UInt8], to addresses: [String], on channel: GroupNumber,
+        _ request: [UInt8], to addresses: [String], on channel: GroupNumber, skipsAddress: Bool,
         completion: @escaping @Sendable (KVReply) -> Void)
+}
+
+/// The channels of ``RegionLinks`` that no group uses.
+enum RegionChannel {
+    static var monitor: GroupNumber { .max }
+    static var check: GroupNumber { .max - 1 }
+    /// Each former primary has one of these, so that a silent one delays no other.
+    static var notices: Range<GroupNumber> { .max - 1025..<check }
 }
 
 /// The settings with which a node follows another cluster.
@@ -25,6 +34,11 @@ package struct RegionOptions: Sendable {
     package var shipmentBytes: Int = 4 << 20
     /// How much a group fetches ahead of the cut. It may hold 16 times as much to reach the next cut.
     package var pendingBytes: Int = 16 << 20
+
+    /// Tests in the background that the archive accepts writes, and calls back with `OK` or an error. It is nil without `--archive`.
+    package var testArchive: (@Sendable (@escaping @Sendable (KVReply) -> Void) -> Void)?
+    package var hasTLS: Bool = false
+    package var hasProxyPort: Bool = false
 
     package init() {}
 

@@ -9,8 +9,10 @@ enum RegionChange: Codable, Equatable, Sendable {
     case yield(to: RegionRecord.Peer)
     case follow(RegionRecord.Peer)
     case promoted(PromotionNotice)
-    /// The old primary will never return.
+    /// The only former primary will never return.
     case forget
+    /// One of them will never return. It needs machine version 16.
+    case forgetCluster(String)
 }
 
 /// Derives the next ``RegionRecord`` from what the directory's leader knows. docs/internals/log-shipping.md has the protocol.
@@ -96,6 +98,7 @@ struct RegionPlanner {
         var next: RegionRecord = record
         if record.owner ?? cluster != cluster {
             (next.peer, next.notifiesPeer, next.owner) = (RegionRecord.Peer(), false, cluster)
+            next.lineage = Lineage()
             if record.phase == .copying || record.phase == .following {
                 next.hold = "this cluster was restored from the data of a standby"
             }
@@ -112,7 +115,7 @@ struct RegionPlanner {
         (next.peer.cluster, next.peer.epoch, next.layout) = (
             source.cluster, source.record.epoch, source.layout
         )
-        return next
+        return next.inheriting(from: source, as: cluster)
     }
 
     func following() -> RegionRecord {
@@ -138,7 +141,8 @@ struct RegionPlanner {
         else { return nil }
         next.epoch = max(record.epoch, record.peer.epoch) + 1
         next.promotion = Promotion(epoch: next.epoch, isForced: isForced, groups: completeGroups)
-        (next.notifiesPeer, next.hold) = (record.peer.cluster != nil, nil)
+        next.hold = nil
+        next.replace(record.formerPrimaries + [record.peer])
         return next
     }
 
@@ -154,11 +158,7 @@ struct RegionPlanner {
             return record.phase == .primary || record.phase == .promoting
                 ? record : promoting(isForced: true)
         case .yield(var peer):
-            if record.phase != .primary, record.phase != .promoting,
-                record.peer.cluster == peer.cluster
-            {
-                return record
-            }
+            if !record.isInCharge, record.peer.cluster == peer.cluster { return record }
             guard record.phase == .primary else {
                 throw KVError("ERR this cluster is not a primary; not executed")
             }
@@ -166,13 +166,8 @@ struct RegionPlanner {
             peer.epoch = record.epoch + 1
             return stopping(.yielding, for: peer)
         case .follow(let peer): return try following(peer)
-        case .forget:
-            guard record.phase == .primary else {
-                throw KVError("ERR this cluster is not a primary; not executed")
-            }
-            var next: RegionRecord = record
-            next.notifiesPeer = false
-            return next
+        case .forget: return try record.forgetting(nil)
+        case .forgetCluster(let former): return try record.forgetting(former)
         case .promoted(let notice): return try learning(notice)
         }
     }
@@ -195,6 +190,8 @@ struct RegionPlanner {
         next?.hold = nil
         next?.peer = RegionRecord.Peer(
             cluster: peer.cluster, epoch: record.peer.epoch, addresses: peer.addresses)
+        // Until the new copy is complete, a promotion would continue the old peer's data.
+        next?.formerPrimaries = record.formerPrimaries + (record.hasData ? [record.peer] : [])
         return next
     }
 
@@ -202,25 +199,39 @@ struct RegionPlanner {
         guard notice.oldCluster == cluster, notice.primary.cluster != cluster else {
             throw KVError("ERR this is cluster \(cluster), not the old primary")
         }
-        if record.phase != .primary, record.phase != .promoting, let other = record.peer.cluster,
-            other != notice.primary.cluster
-        {
-            throw KVError(
-                "ERR cluster \(other) has also taken over from the old primary: keep one of the two, and rejoin the other"
-            )
-        }
-        guard notice.primary.epoch > record.epoch else { return record }
         let peer: RegionRecord.Peer = RegionRecord.Peer(
             cluster: notice.primary.cluster, epoch: notice.primary.epoch,
             addresses: notice.addresses)
+        // The peer of a stopped cluster has either passed the role on to the sender, or is a second primary.
+        if !record.isInCharge, let other = record.peer.cluster, other != peer.cluster {
+            guard notice.predecessors?.contains(other) == true,
+                peer.epoch > max(record.epoch, record.peer.epoch)
+            else {
+                throw KVError(
+                    "ERR cluster \(other) has also taken over from the old primary: keep one of the two, and rejoin the other"
+                )
+            }
+        }
+        guard let next = learning(of: peer, isForced: notice.isForced) else { return nil }
+        // The sender takes the answer to mean that no group executes writes.
+        return next == record && next.phase == .superseded && !isSettled ? nil : next
+    }
+
+    private func learning(of peer: RegionRecord.Peer, isForced: Bool) -> RegionRecord? {
+        guard record.phase != .promoting else { return nil }
+        guard peer.epoch > record.epoch else {
+            return record.phase == .primary && peer.epoch < record.epoch
+                ? record.adopting([peer]) : record
+        }
         switch record.phase {
-        case .promoting: return nil
         // Only an operator's `YIELD` lets the cluster replace its data by itself.
         case .yielding
-        where !notice.isForced && record.peer.cluster == peer.cluster
+        where !isForced && record.peer.cluster == peer.cluster
             && record.peer.epoch == peer.epoch:
             return startingOver()
-        case .primary, .yielding: return stopping(.superseded, for: peer)
+        case .primary, .promoting, .yielding: return stopping(.superseded, for: peer)
+        case .superseded where record.peer.cluster != peer.cluster:
+            return stopping(.superseded, for: peer)
         case .superseded, .copying, .following:
             // The notice is not repeated, and a later promotion of this cluster has to supersede that epoch.
             guard record.peer.cluster == peer.cluster, record.peer.epoch < peer.epoch else {
@@ -235,7 +246,9 @@ struct RegionPlanner {
     private func stopping(_ phase: RegionRecord.Phase, for peer: RegionRecord.Peer) -> RegionRecord?
     {
         guard var next = entering(phase) else { return nil }
-        (next.peer, next.parent, next.notifiesPeer) = (peer, nil, false)
+        (next.peer, next.parent, next.lineage.wasPrimary) = (peer, nil, true)
+        // A peer that was to take over may have done so.
+        next.formerPrimaries = record.formerPrimaries + (record.isInCharge ? [] : [record.peer])
         return next
     }
 

@@ -10,6 +10,7 @@ enum RegionRequest: Sendable {
     case status
     case change(RegionChange)
     case ship(ShipRequest)
+    case check(NodeCheck.Request)
 }
 
 /// A node's part in log shipping, on the directory's event loop: it routes requests, runs the ``RegionCoordinator`` while the
@@ -22,6 +23,8 @@ final class RegionService {
     private unowned let services: any NodeServices
     private let member: MemberState
     private let coordinator: RegionCoordinator
+    private let redirector: ClientRedirector
+    let checker: NodeChecker
     /// The leader's latest status; nil if the cluster has never been part of a pair of regions.
     private var known: RegionStatus?
     /// When the next round is scheduled, and when a problem may be logged again, in milliseconds.
@@ -39,6 +42,7 @@ final class RegionService {
         )
         coordinator = RegionCoordinator(
             member, service.calls, service.follower, replicaCount: options.replicaCount)
+        (redirector, checker) = (ClientRedirector(backEnd), NodeChecker(member, service.calls))
     }
 
     /// The record in this member's state; nil if there has never been one.
@@ -87,6 +91,7 @@ final class RegionService {
                 )
             }
         case .change(let change): askLeader(change) { ticket.send(.output($0 ?? Self.unanswered)) }
+        case .check(let request): checker.survey(request) { ticket.send(.output($0)) }
         case .ship(let request):
             ship(request) { reply in
                 guard case .bytes(let bytes) = reply else { return ticket.send(.output(reply)) }
@@ -163,6 +168,10 @@ final class RegionService {
         guard member.view.supports(StoreFeature.regions.version) else {
             return answer(Self.notInForce)
         }
+        let version: MachineVersion = StoreFeature.release4Commands.version
+        if case .forgetCluster = change, !member.view.supports(version) {
+            return answer(.error(KVError(ErrorText.notInForce("kv.region forget ID", version))))
+        }
         guard let leader = member.status?.leader else { return answer(nil) }
         service.calls.ask(
             .region(change), of: .directory, on: leader,
@@ -194,10 +203,13 @@ final class RegionService {
     }
 
     private func describe(_ store: borrowing KVStore) -> ClusterDescription {
-        ClusterDescription(
+        var description: ClusterDescription = ClusterDescription(
             cluster: member.clusterName, record: record ?? RegionRecord(),
             layout: GroupLayout(store.clusterMap),
             machineVersion: member.view.machineVersion.rawValue, addresses: member.clientAddresses)
+        description.clients = member.view.successor?.layout ?? ClientLayout(of: member)
+        description.hasArchive = member.options.region.testArchive != nil
+        return description
     }
 
     private func schedule(in milliseconds: UInt64) {
@@ -214,7 +226,7 @@ final class RegionService {
     private func runRound() {
         guard member.view.isLeader else {
             coordinator.pause()
-            if let record, record.phase == .primary, !record.notifiesPeer {
+            if let record, record.phase == .primary, record.formerPrimaries.isEmpty {
                 return update(RegionStatus(record))
             }
             return askLeader(nil) { [weak self] in self?.learn($0) }
@@ -243,7 +255,7 @@ final class RegionService {
             return awaitsRole || coordinator.hasRequest ? schedule(in: 10) : ()
         }
         switch record.phase {
-        case .primary: if record.notifiesPeer { schedule(in: 250) }
+        case .primary: if !record.formerPrimaries.isEmpty { schedule(in: 100) }
         case .superseded, .copying: schedule(in: 100)
         case .yielding, .promoting: schedule(in: 10)
         case .following: schedule(in: service.calls.table == nil ? 50 : 20)
@@ -270,9 +282,11 @@ final class RegionService {
         if isSuperseded != member.view.isSuperseded {
             member.changeView { $0.isSuperseded = isSuperseded }
         }
+        redirector.follow(record)
     }
 
     private func update(_ status: RegionStatus) {
+        redirector.learn(status)
         notePhase()
         if status.record.phase != known?.record.phase {
             services.log(
@@ -312,6 +326,10 @@ extension RegionStatus {
             "replicated_time": replicatedTime.map(KVReply.integer),
             "lag_ms": lag.map(KVReply.integer),
             "problem": problem.map(KVReply.text), "groups": .array(rows),
+            "former_primaries": .array(
+                record.formerPrimaries.map {
+                    .array(([$0.cluster ?? ""] + $0.addresses).map(KVReply.text))
+                }),
         ]
         return .array(fields.flatMap { [.text($0), $1 ?? .null] })
     }

@@ -14,6 +14,7 @@ final class SourceClient {
     private let member: MemberState
     private unowned let calls: GroupCalls
     private let channel: GroupNumber
+    private var skipsAddress: Bool = false
     /// `.max` while a request is in flight.
     private(set) var readyAt: UInt64 = 0
 
@@ -30,8 +31,37 @@ final class SourceClient {
 
     func reset() { lastContact = member.now }
 
+    /// Sends the next request to another address, because this one leads to the wrong cluster.
+    func skipAddress() { skipsAddress = true }
+
+    /// Asks for a cluster's description, and moves on to the next address if it is not the expected cluster.
+    /// - Parameter cluster: nil to expect any primary.
+    func describe(
+        _ cluster: String?, at addresses: [String],
+        completion: @escaping (ClusterDescription?) -> Void
+    ) {
+        send(.describe, to: addresses) {
+            (try? $0.decoded() as ClusterDescription).flatMap { $0.isValid ? $0 : nil }
+        } completion: { [weak self] result in
+            let found: ClusterDescription? = try? result.get()
+            if let found, cluster.map({ $0 != found.cluster }) ?? (found.record.phase != .primary) {
+                self?.skipAddress()
+            }
+            completion(found)
+        }
+    }
+
     func send<Value>(
         _ request: ShipRequest, to peer: RegionRecord.Peer, decode: @escaping ([UInt8]) -> Value?,
+        completion: @escaping (Result<Value, KVError>) -> Void
+    ) {
+        send(
+            request, to: member.options.region.addresses(of: peer), decode: decode,
+            completion: completion)
+    }
+
+    func send<Value>(
+        _ request: ShipRequest, to addresses: [String], decode: @escaping ([UInt8]) -> Value?,
         completion: @escaping (Result<Value, KVError>) -> Void
     ) {
         guard isReady, let links = member.options.region.links else { return }
@@ -54,8 +84,8 @@ final class SourceClient {
             completion(.failure(error))
         }
         links.send(
-            .encoding(request), to: member.options.region.addresses(of: peer),
-            on: channel, completion: finish)
+            .encoding(request), to: addresses, on: channel,
+            skipsAddress: exchange(&skipsAddress, with: false), completion: finish)
     }
 
     private static func printable(_ text: [UInt8]) -> String {
@@ -64,5 +94,21 @@ final class SourceClient {
         return String(
             decoding: sentence.prefix(400).map { 32..<127 ~= $0 ? $0 : UInt8(ascii: "?") },
             as: UTF8.self)
+    }
+}
+
+extension ClusterDescription {
+    fileprivate var isValid: Bool {
+        RegionCommands.isClusterID(cluster) && record.epoch < Promotion.maximumEpoch
+            && layout.groups.first == .directory
+            && layout.groups.count <= ClusterMap.maximumGroups + 1
+            && zip(layout.groups, layout.groups.dropFirst()).allSatisfy { $0 < $1 }
+            && record.formerPrimaries.count <= RegionChannel.notices.count
+            && record.formerPrimaries.allSatisfy {
+                RegionCommands.isClusterID($0.cluster ?? "")
+                    && $0.addresses.count <= RegionCommands.maximumAddresses
+            }
+            && record.lineage.predecessors.count <= Lineage.maximumCount
+            && record.lineage.predecessors.allSatisfy(RegionCommands.isClusterID)
     }
 }

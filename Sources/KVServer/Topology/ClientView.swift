@@ -8,6 +8,8 @@
 struct ClientView {
     /// True if the connection came in on the Sentinel port.
     var isOnSentinelPort = false
+    /// True if it came in on the client port, to which cluster clients are sent.
+    var isOnClientPort: Bool = false
     /// True if the cluster is sharded and the client has to route by itself.
     var isClusterClient = false
     /// True after `KV.FORWARD`.

@@ -19,6 +19,8 @@ struct ClusterNodes {
     /// The configuration epoch of every node.
     let epoch: String
     let isSharded: Bool
+    /// The node ids of nodes that belong to another cluster. Only looked up.
+    var foreignNames: [MemberID: String] = [:]
 
     /// `CLUSTER SLOTS`. It has no field for health, so it omits failed replicas, as Redis does.
     var slots: KVReply {
@@ -56,7 +58,9 @@ struct ClusterNodes {
 
     func replicas(of master: Node) -> [Node] { nodes.filter { $0.master == master.place.id } }
 
-    func name(_ node: MemberID) -> String { Topology.name(of: node, in: cluster) }
+    func name(_ node: MemberID) -> String {
+        foreignNames[node] ?? Topology.name(of: node, in: cluster)
+    }
 
     private func slotEntry(of place: MemberPlace) -> KVReply {
         .array([.text(place.host), .number(place.port), .text(name(place.id)), .array([])])

@@ -57,6 +57,9 @@ package struct HostAndPort: Sendable, Equatable {
     /// `host:port`
     var name: String { "\(host):\(port)" }
 
+    /// `host:port`, with brackets around an IPv6 host.
+    var text: String { host.contains(":") ? "[\(host)]:\(port)" : name }
+
     /// `host port`, as in Sentinel's events.
     var words: String { "\(host) \(port)" }
 }

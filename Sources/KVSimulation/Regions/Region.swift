@@ -6,7 +6,7 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Owns one cluster of a pair, and the ghost state of its logs.
+/// Owns one cluster among regions, and the ghost state of its logs.
 final class Region: CustomStringConvertible {
     /// A group after one committed entry.
     struct State {

@@ -12,6 +12,8 @@ internal import RaftSimulation
 final class RegionLink: RegionLinks, @unchecked Sendable {
     /// The longest usual delay in one direction, in milliseconds.
     var latency: UInt64
+    /// True while all messages are lost.
+    var isDown: Bool = false
     private unowned let target: ShardedCluster
     private var random: SplitMix64
     /// One in this many messages is lost, and as many are late; nil if none is.
@@ -42,7 +44,7 @@ final class RegionLink: RegionLinks, @unchecked Sendable {
     func endFaults() { (rarity, partitions) = (nil, []) }
 
     func send(
-        _ request: [UInt8], to addresses: [String], on channel: GroupNumber,
+        _ request: [UInt8], to addresses: [String], on channel: GroupNumber, skipsAddress: Bool,
         completion: @escaping @Sendable (KVReply) -> Void
     ) {
         let node: MemberID = nodes[channel] ?? random.one(of: target.nodeIDs)
@@ -85,7 +87,7 @@ final class RegionLink: RegionLinks, @unchecked Sendable {
             $0.channel ?? channel == channel && $0.times.contains(target.scheduler.now)
         }
         let fate: UInt64? = rarity.map { random.next(below: $0) }
-        guard !isCut, fate != 0 else { return }
+        guard !isCut, !isDown, fate != 0 else { return }
         target.scheduler.after(
             .milliseconds(latency / 2 + random.next(below: fate == 1 ? 1000 : latency / 2)), arrive)
     }

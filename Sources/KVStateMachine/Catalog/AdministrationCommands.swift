@@ -85,7 +85,8 @@ extension CommandSpec {
                 PROMOTE
                 YIELD cluster-id address [address ...]
                 FOLLOW cluster-id address [address ...]
-                FORGET
+                FORGET [cluster-id]
+                CHECK token [cluster-id address [address ...]]
                 """,
             complexity: subcommand),
         gateway(

@@ -14,7 +14,7 @@ struct RegionCommand: Equatable {
         fileprivate var options: [String] {
             switch self {
             case .status: []
-            case .switch: primaryOptions + ["--max-lag"]
+            case .switch: primaryOptions + ["--max-lag", "--force", "--check"]
             case .promote: primaryOptions + ["--yes"]
             case .rejoin:
                 primaryOptions + [
@@ -45,6 +45,9 @@ struct RegionCommand: Equatable {
         }
         for name in ["--prefer", "--prefix"] where values[name] != nil && values["--merge"] == nil {
             throw Arguments.usage("\(name) requires --merge")
+        }
+        guard values["--force"] == nil || values["--check"] == nil else {
+            throw Arguments.usage("--force and --check exclude each other")
         }
         if let side = values["--prefer"], side != "newest", side != "primary" {
             throw Arguments.usage("invalid --prefer \"\(side)\": expected newest or primary")
@@ -85,6 +88,7 @@ struct RegionCommand: Equatable {
             case .switch:
                 try await RegionSwitch(
                     standby: link, primary: primary(status, arguments), maximumLag: maximumLag,
+                    isForced: values["--force"] != nil, onlyChecks: values["--check"] != nil,
                     console: console
                 ).run()
             case .promote:
@@ -95,6 +99,7 @@ struct RegionCommand: Equatable {
             case .rejoin:
                 try await RegionRejoin(
                     old: link, new: primary(status, arguments), options: rejoin,
+                    newCluster: values["--primary"] == nil ? status.text("peer_cluster") : nil,
                     waits: values["--no-wait"] == nil, oldCluster: values["--old-cluster"],
                     console: console
                 ).run()

@@ -47,15 +47,16 @@ struct RegionPromotion {
         if let time = RegionStatusText(try standby.status()).replicatedTime {
             console.say("The standby has all writes before \(time).")
         }
+        let source: ClusterDescription? = try? primary.describe(expecting: own.record.peer.cluster)
+        let isReachable: Bool = source != nil && source?.cluster == own.record.peer.cluster
+        warnOfMissing(own, primary: isReachable ? primary : nil)
         if own.record.phase == .superseded {
             console.say(
-                "Another cluster has replaced this one. A promotion stops that cluster, and lacks all of its writes. To follow it instead, use kvcli region rejoin."
+                "Another cluster has replaced this one. A promotion lacks all of its writes, and stops it only when this cluster reaches it. To follow it instead, use kvcli region rejoin."
             )
-        } else if let source = try? primary.describe(), source.cluster == own.record.peer.cluster,
-            source.record.phase == .primary
-        {
+        } else if isReachable, source?.record.phase == .primary {
             console.say(
-                "The primary is reachable, and a promotion stops it. To lose nothing, use kvcli region switch."
+                "The primary is reachable, and a promotion tells it to stop. To lose nothing, use kvcli region switch."
             )
         }
         guard !isConfirmed else { return }
@@ -63,6 +64,22 @@ struct RegionPromotion {
             throw Complaint("nothing was changed: add --yes to promote this cluster", .failure)
         }
         try StandardInput.confirm("Promote this cluster?")
+    }
+
+    /// A promotion is urgent, so the check is brief, and never prevents it.
+    private func warnOfMissing(_ own: ClusterDescription, primary: RegionLink?) {
+        func check(against primary: RegionLink?) -> RegionReadiness? {
+            try? RegionReadiness(
+                standby: standby, own, primary: primary, testsLink: false, time: .seconds(2))
+        }
+        guard let readiness = primary.flatMap(check) ?? check(against: nil) else {
+            return console.say("Warning: the archive and the logins could not be checked.")
+        }
+        let findings: [String] = readiness.missing + readiness.unchecked
+        guard !findings.isEmpty else { return }
+        Console.show(
+            "Warning: this cluster may not do all of the primary's job:\n"
+                + RegionReadiness.list(findings), to: .standardError)
     }
 
     private func finish(isNew: Bool, time: String?) throws {
@@ -78,6 +95,8 @@ struct RegionPromotion {
         if isNew, own.record.parent != nil {
             text += " When the old primary returns, run kvcli region rejoin on that cluster."
         }
+        let stops: StopConfirmation = try StopConfirmation(of: standby)
+        text += stops.warning
         let table: Table = Table(
             header: ["GROUP", "LAST SHIPPED ENTRY"],
             rows: positions.map { ["\($0.group)", "\($0.index)"] })
@@ -89,7 +108,7 @@ struct RegionPromotion {
                 + (positions.isEmpty ? "" : "\n" + table.text(isBoxed: console.format == .table)),
             .object([
                 ("primary", .string(own.cluster)), ("epoch", .integer(own.record.epoch)),
-                ("replicatedTime", .string(time)), ("groups", .array(rows)),
+                ("replicatedTime", .string(time)), ("groups", .array(rows)), stops.json,
             ]))
     }
 }

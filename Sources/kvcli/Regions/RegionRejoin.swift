@@ -11,12 +11,15 @@ struct RegionRejoin {
     let old: RegionLink
     let new: RegionLink
     let options: Rejoin.Options
+    /// The cluster that the addresses of ``new`` should lead to; nil if the operator has given them.
+    let newCluster: String?
     let waits: Bool
     /// The old primary's id, if the operator vouches that the new primary replaces it.
     let oldCluster: String?
     let console: RegionConsole
 
     func run() throws {
+        _ = try new.describe(expecting: newCluster)
         let primary: Rejoin.Side = try Rejoin.Side(new)
         var own: Rejoin.Side = try Rejoin.Side(old)
         try check(own.description, primary.description)
@@ -58,6 +61,9 @@ struct RegionRejoin {
 
     private func check(_ own: ClusterDescription, _ primary: ClusterDescription) throws {
         let isKnown: Bool = own.record.peer.cluster == primary.cluster
+        let isReplaced: Bool =
+            primary.record.peer.cluster == own.cluster
+            || primary.record.lineage.predecessors.contains(own.cluster)
         let reason: String? =
             if own.cluster == primary.cluster {
                 "--endpoints and --primary name the same cluster"
@@ -67,7 +73,7 @@ struct RegionRejoin {
                 isKnown ? nil : "this cluster is the standby of another primary"
             } else if let oldCluster, oldCluster != own.cluster {
                 "--old-cluster is not the id of the cluster at --endpoints, which is \(own.cluster)"
-            } else if oldCluster == nil, !isKnown, primary.record.peer.cluster != own.cluster {
+            } else if oldCluster == nil, !isKnown, !isReplaced {
                 "cluster \(primary.cluster) was not promoted from cluster \(own.cluster): check --primary. If it does replace that cluster, add --old-cluster with that id"
             } else if oldCluster == nil, primary.record.epoch <= own.record.epoch {
                 "\(primary.history) is not newer than \(own.history). A rejoin follows a promotion: --endpoints names the old primary, and --primary the promoted cluster"
@@ -82,8 +88,7 @@ struct RegionRejoin {
             try old.ship(
                 .promoted(
                     PromotionNotice(
-                        oldCluster: own.cluster, primary: primary.history,
-                        isForced: primary.record.promotion?.isForced ?? true,
+                        oldCluster: own.cluster, from: primary.cluster, primary.record,
                         addresses: primary.addresses)))
         } else if own.record.phase == .primary {
             try old.region(["YIELD", primary.cluster] + primary.addresses)

@@ -6,6 +6,14 @@ import SwiftRaftPlatform
 
 /// The reply to `KV.REGION STATUS`, as kvcli prints it.
 struct RegionStatusText {
+    /// A replaced primary that is not known to have stopped.
+    struct FormerPrimary {
+        let cluster: String
+        let addresses: [String]
+
+        var text: String { "\(cluster) at \(addresses.joined(separator: ", "))" }
+    }
+
     private let status: ReplyFields
 
     init(_ status: ReplyFields) { self.status = status }
@@ -15,6 +23,22 @@ struct RegionStatusText {
         status.number("replicated_time").map { "\(Timestamp(milliseconds: Int64($0)))" }
     }
     var copiedBytes: Int { groups.reduce(0) { $0 &+ Int($1[3]) } }
+
+    var formerPrimaries: [FormerPrimary] {
+        status.list("former_primaries").compactMap { $0.elements?.compactMap(\.text) }.map {
+            FormerPrimary(cluster: $0.first ?? "", addresses: Array($0.dropFirst()))
+        }
+    }
+
+    var formerPrimariesJSON: JSON {
+        .array(
+            formerPrimaries.map {
+                .object([
+                    ("cluster", .string($0.cluster)),
+                    ("addresses", .array($0.addresses.map { .string($0) })),
+                ])
+            })
+    }
 
     private var role: String {
         ["primary": "primary", "yielding": "stopped", "superseded": "stopped"][status.text("state")]
@@ -33,12 +57,17 @@ struct RegionStatusText {
 
     func text(isBoxed: Bool) -> String {
         let state: String = status.text("state")
-        let fields: [(String, String?)] = [
+        var fields: [(String, String?)] = [
             ("Role", role == state ? role : "\(role) (\(state))"), ("Cluster", field("cluster")),
             ("Epoch", status.number("epoch").map { "\($0)" }), ("Peer", field("peer_cluster")),
             ("Peer addresses", peerAddresses.isEmpty ? nil : peerAddresses.joined(separator: ", ")),
             ("Replicated to", replicatedTime),
             ("Lag", status.number("lag_ms").map { "\($0.grouped) ms" }),
+        ]
+        fields += formerPrimaries.map {
+            ("Former primary", "\($0.text); not known to have stopped")
+        }
+        fields += [
             ("Problem", field("problem")),
             ("Next step", state == "superseded" ? "kvcli region rejoin" : nil),
         ]
@@ -74,6 +103,7 @@ struct RegionStatusText {
             ("replicatedTime", .string(replicatedTime)),
             ("lagMilliseconds", .integer(status.number("lag_ms"))),
             ("problem", .string(field("problem"))), ("groups", .array(rows)),
+            ("formerPrimaries", formerPrimariesJSON),
         ])
     }
 }

@@ -3,7 +3,9 @@
 import KVRejoin
 import KVShipping
 import KVStateMachine
+import Raft
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli region switch`: hands the primary's role to its standby without losing a write.
 struct RegionSwitch {
@@ -11,6 +13,9 @@ struct RegionSwitch {
     let primary: RegionLink
     /// In milliseconds.
     let maximumLag: Int
+    /// True to switch even if the standby cannot do all of the primary's job.
+    let isForced: Bool
+    let onlyChecks: Bool
     let console: RegionConsole
 
     func run() throws {
@@ -21,6 +26,12 @@ struct RegionSwitch {
                 stopped: nil)
         }
         let isUnderWay: Bool = try own.record.phase == .promoting || check(own)
+        if onlyChecks {
+            let text: String =
+                isUnderWay ? "A switch is under way." : "The standby is ready for a switch."
+            return try console.finish(
+                text + " Nothing was changed.\n", .object([("isReady", .bool(true))]))
+        }
         let start: ContinuousClock.Instant = .now
         do {
             if !isUnderWay { try primary.region(["YIELD", own.cluster] + own.addresses) }
@@ -66,7 +77,9 @@ struct RegionSwitch {
             )
         }
         let source: ClusterDescription
-        do { source = try primary.describe() } catch let error as Complaint {
+        do { source = try primary.describe(expecting: own.record.peer.cluster) } catch let error
+            as Complaint
+        {
             throw Complaint(
                 error.message
                     + ". Nothing was changed. If its CA or login differs, add --primary-cacert and --primary-password-file. If it is lost, use kvcli region promote",
@@ -88,6 +101,8 @@ struct RegionSwitch {
                 "the primary runs machine version \(source.machineVersion), and the standby \(own.machineVersion): finish the upgrade first"
             )
         }
+        // First, because it takes time, in which the lag can change.
+        try checkReadiness(own, source)
         var problem: String = ""
         let isReady: Bool = try console.wait(atLeast: .zero) {
             let status: ReplyFields = try standby.status()
@@ -104,14 +119,40 @@ struct RegionSwitch {
         return false
     }
 
+    private func checkReadiness(_ own: ClusterDescription, _ source: ClusterDescription) throws {
+        let readiness: RegionReadiness = try RegionReadiness(
+            standby: standby, own, primary: primary, testsLink: true,
+            time: max(console.timeout, .seconds(20)))
+        var missing: [String] = readiness.missing
+        let formers: [String] = source.record.formerPrimaries.compactMap(\.cluster).filter {
+            $0 != own.cluster
+        }
+        if !formers.isEmpty, own.machineVersion < StoreFeature.release4Commands.version.rawValue {
+            missing.append(
+                "Former primaries: before machine version 16, the standby may forget to stop \(formers.joined(separator: ", ")). Finish the upgrade of both clusters."
+            )
+        }
+        for text in readiness.unchecked { console.say("Warning: " + text) }
+        guard !missing.isEmpty else { return }
+        Console.show(
+            (isForced ? "Warning: the" : "The") + " standby cannot do all of the primary's job:\n"
+                + RegionReadiness.list(missing), to: .standardError)
+        guard isForced else {
+            throw refusal("the standby is not ready: correct this, or add --force to accept it")
+        }
+    }
+
     private func refusal(_ reason: String) -> Complaint {
         Complaint("\(reason); nothing was changed", .failure)
     }
 
     private func finish(_ own: ClusterDescription, _ text: String, stopped: Int?) throws {
+        let stops: StopConfirmation = try StopConfirmation(of: standby)
         try console.finish(
-            RegionConsole.paragraph("Cluster \(own.cluster) \(text)"),
-            .object([("primary", .string(own.cluster)), ("stoppedMilliseconds", .integer(stopped))])
-        )
+            RegionConsole.paragraph("Cluster \(own.cluster) \(text)\(stops.warning)"),
+            .object([
+                ("primary", .string(own.cluster)), ("stoppedMilliseconds", .integer(stopped)),
+                stops.json,
+            ]))
     }
 }

@@ -11,6 +11,7 @@ final class RegionConnections: RegionLinks {
     private struct Request: Sendable {
         let bytes: [UInt8]
         let addresses: [String]
+        let skipsAddress: Bool
         let completion: @Sendable (KVReply) -> Void
     }
 
@@ -23,7 +24,7 @@ final class RegionConnections: RegionLinks {
     init(_ options: StandbyOptions) { self.options = options }
 
     func send(
-        _ request: [UInt8], to addresses: [String], on channel: GroupNumber,
+        _ request: [UInt8], to addresses: [String], on channel: GroupNumber, skipsAddress: Bool,
         completion: @escaping @Sendable (KVReply) -> Void
     ) {
         let now: UInt64 = SystemClock.monotonicNanoseconds()
@@ -35,7 +36,9 @@ final class RegionConnections: RegionLinks {
             let worker: Worker<Request> = channels[channel]?.worker ?? makeWorker(for: channel)
             channels[channel] = (worker, now)
             return worker.submit(
-                Request(bytes: request, addresses: addresses, completion: completion))
+                Request(
+                    bytes: request, addresses: addresses, skipsAddress: skipsAddress,
+                    completion: completion))
         }
         if !isQueued {
             completion(
@@ -50,6 +53,7 @@ final class RegionConnections: RegionLinks {
             startingAt: Int(channel) % (options.primary.isEmpty ? .max : options.primary.count))
         return Worker(name: "kvd-region", capacity: 2) { requests in
             for request in requests {
+                if request.skipsAddress { connection.skipAddress() }
                 request.completion(connection.call(request.bytes, at: request.addresses))
             }
         }
@@ -65,6 +69,8 @@ private final class RegionConnection: @unchecked Sendable {
     init(_ options: StandbyOptions, startingAt position: Int) {
         (self.options, self.position) = (options, position)
     }
+
+    func skipAddress() { if current != nil { (current, position) = (nil, position + 1) } }
 
     func call(_ request: [UInt8], at addresses: [String]) -> KVReply {
         guard !addresses.isEmpty else {

@@ -48,6 +48,8 @@ extension ServerOptions {
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
         gateway.region.links = RegionConnections(standby)
         gateway.region.primaryAddresses = standby.primary
+        (gateway.region.hasTLS, gateway.region.hasProxyPort) = (tls != nil, ports.proxy != nil)
+        if let archive { gateway.region.testArchive = { archive.test(completion: $0) } }
         gateway.region.mayBecomeStandby =
             !standby.primary.isEmpty && standby.mayBecomeStandby(in: dataDirectory)
         return gateway

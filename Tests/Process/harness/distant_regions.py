@@ -113,9 +113,9 @@ def long_link(near: Region, far: Region, round_trip: float = 0.08) -> Iterator[L
 
 
 class SecureRegion(Region):
-    """A cluster with its own CA, password and secret."""
+    """A cluster with its own CA and secret, and the password that both regions share."""
 
-    def secure(self, other: "SecureRegion") -> None:
+    def secure(self, other: "SecureRegion", password: str) -> None:
         request = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
         names = ",".join(f"IP:{member.host}" for member in self.members)
         _run(
@@ -127,8 +127,8 @@ class SecureRegion(Region):
             "-addext basicConstraints=CA:FALSE -keyout a.key -out a.crt",
             self.folder,
         )
-        for name in ("password", "secret"):
-            (self.folder / name).write_text(os.urandom(16).hex())
+        (self.folder / "password").write_text(password)
+        (self.folder / "secret").write_text(os.urandom(16).hex())
         files = {"TLS_CERT": "a.crt", "TLS_KEY": "a.key", "TLS_CA_CERT": "ca.crt"}
         files |= {"PASSWORD": "password", "CLUSTER_SECRET": "secret"}
         for member in self.members:
@@ -177,8 +177,9 @@ def distant_pair(
         SecureRegion(sizes[1], 1) as standby,
         long_link(primary, standby) as link,
     ):
-        primary.secure(standby)
-        standby.secure(primary)
+        password = os.urandom(16).hex()
+        primary.secure(standby, password)
+        standby.secure(primary, password)
         shipping_settings(primary, standby)
         add_shipping_user(primary.start())
         standby.start().wait_for(primary)

@@ -53,6 +53,13 @@ class Region(Sharded):
     def wait_problem(self, text: str) -> None:
         self.wait_region(f"the problem '{text}'", lambda status: text in str(status["problem"]))
 
+    def wait_former_primaries(self, *clusters: str) -> None:
+        """Waits until exactly these replaced primaries are not known to have stopped."""
+        self.wait_region(
+            f"the former primaries {clusters}",
+            lambda status: {row[0].decode() for row in status["former_primaries"]} == {*clusters},
+        )
+
     def wait_for(self, primary: "Region") -> None:
         """Waits until this standby has every write that the primary has acknowledged."""
         seconds, microseconds = map(int, primary.call("TIME"))

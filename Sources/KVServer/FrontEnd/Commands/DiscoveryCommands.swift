@@ -68,7 +68,11 @@ enum DiscoveryCommands {
             return connection.answer { $0.append(reply, to: &$1) }
         }
         let word: String = arguments.string(at: 1).lowercased()
-        if ["slots", "shards", "nodes"].contains(word) {
+        let lists: [String: LeaderQuestion] = ["slots": .slots, "shards": .shards, "nodes": .nodes]
+        if let question = lists[word] {
+            if arguments.count == 2, let step = Redirection.answer(question, on: connection) {
+                return step
+            }
             router.layout.noteTopology(connection.context.view.ledSlots)
         }
         switch (word, arguments.count) {
@@ -91,7 +95,8 @@ enum DiscoveryCommands {
     }
 
     private static func ask(_ question: LeaderQuestion, on connection: Connection) -> Step {
-        connection.ask(.leader(question, connection.info.view))
+        Redirection.answer(question, on: connection)
+            ?? connection.ask(.leader(question, connection.info.view))
     }
 
     /// Its default connection name has the form `host(SE.Redis-v2.6.66)`.

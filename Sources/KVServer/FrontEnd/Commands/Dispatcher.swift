@@ -67,6 +67,11 @@ enum Dispatcher {
             let text = connection.context.view.unavailableError
             return TransactionCommands.reject(id, Array(text.utf8), on: connection)
         }
+        if connection.context.view.successor != nil,
+            let step = Redirection.check(id, arguments, on: connection)
+        {
+            return step
+        }
         guard command.isNew else { return nil }
         let version = id.version(ofWords: arguments.count)
         if connection.context.view.supports(version) { return nil }

@@ -13,19 +13,29 @@ enum RegionCommands {
         switch (word, arguments.count) {
         case ("status", 2): return connection.ask(.region(.status))
         case ("forget", 2): return connection.ask(.region(.change(.forget)))
+        case ("forget", 3):
+            let cluster: String = arguments.string(at: 2)
+            guard isClusterID(cluster) else {
+                return connection.refuse("ERR expected a cluster id from KV.REGION STATUS")
+            }
+            return connection.ask(.region(.change(.forgetCluster(cluster))))
+        case ("check", 3), ("check", 5...4 + maximumAddresses):
+            let peer: RegionRecord.Peer? = arguments.count > 3 ? peer(in: arguments, at: 3) : nil
+            guard peer != nil || arguments.count == 3 else { return connection.refuse(invalidPeer) }
+            let token: [UInt8] = arguments.bytes(at: 2)
+            guard 1...64 ~= token.count else {
+                return connection.refuse("ERR expected a token of 1 to 64 bytes")
+            }
+            return connection.ask(.region(.check(NodeCheck.Request(token: token, peer: peer))))
         case ("promote", 2): return connection.ask(.region(.change(.promote)))
         case ("yield", 4...3 + maximumAddresses), ("follow", 4...3 + maximumAddresses):
-            let cluster: String = arguments.string(at: 2)
-            let addresses: [String] = (3..<arguments.count).map { arguments.string(at: $0) }
-            guard isClusterID(cluster), addresses.allSatisfy(MemberCommands.isAddress) else {
-                return connection.refuse(
-                    "ERR expected a cluster id from KV.REGION STATUS, and client addresses as HOST:PORT"
-                )
+            guard let peer = peer(in: arguments, at: 2) else {
+                return connection.refuse(invalidPeer)
             }
-            let peer: RegionRecord.Peer = RegionRecord.Peer(cluster: cluster, addresses: addresses)
             return connection.ask(
                 .region(.change(word == "yield" ? .yield(to: peer) : .follow(peer))))
-        case ("status", _), ("promote", _), ("forget", _), ("yield", _), ("follow", _):
+        case ("status", _), ("promote", _), ("forget", _), ("yield", _), ("follow", _),
+            ("check", _):
             return connection.refuse(ErrorText.wrongArity("kv.region"))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.REGION"))
         }
@@ -47,6 +57,20 @@ enum RegionCommands {
 
     static func isClusterID(_ text: String) -> Bool {
         text.utf8.count == 32 && text.utf8.allSatisfy("0123456789abcdef".utf8.contains)
+    }
+
+    private static var invalidPeer: String {
+        "ERR expected a cluster id from KV.REGION STATUS, and client addresses as HOST:PORT"
+    }
+
+    /// Parses `cluster-id address [address ...]`.
+    private static func peer(in arguments: RequestArguments, at start: Int) -> RegionRecord.Peer? {
+        let cluster: String = arguments.string(at: start)
+        let addresses: [String] = (start + 1..<arguments.count).map { arguments.string(at: $0) }
+        guard isClusterID(cluster), addresses.allSatisfy(MemberCommands.isAddress) else {
+            return nil
+        }
+        return RegionRecord.Peer(cluster: cluster, addresses: addresses)
     }
 
     private static func isValid(_ request: ShipRequest) -> Bool {

@@ -72,6 +72,8 @@ final class GroupResponder {
         case .reach(let nodes): NodeProbe(member: member, calls: calls).reach(nodes, answer)
         case .relayed(let question): member.relay?.answer(question, answer)
         case .region(let change): member.regions?.lead(change, answer)
+        case .regionCheck(let request):
+            answer(member.regions?.checker.check(request).map { .bytes(.encoding($0)) })
         case .standby(let order):
             guard backEnd.hasCaughtUp, member.view.isLeader,
                 let follower = backEnd.service?.follower

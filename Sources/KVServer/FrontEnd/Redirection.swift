@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import SwiftRaftSlots
+
+/// Makes a client that needs the primary leave a former primary. Each connection has one.
+///
+/// The first refused command gets `-READONLY`, after which Sentinel clients look for the master. A client that tries again is
+/// disconnected after the reply, so that it resolves its host name again. A cluster client would just come back, so it needs
+/// `-MOVED`. Without sharding it cannot be told from a plain client, and gets that reply at its second attempt.
+enum Redirection {
+    case none
+    /// A command is being refused.
+    case refusing
+    /// The client has had all replies since then.
+    case warned
+    /// Another command is being refused.
+    case closing
+
+    /// Looks at a command while the cluster has a successor.
+    /// - Returns: nil if the command goes on to the back end, which refuses it if it needs the primary.
+    @inline(never)
+    static func check(_ id: CommandID, _ arguments: RequestArguments, on connection: Connection)
+        -> Step?
+    {
+        guard needsPrimary(id, connection.consistency) else { return nil }
+        let isRepeat: Bool = connection.redirection == .warned || connection.redirection == .closing
+        connection.redirection = isRepeat ? .closing : .refusing
+        let view: ClientView = connection.info.view
+        guard view.isOnClientPort, !view.isForwarded, isRepeat || view.isClusterClient,
+            connection.database == 0, let slot = slot(of: id, arguments),
+            let error = connection.context.view.successor?.redirection(of: slot)
+        else { return nil }
+        return TransactionCommands.reject(id, error, on: connection)
+    }
+
+    /// Takes the next step when the replies so far are about to be sent.
+    @inline(never)
+    static func advance(_ connection: Connection) {
+        guard connection.context.view.successor != nil else {
+            return connection.redirection = .none
+        }
+        guard connection.isBetweenCommands, !connection.isClosing else { return }
+        switch connection.redirection {
+        case .none, .warned: break
+        case .refusing: connection.redirection = .warned
+        case .closing: connection.beginClosing()
+        }
+    }
+
+    /// Closes a connection when another cluster has taken over, unless it is for stale reads, for the change of roles or for
+    /// `+switch-master`, which follows when the master is known.
+    static func primaryMoved(_ connection: Connection) {
+        let isForRegions: Bool = ["kv.ship", "kv.region"].contains(
+            connection.info.lastCommand?.name ?? "")
+        let awaitsMaster: Bool =
+            connection.subscriptions.all(.channel) == [Array("+switch-master".utf8)]
+        if connection.consistency != .stale, !isForRegions, !awaitsMaster {
+            connection.beginClosing()
+        }
+    }
+
+    /// Answers a Sentinel or Cluster command with the successor's addresses.
+    /// - Returns: nil if the client is to see this cluster, as stale readers and kvd's own clients do.
+    static func answer(_ question: LeaderQuestion, on connection: Connection) -> Step? {
+        let view: ClientView = connection.info.view
+        guard let successor = connection.context.view.successor, !view.isForwarded,
+            connection.consistency != .stale || successor.isFrozen,
+            let sentinel = successor.sentinel, let nodes = successor.nodes
+        else { return nil }
+        return connection.answer { writer, out in
+            switch question {
+            case .slots: writer.append(nodes.slots, to: &out)
+            case .shards: writer.append(nodes.shards, to: &out)
+            case .nodes: writer.verbatim(nodes.lines, to: &out)
+            case .masters, .master, .masterAddress, .replicas, .sentinels:
+                sentinel.answer(question, for: view, writer, to: &out)
+            }
+        }
+    }
+
+    private static func needsPrimary(_ id: CommandID, _ consistency: ReadConsistency) -> Bool {
+        switch id.kind {
+        case .write: return true
+        case .read: return consistency != .stale
+        case .transaction: return false
+        case .gateway:
+            return id.name == "kv.session"
+                || consistency != .stale && ["watch", "kv.revision"].contains(id.name)
+        }
+    }
+
+    private static func slot(of id: CommandID, _ arguments: RequestArguments) -> UInt16? {
+        let use: SlotUse =
+            id.name == "watch"
+            ? SlotUse(slots: (1..<arguments.count).map { unsafe KeySlot.of(arguments[$0]) })
+            : id.kind == .gateway
+                ? .none : unsafe SlotUse(of: id, count: arguments.count) { unsafe arguments[$0] }
+        if case .slot(let slot) = use { return slot }
+        return nil
+    }
+}
