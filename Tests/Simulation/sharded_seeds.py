@@ -38,6 +38,11 @@
 # arguments.release = "--profile regions --first {seed} --seeds 200"
 # arguments.soak = "--profile regions --first {seed} --seeds 200"
 #
+# [variant.region_chains]
+# arguments.nightly = "--profile region-chains --first {seed} --seeds 100"
+# arguments.release = "--profile region-chains --first {seed} --seeds 200"
+# arguments.soak = "--profile region-chains --first {seed} --seeds 200"
+#
 # [variant.commands]
 # arguments.nightly = "--profile commands --first {seed} --seeds 25"
 # arguments.release = "--profile commands --first {seed} --seeds 50"
@@ -62,6 +67,13 @@ PER_PROFILE: dict[str, dict[str, float]] = {
     "transactions": {"calls": 50, "faults": 3, "moves": 2, "cross_group_commits": 15},
     "commands": {"compared_replies": 300, "faults": 3, "cross_group_commits": 20},
     "standby-commands": {"compared_replies": 30, "faults": 5, "compared_hashes": 20},
+    "region-chains": {
+        "writes": 10,
+        "switches": 0.5,
+        "promotions": 0.5,
+        "inherited_primaries": 0.2,
+        "skipped_addresses": 0.5,
+    },
     "regions": {
         "calls": 50,
         "faults": 5,

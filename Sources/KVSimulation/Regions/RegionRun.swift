@@ -29,7 +29,7 @@ final class RegionRun {
         other.features += shared.filter(profile.features.contains)
         let first: ShardedCluster = ShardedCluster(on: hosts, .draw(random.split("A"), profile))
         let second: ShardedCluster = ShardedCluster(
-            on: hosts.addCluster(seed: seed, profile: other), .draw(random.split("B"), other))
+            on: hosts.addCluster("B", seed: seed, profile: other), .draw(random.split("B"), other))
         (second.settings.groupCount, second.settings.region.primaryAddresses) = (
             1, ["primary:6379"]
         )

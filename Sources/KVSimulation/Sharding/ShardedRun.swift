@@ -11,7 +11,8 @@ package final class ShardedRun {
     static let workload: SimulationWorkload<KVStore> = SimulationWorkload(
         features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue),
         script: {
-            $0.profile.has(.secondRegion)
+            if $0.profile.has(.thirdRegion) { return ChainRun(on: $0, $1).run() }
+            return $0.profile.has(.secondRegion)
                 ? RegionRun(on: $0, $1).run() : ShardedRun(on: $0, $1).run()
         })
 

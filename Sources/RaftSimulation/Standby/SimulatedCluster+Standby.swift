@@ -6,18 +6,23 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The group's record of following another cluster, after the last committed entry.
     package var standby: StandbyState { machines.reference.applier.standby }
 
-    /// Creates a cluster with its own hosts and network, in the same virtual time. Traces and failures call it B.
+    /// Creates a cluster with its own hosts and network, in the same virtual time. Traces and failures use its name.
     ///
-    /// Call it once, before this cluster starts. Each group may follow the group with the same id in the other cluster.
-    package func addCluster(seed: UInt64, profile: SimulationProfile) -> SimulatedCluster {
+    /// Call it before this cluster starts. Each group may follow the group with the same id in the other cluster.
+    package func addCluster(_ name: String, seed: UInt64, profile: SimulationProfile)
+        -> SimulatedCluster
+    {
         let other: SimulatedCluster = SimulatedCluster(
             seed: seed, profile: profile, environment: machines.environment,
             workload: machines.workload)
         (world.peer, other.world.peer) = (other.world, world)
-        scheduler.join(other.scheduler)
+        scheduler.join(other.scheduler, as: name)
         if scheduler.isTracing {
-            other.observe { [weak scheduler] in scheduler?.log("B \($0)") }
+            other.observe { [weak scheduler] in scheduler?.log("\(name) \($0)") }
         }
         return other
     }
+
+    /// Names the cluster whose sessions and tokens this one continues when it is promoted.
+    package func setSource(_ source: SimulatedCluster) { world.peer = source.world }
 }

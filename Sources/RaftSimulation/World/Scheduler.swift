@@ -15,8 +15,10 @@ package final class Scheduler {
     /// Called before time advances to the next event.
     var beforeEvent: (() -> Void)?
 
-    /// The scheduler of a second cluster, whose events this one runs between its own.
-    private weak var second: Scheduler?
+    private struct Joined { weak var scheduler: Scheduler? }
+
+    /// The schedulers of further clusters, whose events this one runs between its own.
+    private var others: [Joined] = []
     /// The scheduler that runs this one's events.
     private weak var first: Scheduler?
     private let eventLimit: Int
@@ -40,10 +42,11 @@ package final class Scheduler {
     /// Ends the run without a failure.
     package func stop() { (first ?? self).docket.close() }
 
-    /// Makes a second cluster share this one's virtual time, trace hash and first failure.
-    func join(_ other: Scheduler) {
-        (second, other.first, other.now) = (other, self, now)
-        other.docket.report(to: docket, from: "cluster B")
+    /// Makes another cluster share this one's virtual time, trace hash and first failure.
+    func join(_ other: Scheduler, as name: String) {
+        (other.first, other.now) = (self, now)
+        others.append(Joined(scheduler: other))
+        other.docket.report(to: docket, from: "cluster \(name)")
     }
 
     /// Adds a line to the trace, if somebody reads it.
@@ -67,19 +70,23 @@ package final class Scheduler {
     /// - Returns: True if an event ran.
     func step(before end: MonotonicTime) -> Bool {
         if let first { return first.step(before: end) }
-        guard let second, second.heap.nextTime < heap.nextTime else {
-            return runOwnEvent(before: end)
+        var earliest: Scheduler?
+        for joined in others {
+            guard let other = joined.scheduler else { continue }
+            if other.heap.nextTime < (earliest ?? self).heap.nextTime { earliest = other }
         }
+        guard let earliest else { return runOwnEvent(before: end) }
         defer {
-            events += exchange(&second.events, with: 0)
-            trace.mix(second.trace.hash)
+            events += exchange(&earliest.events, with: 0)
+            trace.mix(earliest.trace.hash)
         }
-        return second.runOwnEvent(before: end)
+        return earliest.runOwnEvent(before: end)
     }
 
     private func advance(to time: MonotonicTime) {
+        if let first { return first.advance(to: time) }
         now = time
-        (first ?? second)?.now = time
+        for joined in others { joined.scheduler?.now = time }
     }
 
     private func runOwnEvent(before end: MonotonicTime) -> Bool {

@@ -14,6 +14,8 @@ struct ClusterSettings {
     var zoneCount: Int = 0
     var moves: MoveLimits = MoveLimits()
     var region: RegionOptions = RegionOptions()
+    /// The end of the nodes' host names, by which other regions tell the clusters apart.
+    var domain: String = ""
     var replaceAfter: Interval? = .seconds(600)
     var rebalancesAutomatically: Bool = false
     var dataset: DatasetOptions = GatewayOptions().dataset

@@ -31,6 +31,8 @@ enum Hazard: String, CaseIterable {
     case selfHealing = "self-healing"
     /// Another cluster follows this one, and an operator changes their roles.
     case secondRegion = "second region"
+    /// Three clusters pass the primary's role on.
+    case thirdRegion = "third region"
     /// A client sends commands of the whole command table.
     case commandTable = "command table"
     /// Reads take many slices, and a client rewrites their keys meanwhile.
@@ -73,6 +75,9 @@ extension NamedProfile {
         let regions: NamedProfile = NamedProfile(
             "regions", summary: "a primary and a standby, with switches and promotions"
         ) { .region(seed: $0) }
+        let chains: NamedProfile = NamedProfile(
+            "region-chains", summary: "three clusters, with chains of promotions and switches"
+        ) { .chain(seed: $0) }
         let commands: NamedProfile = NamedProfile(
             "commands", summary: "every command, compared with a store without faults"
         ) { .commands(seed: $0) }
@@ -95,7 +100,7 @@ extension NamedProfile {
             return profile
         }
         return [
-            sharded, features, careless, databases, transactions, regions, commands,
+            sharded, features, careless, databases, transactions, regions, chains, commands,
             standbyCommands, queries,
         ]
     }
@@ -160,6 +165,23 @@ extension SimulationProfile {
         // Only the newest machine version ships its log.
         profile.versions.count = SimulationProfile().versions.count
         profile.faults.rates.removeAll { $0.kind == .upgrade }
+        return profile
+    }
+
+    /// One of three regions. Its members and groups never change, so that every cluster can follow every other.
+    static func chain(seed: UInt64) -> SimulationProfile {
+        var profile: SimulationProfile = .region(seed: seed)
+        let kept: [String] = [ShardedRun.command, Feature.sharding.rawValue]
+        profile.features.removeAll { !kept.contains($0) }
+        profile.add(.thirdRegion)
+        (profile.members, profile.spares, profile.drills) = (3, 0, false)
+        (profile.duration, profile.settlingTime) = (.seconds(6), .seconds(20))
+        profile.valueFiles = SimulationProfile().valueFiles
+        let kinds: [FaultProfile.Kind] = [
+            .kill, .powerCut, .stop, .crashAll, .pause, .partition, .oneWay, .reset, .quorumLoss,
+            .leaderChurn,
+        ]
+        profile.faults.rates.removeAll { !kinds.contains($0.kind) }
         return profile
     }
 

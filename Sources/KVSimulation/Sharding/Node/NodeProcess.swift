@@ -87,7 +87,7 @@ final class NodeProcess: NodeServices, RepairServices {
         members = members ?? directory.status.configuration?.members.map(\.id)
         return (members ?? []).filter { $0 == id || process.contacts[$0] != nil }.map { node in
             var place: MemberPlace = MemberPlace(
-                id: node, host: node.clientHost, port: Int(node.rawValue))
+                id: node, host: node.clientHost + cluster.settings.domain, port: Int(node.rawValue))
             place.isDown = process.contacts[node] == false
             return place
         }
