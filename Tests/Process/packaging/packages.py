@@ -49,16 +49,17 @@ def lint():
 def release(output, binaries):
     """Builds the release and returns its version."""
     given = ["--binaries", binaries] if binaries else []
-    call(REPOSITORY / "packaging/release", "--output", output, *given)
-    call("sha256sum", "--check", "SHA256SUMS", cwd=output)
     source = (REPOSITORY / "Sources/Raft/SwiftRaft.swift").read_text()
     version = re.search(r'version = "(.*)"', source)[1]
+    given += ["--tag", f"v{version}", "--image", "registry.example/kvd"]
+    call(REPOSITORY / "packaging/release", "--output", output, *given)
+    call("sha256sum", "--check", "SHA256SUMS", cwd=output)
     for path in sorted(output.glob("kvd*")):
         expect(version in path.name, f"{path.name} lacks the version {version}")
         say(f"{path.name}: {path.stat().st_size / 1e6:.1f} MB")
     for name in ("kvd", "kvd-operator"):
         chart = call(tool("helm"), "template", output / f"{name}-chart-{version}.tgz")
-        expect(f'image: "localhost/kvd:{version}"' in chart, f"{name} has another image tag")
+        expect(f'image: "registry.example/kvd:{version}"' in chart, f"{name} has another image tag")
     return version
 
 

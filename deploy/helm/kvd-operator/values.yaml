@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 
-# No image is published. Build deploy/Dockerfile and push it to your registry.
+# A released chart names the image of its release. In a checkout, build deploy/Dockerfile and push it.
 image:
   repository: localhost/kvd
   # Default: the chart's appVersion.
