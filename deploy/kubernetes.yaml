@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three members with a password and without TLS. The Helm chart in helm/kvd has more options.
-# Set "image" below to an image that your nodes can pull, then:
+# Set both "image" fields below to an image that your nodes can pull, then:
 #
 #   kubectl create secret generic kvd \
 #       --from-literal=cluster-secret="$(openssl rand -hex 32)" \
@@ -31,7 +31,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: kvd}
 spec:
-  maxUnavailable: 1
+  # kvd-maintenance sets maxUnavailable: 1 while every member may stop, and otherwise 0.
   selector: {matchLabels: {app: kvd}}
 ---
 apiVersion: apps/v1
@@ -42,9 +42,11 @@ spec:
   replicas: 3
   # Bootstrap needs all initial members, so the pods must start together.
   podManagementPolicy: Parallel
+  # Kubernetes would stop a pod while another one is down, so kvd-maintenance replaces them.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector: {matchLabels: {app: kvd}}
   template:
-    metadata: {labels: {app: kvd}}
+    metadata: {labels: {app: kvd, app.kubernetes.io/name: kvd}}
     spec:
       terminationGracePeriodSeconds: 15
       automountServiceAccountToken: false
@@ -103,3 +105,70 @@ spec:
   volumeClaimTemplates:
     - metadata: {name: data}
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}
+---
+# Asks kvd whether a member may stop. It keeps the disruption budget closed while one may not, and
+# replaces outdated pods one at a time. Its log says what it waits for.
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: kvd-maintenance}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: kvd-maintenance}}
+  template:
+    metadata: {labels: {app: kvd-maintenance}}
+    spec:
+      serviceAccountName: kvd-maintenance
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 6379
+        runAsGroup: 6379
+        fsGroup: 6379
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: maintenance
+          image: localhost/kvd:dev
+          imagePullPolicy: IfNotPresent
+          command: [kvd-operator, --statefulset, kvd]
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          # It is ready while all members are ready and up to date.
+          readinessProbe: {exec: {command: [test, -e, /tmp/rolled-out]}, periodSeconds: 2, failureThreshold: 1}
+          resources: {requests: {cpu: 10m, memory: 32Mi}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            - {name: secrets, mountPath: /secrets, readOnly: true}
+      volumes:
+        - {name: tmp, emptyDir: {sizeLimit: 16Mi}}
+        - name: secrets
+          secret:
+            secretName: kvd
+            defaultMode: 288
+            optional: true
+            items: [{key: password, path: password}, {key: previous-password, path: previous-password}]
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: kvd-maintenance}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: kvd-maintenance}
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [kvd], verbs: [get]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], resourceNames: [kvd], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  # If you add members, add their pods to these two rules.
+  - {apiGroups: [""], resources: [pods], resourceNames: [kvd-0, kvd-1, kvd-2], verbs: [delete]}
+  - {apiGroups: [""], resources: [pods/eviction], resourceNames: [kvd-0, kvd-1, kvd-2], verbs: [create]}
+  - {apiGroups: [""], resources: [events], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: kvd-maintenance}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: kvd-maintenance}
+subjects: [{kind: ServiceAccount, name: kvd-maintenance}]

@@ -14,8 +14,13 @@ struct OperatorProgram {
             } else if arguments.contains("--version") {
                 Console.write("kvd-operator \(SwiftRaft.version)\n", to: .standardOutput)
             } else {
-                try Controller.run(
-                    OperatorOptions(arguments: arguments, environment: Process.environment))
+                let options: OperatorOptions = try OperatorOptions(
+                    arguments: arguments, environment: Process.environment)
+                if let name = options.statefulSet {
+                    try MaintenanceController.run(name, options)
+                } else {
+                    try Controller.run(options)
+                }
             }
             Process.exit(0)
         } catch {

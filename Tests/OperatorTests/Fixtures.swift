@@ -30,6 +30,7 @@ extension Observation {
             seen.survey.answers.append(.init(ordinal: ordinal, report: report))
             seen.pods.append(readyPod(ordinal))
             seen.claims.append(boundClaim(ordinal))
+            seen.survey.verdicts[ordinal] = .allowed
         }
         seen.survey.fixTargets()
         if let first = groups.first {
@@ -84,6 +85,16 @@ extension Observation {
 
     var stalls: [Reason] { Plan(self).differences.filter { $0.response == .stall }.map(\.reason) }
     var plannedPods: Int? { Plan(self).manifests?.podCount }
+
+    func condition(_ type: String) -> JSON {
+        nextStatus["conditions"].element(where: "type", is: type)
+    }
+
+    mutating func recordStatus() { cluster.object["status"] = nextStatus }
+
+    private var nextStatus: JSON {
+        ClusterStatus(seen: self, differences: Plan(self).differences, time: "t").json
+    }
 
     mutating func changeTemplate() { statefulSet["status"]["updateRevision"] = "2" }
 

@@ -18,7 +18,11 @@ struct OperatorRestartTests {
         #expect(seen.steps == [])
     }
 
-    @Test(arguments: 0..<6) mutating func noPodRestartsWhileAGroupIsWeakened(fault: Int) {
+    @Test(arguments: 0..<6) mutating func withoutCanStopNoPodRestartsWhileAGroupIsWeakened(
+        fault: Int
+    ) {
+        seen.survey.hasPodWithoutCanStop = true
+        #expect(seen.steps == ["evict kvd-2"])
         switch fault {
         case 0: seen.survey.answers[1].report.replicas[1].appliedIndex = 9
         case 1: seen.survey.answers[1].report.replicas[1].isServing = false
@@ -30,7 +34,8 @@ struct OperatorRestartTests {
         #expect(seen.steps == [] && seen.stalls == [])
     }
 
-    @Test mutating func aGroupOfTwoReplicasStallsTheRollout() {
+    @Test mutating func withoutCanStopAGroupOfTwoReplicasStallsTheRollout() {
+        seen.survey.hasPodWithoutCanStop = true
         seen.survey.map?.groups[0].nodes = [2, 3]
         #expect(!seen.steps.contains("evict kvd-2") && seen.stalls == [.restarting])
     }

@@ -51,18 +51,22 @@ struct APIWriter {
 
     /// Logs an event and records it on the resource. Losing the record does no harm.
     func record(_ progress: Progress, on cluster: KvdCluster) {
-        let isWarning: Bool = progress.response == .stall
+        record(
+            reason: progress.reason.rawValue, progress.message,
+            isWarning: progress.response == .stall, on: cluster)
+    }
+
+    func record(reason: String, _ message: String, isWarning: Bool, on cluster: KvdCluster) {
         (isWarning ? Log.warning : Log.info)(
             isWarning ? "cluster needs attention" : "cluster changed",
             [
-                "cluster": "\(namespace)/\(cluster.name)", "reason": progress.reason.rawValue,
-                "detail": progress.message,
+                "cluster": "\(namespace)/\(cluster.name)", "reason": reason, "detail": message,
             ])
         let event: JSON = [
             "metadata": ["generateName": "\(cluster.name)-"],
             "involvedObject": cluster.reference.merging(["namespace": "\(namespace)"]),
-            "type": isWarning ? "Warning" : "Normal", "reason": "\(progress.reason.rawValue)",
-            "message": "\(progress.message.prefix(1000))", "source": ["component": "kvd-operator"],
+            "type": isWarning ? "Warning" : "Normal", "reason": "\(reason)",
+            "message": "\(message.prefix(1000))", "source": ["component": "kvd-operator"],
             "firstTimestamp": "\(Clock.time)", "lastTimestamp": "\(Clock.time)", "count": 1,
         ]
         _ = try? create(.event, event)

@@ -8,6 +8,8 @@ enum Clock {
 
     static var timestamp: Timestamp { Timestamp(milliseconds: SystemClock.wallMilliseconds()) }
 
+    static var unixSeconds: Int { Int(timestamp.milliseconds / 1000) }
+
     /// The current time as a Kubernetes `Time`, which has whole seconds.
     static var time: String { timestamp.description.dropLast(5) + "Z" }
 

@@ -9,7 +9,19 @@ internal import SwiftRaftSupport
 
 /// Talks to the kvd processes of one cluster during one reconciliation. Thread-safe.
 final class NodeClient: Sendable {
+    private struct Reply: Sendable {
+        let status: Int
+        let body: JSON
+
+        var failure: Survey.Failure {
+            Survey.Failure(
+                text: "answers \(status) \(body["message"].asString ?? "")", isDenial: status == 403
+            )
+        }
+    }
+
     private let cluster: KvdCluster
+    private let pods: [Pod]
     private let logins: [Credentials.Login]
     /// A temporary file with the CA certificates; nil without TLS.
     private let authorityFile: String?
@@ -17,8 +29,9 @@ final class NodeClient: Sendable {
     private static let attemptsToCatchUp: Int = 5
     private static let parallelRequests: Int = 8
 
-    init(_ cluster: KvdCluster, _ credentials: Credentials) throws {
-        (self.cluster, logins) = (cluster, credentials.logins)
+    init(_ seen: Observation, _ credentials: Credentials) throws {
+        let cluster: KvdCluster = seen.cluster
+        (self.cluster, pods, logins) = (cluster, seen.pods, credentials.logins)
         authorityFile = try credentials.authorities.map { bytes in
             let path: String = "/tmp/\(cluster.name).\(cluster.namespace).ca.crt"
             let file: FileDescriptor = try Files.open(path, [.write, .create, .truncate])
@@ -30,7 +43,7 @@ final class NodeClient: Sendable {
 
     deinit { if let authorityFile { try? Files.unlink(authorityFile) } }
 
-    func survey(_ pods: [Pod]) -> Survey {
+    func survey() -> Survey {
         var survey: Survey = Survey()
         ask(pods.filter(\.isScheduled).map(\.ordinal), &survey)
         survey.fixTargets()
@@ -48,18 +61,57 @@ final class NodeClient: Sendable {
                 survey.failures[leader] = error
             }
         }
+        askWhoCanStop(&survey)
         return survey
     }
 
-    private func ask(_ ordinals: [Int], _ survey: inout Survey) {
-        let results: Locked<[Int: Result<JSON, Survey.Failure>]> = Locked([:])
+    /// Each node answers for itself, and the leader for those that do not answer.
+    private func askWhoCanStop(_ survey: inout Survey) {
+        guard let leader = survey.leader else { return }
+        var questions: [Int: (id: Int, recipient: Int)] = [:]
+        for member in leader.report.members {
+            guard let ordinal = cluster.ordinal(ofPeer: member.address) else { continue }
+            let answers: Bool = survey.report(of: ordinal)?.id == member.id
+            questions[ordinal] = (member.id, answers ? ordinal : leader.ordinal)
+        }
+        let results: [(ordinal: Int, result: Result<Reply, Survey.Failure>)] = inParallel(
+            questions.keys.sorted()
+        ) { [questions] ordinal throws(Survey.Failure) in
+            let (id, recipient): (Int, Int) = questions[ordinal] ?? (0, ordinal)
+            let subject: String = recipient == ordinal ? "self" : "\(id)"
+            return try self.request(
+                "/v1/cluster/members/\(subject)/can-stop", from: recipient, timeout: 10_000)
+        }
+        for (ordinal, result) in results {
+            let recipient: Int = questions[ordinal]?.recipient ?? ordinal
+            switch result {
+            case .success(let reply) where reply.body["canStop"].isPresent:
+                survey.verdicts[ordinal] = StopVerdict(reply.body)
+            case .success(let reply)
+            where [404, 405].contains(reply.status) && recipient == ordinal:
+                survey.hasPodWithoutCanStop = true
+            case .success(let reply):
+                survey.verdicts[ordinal] = .notYet(
+                    reason: "\(cluster.pod(recipient)) \(reply.failure.text)")
+            case .failure(let failure):
+                survey.verdicts[ordinal] = .notYet(
+                    reason: "\(cluster.pod(recipient)) \(failure.text)")
+            }
+        }
+    }
+
+    /// Returns the results in the order of the ordinals.
+    private func inParallel<Answer: Sendable>(
+        _ ordinals: [Int], _ body: @escaping @Sendable (Int) throws(Survey.Failure) -> Answer
+    ) -> [(ordinal: Int, result: Result<Answer, Survey.Failure>)] {
+        let results: Locked<[Int: Result<Answer, Survey.Failure>]> = Locked([:])
         let queue: Locked<[Int]> = Locked(ordinals)
         let workers: [Gate] = ordinals.prefix(Self.parallelRequests).map { _ in Gate() }
         for finished in workers {
             Thread.spawn(name: "survey") {
                 while let ordinal = queue.withLock({ $0.popLast() }) {
-                    let result: Result<JSON, Survey.Failure> = Result { () throws(Survey.Failure) in
-                        try self.get("/v1/cluster", from: ordinal)
+                    let result: Result<Answer, Survey.Failure> = Result {
+                        () throws(Survey.Failure) in try body(ordinal)
                     }
                     results.withLock { $0[ordinal] = result }
                 }
@@ -67,8 +119,15 @@ final class NodeClient: Sendable {
             }
         }
         for finished in workers { finished.wait() }
+        return results.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    }
+
+    private func ask(_ ordinals: [Int], _ survey: inout Survey) {
+        let results: [(ordinal: Int, result: Result<JSON, Survey.Failure>)] = inParallel(ordinals) {
+            ordinal throws(Survey.Failure) in try self.get("/v1/cluster", from: ordinal)
+        }
         survey.answers.removeAll { ordinals.contains($0.ordinal) }
-        for (ordinal, result) in results.withLock({ $0 }).sorted(by: { $0.key < $1.key }) {
+        for (ordinal, result) in results {
             switch result.map(NodeReport.init) {
             case .success(let report?):
                 survey.answers.append(Survey.Answer(ordinal: ordinal, report: report))
@@ -80,15 +139,26 @@ final class NodeClient: Sendable {
     }
 
     private func get(_ path: String, from ordinal: Int) throws(Survey.Failure) -> JSON {
-        let url: String =
-            "\(authorityFile == nil ? "http" : "https")://\(cluster.host(ordinal)):8080"
+        let reply: Reply = try request(path, from: ordinal, timeout: 3000)
+        guard reply.status == 200, reply.body.isPresent else { throw reply.failure }
+        return reply.body
+    }
+
+    /// - Parameter timeout: In milliseconds.
+    private func request(_ path: String, from ordinal: Int, timeout: Int) throws(Survey.Failure)
+        -> Reply
+    {
+        let isPlaintext: Bool =
+            authorityFile == nil || pods.contains { $0.ordinal == ordinal && $0.isPlaintext }
+        let url: String = "\(isPlaintext ? "http" : "https")://\(cluster.host(ordinal)):8080"
         guard let endpoint = HTTPEndpoint(url: url) else {
             throw Survey.Failure(text: "has an invalid name")
         }
         var timeouts: HTTPClient.Timeouts = HTTPClient.Timeouts()
-        (timeouts.connect, timeouts.call) = (2000, 3000)
+        (timeouts.connect, timeouts.call) = (2000, timeout)
         for login in logins {
-            let pair: String = Base64.encode(Array("\(login.user):".utf8) + login.password)
+            let pair: String = SwiftRaftSupport.Base64.encode(
+                Array("\(login.user):".utf8) + login.password)
             let request: HTTPClientRequest = HTTPClientRequest(
                 "GET", path, headers: ["authorization": "Basic \(pair)"])
             let response: HTTPClientResponse
@@ -103,13 +173,7 @@ final class NodeClient: Sendable {
                 throw Survey.Failure(text: "cannot be reached: \(error)", isDenial: true)
             }
             guard response.status != 401 else { continue }
-            let body: JSON = JSON(parsing: response.body) ?? .null
-            guard response.status == 200, body.isPresent else {
-                throw Survey.Failure(
-                    text: "answers \(response.status) \(body["message"].asString ?? "")",
-                    isDenial: response.status == 403)
-            }
-            return body
+            return Reply(status: response.status, body: JSON(parsing: response.body) ?? .null)
         }
         throw Survey.Failure(
             text: "rejects the password in Secret \(cluster.authSecret)", isDenial: true)

@@ -14,17 +14,33 @@ struct Observer {
         seen.statefulSet = try api.get(Kind.statefulSet.path(in: namespace, cluster.name))
         seen.configMap = try api.get(
             Kind.configMap.path(in: namespace, Manifests.configMapName(of: cluster)))
-        let key: String = "app.kubernetes.io/instance"
-        let instance: String? = seen.statefulSet["spec"]["selector"]["matchLabels"][key].asString
-        let selector: String = Self.selector + (instance.map { ",\(key)=\($0)" } ?? "")
-        try api.list(Kind.pod.path(in: namespace), selector: selector) { object in
-            guard let ordinal = cluster.ordinal(ofPod: object.name) else { return }
-            seen.pods.append(Pod(ordinal: ordinal, object: object))
-        }
+        try addPodsAndBudget(to: &seen)
         // A StatefulSet creates a claim before its pod, and finds it by name, whatever its labels.
         try api.list(Kind.claim.path(in: namespace), selector: "") { seen.add(claim: $0) }
         seen.claims.sort { $0.ordinal < $1.ordinal }
-        seen.pods.sort { $0.ordinal < $1.ordinal }
         return seen
+    }
+
+    /// Observes a StatefulSet that no `KvdCluster` owns, without its claims.
+    func observe(statefulSet: JSON) throws(RequestFailure) -> Observation {
+        var seen: Observation = Observation(cluster: KvdCluster(statefulSet: statefulSet))
+        seen.statefulSet = statefulSet
+        try addPodsAndBudget(to: &seen)
+        return seen
+    }
+
+    private func addPodsAndBudget(to seen: inout Observation) throws(RequestFailure) {
+        let cluster: KvdCluster = seen.cluster
+        let labels: [String] = seen.statefulSet["spec"]["selector"]["matchLabels"].fields.map {
+            "\($0.name)=\($0.value.plainText)"
+        }
+        let selector: String = labels.isEmpty ? Self.selector : labels.joined(separator: ",")
+        try api.list(Kind.pod.path(in: cluster.namespace), selector: selector) { object in
+            guard let ordinal = cluster.ordinal(ofPod: object.name) else { return }
+            seen.pods.append(Pod(ordinal: ordinal, object: object))
+        }
+        seen.pods.sort { $0.ordinal < $1.ordinal }
+        seen.budget = try api.get(Kind.disruptionBudget.path(in: cluster.namespace, cluster.name))
+        seen.now = Clock.unixSeconds
     }
 }

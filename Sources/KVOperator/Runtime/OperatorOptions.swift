@@ -20,6 +20,9 @@ package struct OperatorOptions: Sendable {
 
         Options:
           --namespace NAME     Manage only this namespace (default: all).
+          --statefulset NAME   Manage no KvdCluster. Only update the disruption budget
+                               and replace the outdated pods of this StatefulSet, as
+                               the chart deploy/helm/kvd does.
           --lease-seconds N    Take over from a leader that has been silent for this
                                long, from 5 to 3600 (default: 30).
           --version            Show the version.
@@ -39,6 +42,8 @@ package struct OperatorOptions: Sendable {
     /// The namespace of the lease.
     let ownNamespace: String
     private(set) var watchedNamespace: String?
+    /// The StatefulSet to maintain, in the pod's namespace; nil to manage `KvdCluster` resources.
+    package private(set) var statefulSet: String?
     private(set) var leaseSeconds: Int = 30
 
     package init(arguments: [String], environment: [String: String]) throws(Invalid) {
@@ -48,11 +53,11 @@ package struct OperatorOptions: Sendable {
         while let option = words.popFirst() {
             let value: String = String(words.popFirst() ?? "")
             switch option {
-            case "--namespace":
+            case "--namespace", "--statefulset":
                 guard !value.isEmpty, PercentEncoding.encode(value) == value else {
-                    throw Invalid(description: "invalid --namespace '\(value)': expected a name")
+                    throw Invalid(description: "invalid \(option) '\(value)': expected a name")
                 }
-                watchedNamespace = value
+                if option == "--namespace" { watchedNamespace = value } else { statefulSet = value }
             case "--lease-seconds":
                 guard let seconds = Int(value), 5...3600 ~= seconds else {
                     throw Invalid(
@@ -62,6 +67,9 @@ package struct OperatorOptions: Sendable {
             default:
                 throw Invalid(description: "unknown option '\(option)': see kvd-operator --help")
             }
+        }
+        guard watchedNamespace == nil || statefulSet == nil else {
+            throw Invalid(description: "give either --namespace or --statefulset")
         }
         guard let host = environment["KUBERNETES_SERVICE_HOST"],
             let port = environment["KUBERNETES_SERVICE_PORT"], let pod = environment["POD"],

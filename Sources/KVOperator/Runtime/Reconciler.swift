@@ -18,7 +18,7 @@ final class Reconciler {
     private var earliestRun: Int = 0
 
     /// The milliseconds between runs. Kubernetes does not report changes inside kvd.
-    private static let intervals: (busy: Int, waiting: Int, idle: Int) = (100, 1000, 10_000)
+    private static let intervals: (busy: Int, waiting: Int, idle: Int) = (100, 1000, 5000)
 
     init(namespace: String, name: String, _ options: OperatorOptions, _ leadership: Leadership) {
         (self.namespace, self.name) = (namespace, name)
@@ -65,8 +65,8 @@ final class Reconciler {
         var taken: Progress?
         do {
             let nodes: NodeClient = try NodeClient(
-                cluster, SecretReader(writer: writer, seen: seen).credentials())
-            seen.survey = nodes.survey(seen.pods)
+                seen, SecretReader(writer: writer, seen: seen).credentials())
+            seen.survey = nodes.survey()
             let plan: Plan = Plan(seen)
             if let manifests = plan.manifests, try applier.apply(manifests, seen, writer) {
                 let update: Progress = .waiting(
@@ -74,6 +74,9 @@ final class Reconciler {
                 (taken, differences) = (update, [update])
             } else {
                 differences = plan.differences
+                if let manifests = plan.manifests {
+                    differences += try applier.applyPodMonitor(manifests, seen, writer)
+                }
                 taken = try steps.advance(&differences, writer, nodes)
             }
         } catch let obstacle as Progress {
@@ -109,6 +112,10 @@ final class Reconciler {
         func hasChanged(_ type: String, _ field: String) -> Bool {
             old.element(where: "type", is: type)[field]
                 != new.element(where: "type", is: type)[field]
+        }
+        for risk in RiskConditions(seen: seen, members: try? Membership(seen)).all
+        where risk.holds == false && hasChanged(risk.type, "reason") {
+            writer.record(reason: risk.reason, risk.message, isWarning: true, on: cluster)
         }
         if let stall = differences.first(where: { $0.response == .stall }) {
             if hasChanged("Stalled", "message") { writer.record(stall, on: cluster) }

@@ -4,19 +4,6 @@ internal import SwiftRaftJSON
 internal import SwiftRaftPlatform
 internal import SwiftRaftSupport
 
-/// What the operator needs to connect to the nodes of one cluster.
-struct Credentials: Sendable {
-    struct Login: Sendable {
-        let user: String
-        let password: [UInt8]
-    }
-
-    /// In the order in which to try them.
-    let logins: [Login]
-    /// The CA certificates in PEM format; nil without TLS.
-    let authorities: [UInt8]?
-}
-
 /// Reads and checks the Secrets that a `KvdCluster` names, and generates the one for a new cluster.
 struct SecretReader {
     let writer: APIWriter
@@ -28,15 +15,6 @@ struct SecretReader {
     func credentials() throws -> Credentials {
         try generateIfNew()
         let auth: JSON = try data(of: cluster.authSecret, keys: ["password", "cluster-secret"])
-        var logins: [Credentials.Login] = ["password", "previous-password"].compactMap { key in
-            Self.secret(auth[key]).map { Credentials.Login(user: "default", password: $0) }
-        }
-        if let user = Self.secret(auth["operator-user"]),
-            let password = Self.secret(auth["operator-password"])
-        {
-            let name: String = String(decoding: user, as: UTF8.self)
-            logins.insert(Credentials.Login(user: name, password: password), at: 0)
-        }
         // A pod that is restarted without one of these would not come back.
         if let name = cluster.spec["archive"]["secret"].asString {
             _ = try data(of: name, keys: ["credentials"])
@@ -47,7 +25,9 @@ struct SecretReader {
         let tls: JSON? = try cluster.tlsSecret.map {
             try data(of: $0, keys: ["tls.crt", "tls.key", "ca.crt"])
         }
-        return Credentials(logins: logins, authorities: tls.flatMap { Self.bytes($0["ca.crt"]) })
+        return Credentials(authorities: tls.flatMap { Self.bytes($0["ca.crt"]) }) {
+            Self.bytes(auth[$0])
+        }
     }
 
     /// The Secret has no owner, because the volumes outlive the resource and clients need the same password.
@@ -81,9 +61,5 @@ struct SecretReader {
 
     private static func bytes(_ value: JSON) -> [UInt8]? {
         value.asString.flatMap { Base64.decode(Array($0.utf8)[...]) }
-    }
-
-    private static func secret(_ value: JSON) -> [UInt8]? {
-        bytes(value).map { SecretFile(contents: $0).literal }
     }
 }

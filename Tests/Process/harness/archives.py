@@ -154,16 +154,16 @@ def make_certificate(folder: Path, host: str) -> Path:
 class MockArchive(Archive):
     """An archive in a mock of S3. kvd and kvcli see none of the machine's AWS settings."""
 
-    def __init__(self, uses_tls: bool = False) -> None:
+    def __init__(self, uses_tls: bool = False, host: str = "127.0.0.1") -> None:
         super().__init__()
         self.root.mkdir()
         self.url = "s3://backups/kvd"
         tls = None
         if uses_tls:
-            self.access["archive_ca_cert_file"] = make_certificate(self.folder, "127.0.0.1")
+            self.access["archive_ca_cert_file"] = make_certificate(self.folder, host)
             tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             tls.load_cert_chain(self.folder / "public.crt", self.folder / "private.key")
-        self.cloud = Cloud(tls)
+        self.cloud = Cloud(tls, host)
         inherited = [n for n in os.environ if n.startswith("AWS_") or n.lower().endswith("_proxy")]
         self.environment = dict.fromkeys(inherited, "") | {
             "HOME": str(self.folder),

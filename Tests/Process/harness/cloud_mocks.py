@@ -64,13 +64,18 @@ class Server(ThreadingHTTPServer):
     daemon_threads = True
     request_queue_size = 128
 
-    def __init__(self, handler: type[BaseHTTPRequestHandler], tls: ssl.SSLContext | None = None):
-        super().__init__(("127.0.0.1", 0), handler)
+    def __init__(
+        self,
+        handler: type[BaseHTTPRequestHandler],
+        tls: ssl.SSLContext | None = None,
+        host: str = "127.0.0.1",
+    ):
+        super().__init__((host, 0), handler)
         if tls:
             self.socket = tls.wrap_socket(
                 self.socket, server_side=True, do_handshake_on_connect=False
             )
-        self.url = f"http{'s' if tls else ''}://127.0.0.1:{self.server_port}"
+        self.url = f"http{'s' if tls else ''}://{host}:{self.server_port}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, *_: object) -> None:
@@ -84,7 +89,7 @@ class Server(ThreadingHTTPServer):
 class Cloud:
     """One bucket at /backups, STS at /, and container credentials at /credentials."""
 
-    def __init__(self, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(self, tls: ssl.SSLContext | None = None, host: str = "127.0.0.1") -> None:
         self.objects: dict[str, bytes] = {}
         #: The requests to S3.
         self.requests: list[Request] = []
@@ -120,7 +125,7 @@ class Cloud:
 
             do_GET = do_PUT = do_POST = do_DELETE = do_HEAD = respond
 
-        self.server = Server(Handler, tls)
+        self.server = Server(Handler, tls, host)
 
     @property
     def size(self) -> int:

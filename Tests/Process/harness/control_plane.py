@@ -24,6 +24,21 @@ kind: Policy
 omitStages: [RequestReceived]
 rules: [{level: Metadata, userGroups: ["system:serviceaccounts"]}]
 """
+#: Stands in for one of the Prometheus Operator's definitions, without its schema.
+_MONITOR_DEFINITION = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: PLURAL.monitoring.coreos.com}
+spec:
+  group: monitoring.coreos.com
+  scope: Namespaced
+  names: {kind: KIND, plural: PLURAL}
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+"""
 
 
 class ApiError(Failure):
@@ -114,6 +129,10 @@ class ControlPlane:
 
     def items(self, namespace, kinds):
         return json.loads(self.run("kubectl", "-n", namespace, "get", kinds, "-o", "json"))["items"]
+
+    def define_monitor(self, kind):
+        text = _MONITOR_DEFINITION.replace("KIND", kind).replace("PLURAL", f"{kind.lower()}s")
+        self.run("kubectl", "create", "-f", "-", text=text)
 
     def restricted_namespace(self, name):
         labels = {f"pod-security.kubernetes.io/{m}": "restricted" for m in ("enforce", "warn")}

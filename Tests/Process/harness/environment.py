@@ -43,6 +43,7 @@ _PACKAGES = {
     "unshare": "util-linux",
     "nsenter": "util-linux",
     "ip": "iproute2",
+    "tc": "iproute2",
     "nft": "nftables",
     "promtool": "prometheus",
     "systemd-analyze": "systemd",
@@ -97,8 +98,13 @@ def install_packages(packages):
         install = ["apt-get", "install", "-y", "-qq", "--no-install-recommends", *packages]
         for command in (["apt-get", "update", "-qq"], install):
             done = subprocess.run(
-                command, env=environment, stdin=subprocess.DEVNULL, text=True,
-                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                command,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                text=True,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+            )
         if done.returncode != 0:
             raise SystemExit(f"{' '.join(install)} failed:\n{done.stdout}")
     finally:
@@ -123,9 +129,18 @@ def _make(folder, packages):
     if made.returncode != 0:
         raise SystemExit(f"python3 -m venv failed: {made.stdout.decode()}{made.stderr.decode()}")
     subprocess.run(
-        [str(partial / "bin/python3"), "-m", "pip", "install", "--quiet",
-         "--disable-pip-version-check", *packages],
-        check=True, stdin=subprocess.DEVNULL)
+        [
+            str(partial / "bin/python3"),
+            "-m",
+            "pip",
+            "install",
+            "--quiet",
+            "--disable-pip-version-check",
+            *packages,
+        ],
+        check=True,
+        stdin=subprocess.DEVNULL,
+    )
     shutil.rmtree(folder, ignore_errors=True)
     partial.rename(folder)
 

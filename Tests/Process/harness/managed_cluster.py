@@ -2,16 +2,20 @@
 """A KvdCluster resource on a `Bench`, and clients of its pods."""
 
 import base64
+import http.client
 import itertools
+import json
 import random
 import secrets
 import ssl
 import threading
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 
 from cluster import expect
+from control_plane import ApiError
 from operator_bench import IMAGE
 from wire import Disconnected, ReplyError, Wire, encode
+from worker_pod import path_of
 
 CLAIMS = "persistentvolumeclaims"
 
@@ -26,6 +30,8 @@ class ManagedCluster:
         self._collection = f"/apis/kvd.swift-raft/v1/namespaces/{bench.namespace}/kvdclusters"
         self.path = f"{self._collection}/{name}"
         self.password = None
+        #: The port for clients that know nothing of slots.
+        self.port = 6380
         #: The keys whose writes were acknowledged. Each has itself as its value.
         self.acknowledged = []
 
@@ -64,6 +70,34 @@ class ManagedCluster:
         self.bench.wait(f"{self.name} has {kind}={value} {text}", holds)
         return self
 
+    def wait_for_pods(self, count=3):
+        """Waits until that many pods are ready, which needs no resource."""
+        self.bench.wait(
+            f"{count} pods are ready",
+            lambda: sum(p.is_ready and not p.stop_deadline for p in self.pods.values()) == count,
+        )
+        return self
+
+    def get(self, pod, path):
+        """The status and the JSON body of a pod's answer over HTTP."""
+        connection = http.client.HTTPConnection(pod.address, 8080, timeout=15)
+        with closing(connection):
+            connection.request("GET", path, headers={"Authorization": b"Bearer " + self.password})
+            response = connection.getresponse()
+            return response.status, json.load(response)
+
+    def evict(self, pod):
+        """Asks for an eviction, as `kubectl drain` does. False if the budget forbids it."""
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
+        eviction["deleteOptions"] = {"preconditions": {"uid": pod.uid}}
+        try:
+            self.bench.plane.request("POST", path_of(pod.pod, "pods") + "/eviction", eviction)
+        except ApiError as error:
+            if '"code":429' not in str(error) and '"code":409' not in str(error):
+                raise
+            return False
+        return True
+
     def wait_reconciled(self, times=3):
         """Gives the operator several chances to do something wrong."""
 
@@ -79,7 +113,7 @@ class ManagedCluster:
         pods = self.bench.worker.pods_of(self.bench.namespace)
         return {name: pod for name, pod in pods.items() if name.rpartition("-")[0] == self.name}
 
-    def connect(self, pod=None, port=6380):
+    def connect(self, pod=None):
         ready = [p for p in self.pods.values() if p.is_ready]
         if not pod and not ready:
             raise Disconnected("no pod is ready")
@@ -87,7 +121,7 @@ class ManagedCluster:
         if not self.password:
             secret = self.bench.items("secrets")[self.name]
             self.password = base64.b64decode(secret["data"]["password"])
-        wire = Wire(port, 5, pod.address)
+        wire = Wire(self.port, 5, pod.address)
         if self.authority:
             context = ssl.create_default_context(cafile=self.authority)
             host = f"{pod.name}.{self.name}.{pod.namespace}.svc"

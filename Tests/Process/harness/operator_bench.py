@@ -37,6 +37,12 @@ apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: fixed}
 provisioner: worker
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: late}
+provisioner: worker
+volumeBindingMode: WaitForFirstConsumer
 """
 
 
@@ -126,7 +132,7 @@ class Bench:
                     say(f"---- {log.name}\n{log.read_text()[-length:]}")
             say(self.plane.attempt("kubectl", "get", "-A", "kvd,pods", "-o", "wide").stdout)
             raise
-        self.kubectl("delete", "kvd,statefulsets", "--all")
+        self.kubectl("delete", "kvd,statefulsets,deployments", "--all")
         say(f"{check.__doc__} ({time.monotonic() - start:.0f} s)")
 
 

@@ -7,13 +7,17 @@ in the image, and each new pod gets a new address. Liveness probes and resource 
 
 import shutil
 import threading
+import time
 from collections import deque
 from contextlib import suppress
 
 from control_plane import ApiError
+from debian_root import call
 from worker_pod import WorkerPod, make_volume, path_of
 
 ZONE = "topology.kubernetes.io/zone"
+#: A storage class that binds a claim only when a pod uses it.
+LATE_CLASS = "late"
 _KINDS = {
     "pod": "pods",
     "claim": "persistentvolumeclaims",
@@ -34,13 +38,19 @@ class Worker:
         self.unschedulable, self.always_ready = set(), set()
         #: Called with each pod just before it gets SIGTERM.
         self.on_stop = lambda pod: None
+        #: Called with each pod that is gone, before its successor starts.
+        self.on_exit = lambda pod: None
+        #: Says for how many seconds a pod keeps seeing earlier DNS records.
+        self.dns_delay = lambda pod: 0
+        #: The address families of new kvd pods. Call `enable_ipv6` before you add 6.
+        self.families = {4}
         self.pods = {}
+        #: The DNS records of the last minutes, each with the time since when they hold.
+        self._records = deque([(0, {})], maxlen=200)
         self._places = deque(range(len(network.places)))
         self._stopped = threading.Event()
         self.thread = threading.Thread(target=self._run, daemon=True)
         make_volume(folder / "volumes")
-        (folder / "hosts").touch()
-        (folder / "hosts").chmod(0o644)
         (image.root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
 
     def __enter__(self):
@@ -59,6 +69,13 @@ class Worker:
     def pods_of(self, namespace):
         return {p.name: p for p in list(self.pods.values()) if p.namespace == namespace}
 
+    def enable_ipv6(self):
+        """Gives the script and the running pods an IPv6 address too."""
+        call("ip", "address", "replace", "fd00:6::254/64", "dev", "hub", "nodad")
+        self.families = {4, 6}
+        for pod in list(self.pods.values()):
+            pod.set_addresses(self.families)
+
     def _run(self):
         while not self._stopped.wait(0.3):
             with suppress(ApiError):
@@ -73,8 +90,9 @@ class Worker:
         }
         for uid in self.pods.keys() - {pod["metadata"]["uid"] for pod in lists["pod"]}:
             self.pods[uid].kill()
+            self.on_exit(self.pods[uid])
             self._places.append(self.pods.pop(uid).place)
-        self._provision(lists["claim"])
+        self._provision(lists["claim"], lists["pod"])
         for pod in lists["pod"]:
             if "nodeName" not in pod["spec"]:
                 self._schedule(pod, objects)
@@ -93,8 +111,17 @@ class Worker:
                 options = {"gracePeriodSeconds": 0, "preconditions": {"uid": own.uid}}
                 self.plane.request("DELETE", path_of(pod, "pods"), options)
 
-    def _provision(self, claims):
+    def _provision(self, claims, pods):
+        used = {
+            (pod["metadata"]["namespace"], volume["persistentVolumeClaim"]["claimName"])
+            for pod in pods
+            for volume in pod["spec"]["volumes"]
+            if "persistentVolumeClaim" in volume
+        }
         for claim in claims:
+            is_used = (claim["metadata"]["namespace"], claim["metadata"]["name"]) in used
+            if claim["spec"].get("storageClassName") == LATE_CLASS and not is_used:
+                continue
             size, status = claim["spec"]["resources"]["requests"], claim["status"]
             if status["phase"] != "Lost" and status.get("capacity") != size:
                 path = path_of(claim, _KINDS["claim"]) + "/status"
@@ -113,7 +140,8 @@ class Worker:
                     return
                 if claim["status"]["phase"] != "Bound":
                     return
-        if name in self.unschedulable:
+        # The worker has no labels.
+        if name in self.unschedulable or pod["spec"].get("nodeSelector"):
             return
         zone = "abc"[
             int(pod["metadata"].get("labels", {}).get("apps.kubernetes.io/pod-index", 0)) % 3
@@ -124,13 +152,23 @@ class Worker:
         self.plane.request("POST", path_of(pod, "pods") + "/binding", binding)
 
     def _publish_names(self, objects):
-        lines = [""] * len(self.network.places)
+        records = {}
         for own in self.pods.values():
             domain = own.pod["spec"].get("subdomain")
             service = objects.get(("service", own.namespace, domain), {}).get("spec", {})
             labels = own.pod["metadata"].get("labels", {}).items()
             if service.get("publishNotReadyAddresses") and service["selector"].items() <= labels:
-                lines[own.place] = f"{own.address} {own.name}.{domain}.{own.namespace}.svc"
-        # The pods have mounted the file, so it is changed in place, and no line moves.
-        with open(self.folder / "hosts", "r+") as file:
-            file.write("".join(f"{line:180}\n" for line in lines))
+                records[own.namespace, f"{own.name}.{domain}"] = own
+        now = time.monotonic()
+        if records != self._records[-1][1]:
+            self._records.append((now, records))
+        for viewer in self.pods.values():
+            moment = now - self.dns_delay(viewer)
+            seen = next((r for since, r in reversed(self._records) if since <= moment), {})
+            lines = [""] * len(self.network.places)
+            # A pod always knows its own name.
+            own_record = {key: own for key, own in records.items() if own is viewer}
+            for (namespace, name), own in (seen | own_record).items():
+                short = name if namespace == viewer.namespace else ""
+                lines[own.place] = f"{own.address} {name}.{namespace}.svc {short}"
+            viewer.write_hosts("".join(f"{line:180}\n" for line in lines))

@@ -9,6 +9,7 @@ import time
 
 import kubelet
 from control_plane import ADDRESS
+from debian_root import call
 
 #: The time between a container's exit and its next start, in seconds.
 RESTART_DELAY = 1
@@ -36,8 +37,16 @@ class WorkerPod:
     def __init__(self, worker, pod, place):
         self.worker, self.pod, self.place = worker, pod, place
         self.name, self.namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
-        self.uid, self.address = pod["metadata"]["uid"], f"10.0.0.{place + 1}"
-        self.folder = worker.folder / self.uid
+        self.uid = pod["metadata"]["uid"]
+        self.folder = make_volume(worker.folder / self.uid)
+        # The others need IPv4 for the API server.
+        families = worker.families | (set() if "subdomain" in pod["spec"] else {4})
+        self.address = f"10.0.0.{place + 1}"
+        if 6 in families:
+            self.set_addresses(families)
+            self.address = f"fd00:6::{place + 1}"
+        self._hosts = None
+        (self.folder / "hosts").touch(0o644)
         self.log = worker.folder / f"{self.namespace}.{self.name}.log"
         self.process, self.is_ready, self.stop_deadline = None, False, None
         self._containers = pod["spec"].get("initContainers", []) + pod["spec"]["containers"]
@@ -47,6 +56,34 @@ class WorkerPod:
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
+    @property
+    def has_ended(self):
+        """True if the pod belongs to a Job, and has run."""
+        return self.pod["spec"]["restartPolicy"] == "Never" and self._exit_code is not None
+
+    def in_network(self, *words, **options):
+        """Runs a command of this machine in the pod's network namespace."""
+        place = self.worker.network.places[self.place]
+        return call("nsenter", f"--net=/proc/{place.pid}/ns/net", *words, **options)
+
+    def set_addresses(self, families):
+        self.in_network(
+            "ip", "address", "replace", f"fd00:6::{self.place + 1}/64", "dev", "eth0", "nodad"
+        )
+        if 4 in families:
+            self.in_network(
+                "ip", "address", "replace", f"10.0.0.{self.place + 1}/24", "dev", "eth0"
+            )
+        else:
+            self.in_network("ip", "-4", "address", "flush", "dev", "eth0")
+
+    def write_hosts(self, text):
+        # The pod has mounted the file, so it is changed in place, and no line moves.
+        if text != self._hosts:
+            with open(self.folder / "hosts", "r+") as file:
+                file.write(text)
+            self._hosts = text
+
     def sync(self, objects):
         """Starts or restarts the next container, and reports the status."""
         if self.process and not self.is_running:
@@ -55,7 +92,7 @@ class WorkerPod:
             if self._exit_code == 0 and self._stage < len(self._containers) - 1:
                 self._stage, self._exit_code = self._stage + 1, None
         container = self._containers[self._stage]
-        reason = "CrashLoopBackOff"
+        reason = "PodInitializing" if self._exit_code is None else "CrashLoopBackOff"
         try:
             volumes = {v["name"]: self._volume(v, objects) for v in self.pod["spec"]["volumes"]}
             variables = self._variables(container, objects)
@@ -64,7 +101,7 @@ class WorkerPod:
         else:
             if container["image"] not in self.worker.images:
                 reason = "ImagePullBackOff"
-            elif not self.process and time.monotonic() >= self._next_start:
+            elif not self.process and not self.has_ended and time.monotonic() >= self._next_start:
                 self._start(container, volumes, variables)
         self._report(reason)
 
@@ -95,8 +132,9 @@ class WorkerPod:
         folder = make_volume(self.folder / ("account" if "projected" in volume else volume["name"]))
         if secret := volume.get("secret"):
             data = objects["secret", self.namespace, secret["secretName"]]["data"]
-            for key, value in data.items():
-                replace_file(folder / key, base64.b64decode(value))
+            paths = {item["key"]: item["path"] for item in secret.get("items", [])}
+            for key in data.keys() & (paths or data).keys():
+                replace_file(folder / paths.get(key, key), base64.b64decode(data[key]))
         elif "projected" in volume and not (folder / "token").exists():
             authority = self.worker.plane.folder / "apiserver.crt"
             replace_file(folder / "ca.crt", authority.read_bytes())
@@ -107,15 +145,14 @@ class WorkerPod:
     def _variables(self, container, objects):
         variables = {}
         for source in container.get("envFrom", []):
-            variables |= objects["configmap", self.namespace, source["configMapRef"]["name"]][
-                "data"
-            ]
+            name = source["configMapRef"]["name"]
+            variables |= objects["configmap", self.namespace, name]["data"]
         variables |= kubelet.container_variables(self.pod, container, [])
         return variables | {"KUBERNETES_SERVICE_HOST": ADDRESS, "KUBERNETES_SERVICE_PORT": "6443"}
 
     def _start(self, container, volumes, variables):
         worker, security = self.worker, self.pod["spec"]["securityContext"]
-        mounts = {"/etc/hosts": worker.folder / "hosts"} | worker.images[container["image"]]
+        mounts = {"/etc/hosts": self.folder / "hosts"} | worker.images[container["image"]]
         read_only = ["/"] if container["securityContext"].get("readOnlyRootFilesystem") else []
         for mount in container["volumeMounts"]:
             # /var/run is an absolute link, which would lead out of the image's directory.
@@ -134,25 +171,32 @@ class WorkerPod:
         command = worker.image.root.command(
             [kubelet.expanded(w, variables) for w in words], sandbox
         )
+        # With a session of its own, it gets its own share of the CPU, as a container does.
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
             )
         if "readinessProbe" in container:
             threading.Thread(
-                target=self._probe, args=(container, self.process), daemon=True
+                target=self._probe, args=(container, self.process, sandbox), daemon=True
             ).start()
         else:
             self.is_ready = container is self._containers[-1]
 
-    def _probe(self, container, process):
-        failures = 0
+    def _probe(self, container, process, sandbox):
+        def passes():
+            if action := container["readinessProbe"].get("exec"):
+                command = self.worker.image.root.command(action["command"], sandbox)
+                return subprocess.run(command, capture_output=True, check=False).returncode == 0
+            return kubelet.passes(container, "readinessProbe", self.address, 1)
+
+        failures, pause = 0, 2 if "exec" in container["readinessProbe"] else 0.3
         while process.poll() is None:
-            if kubelet.passes(container, "readinessProbe", self.address, 1):
+            if passes():
                 failures, self.is_ready = 0, process is self.process
             elif (failures := failures + 1) >= container["readinessProbe"]["failureThreshold"]:
                 self.is_ready &= self.name in self.worker.always_ready
-            time.sleep(2 if self.is_ready else 0.3)
+            time.sleep(2 if self.is_ready else pause)
 
     def _report(self, reason):
         statuses = []
@@ -179,6 +223,9 @@ class WorkerPod:
             "initContainerStatuses": statuses[:-1],
             "containerStatuses": statuses[-1:],
         }
+        if self.has_ended:
+            status["phase"] = "Failed" if self._exit_code else "Succeeded"
+            statuses[-1]["state"] = statuses[-1].pop("lastState")
         if status != self._reported:
             patch = {"metadata": {"uid": self.uid}, "status": status}
             self.worker.plane.request("PATCH", path_of(self.pod, "pods") + "/status", patch)

@@ -36,21 +36,6 @@ from wire import Wire
 MANIFEST = environment.REPOSITORY / "deploy/kubernetes.yaml"
 CHART = environment.REPOSITORY / "deploy/helm/kvd"
 ZONE = "topology.kubernetes.io/zone"
-#: Stands in for the Prometheus Operator's definition. check_service_monitor tests the fields.
-SERVICE_MONITORS = """
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: {name: servicemonitors.monitoring.coreos.com}
-spec:
-  group: monitoring.coreos.com
-  scope: Namespaced
-  names: {kind: ServiceMonitor, plural: servicemonitors}
-  versions:
-    - name: v1
-      served: true
-      storage: true
-      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
-"""
 
 
 def values(*assignments):
@@ -145,7 +130,7 @@ def check_rendering(plane, namespace):
         ("sharding.replicasPerGroup=3", "sharding.groups"),
         ("sharding.groups=2,sharding.replicasPerGroup=5", "only 3 members"),
         ("settings.groups=4", "set by the chart"),
-        ("archive.url=s3://backups", "archive.existingSecret"),
+        ("env[0].name=KVD_ID", "settings"),
         ("standby.of={east:6379}", "standby.existingSecret"),
     ):
         done = plane.attempt("helm", "template", CHART, *values(wrong))
@@ -157,6 +142,8 @@ def check_service_monitor(kubelet, pod):
     """Scrapes a pod as Prometheus would under the ServiceMonitor."""
     (monitor,) = kubelet.plane.items(kubelet.namespace, "servicemonitors")
     (endpoint,) = monitor["spec"]["endpoints"]
+    added = {rule["targetLabel"]: rule["replacement"] for rule in endpoint["relabelings"]}
+    expect(added == {"kvd_cluster": "kvd"}, f"the scrape adds the labels {added}")
     labels = monitor["spec"]["selector"]["matchLabels"].items()
     services = kubelet.plane.items(kubelet.namespace, "services")
     (service,) = [item for item in services if labels <= item["metadata"]["labels"].items()]
@@ -284,7 +271,7 @@ def body(options):
         folder = Path(name)
         image = Image(folder / "image", options.binaries)
         with Network(7) as network, control_plane(folder / "plane") as plane:
-            plane.run("kubectl", "create", "-f", "-", text=SERVICE_MONITORS)
+            plane.define_monitor("ServiceMonitor")
             for namespace in ("rendered", "manifest", "chart", "sharded"):
                 plane.restricted_namespace(namespace)
             check_rendering(plane, "rendered")

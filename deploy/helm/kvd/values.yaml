@@ -20,7 +20,7 @@ proxy:
   # Adds the Service NAME-proxy, for Redis clients that know nothing of slots.
   enabled: false
 
-# No image is published. Build deploy/Dockerfile and push it to your registry.
+# A released chart names the image of its release. In a checkout, build deploy/Dockerfile and push it.
 image:
   repository: localhost/kvd
   # Default: the chart's appVersion.
@@ -69,11 +69,41 @@ antiAffinity:
   # Use topology.kubernetes.io/zone to spread members over zones.
   topologyKey: kubernetes.io/hostname
 
+# Further rules, as in a pod. The rule of antiAffinity is added to them.
+affinity: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 clusterDomain: cluster.local
+
+# As in a container or pod, for the members. Put options of kvd into `settings` instead.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+
+# An existing service account for the members.
+serviceAccountName: ""
+serviceAccount:
+  # Creates a service account with these annotations, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+
+# Settings of the Services NAME-clients and NAME-proxy: annotations, labels, type,
+# loadBalancerClass, loadBalancerSourceRanges, externalTrafficPolicy, internalTrafficPolicy,
+# trafficDistribution, ipFamilyPolicy and ipFamilies.
+service: {}
+proxyService: {}
+
+# A small pod that allows evictions and restarts only while `kvcli member can-stop` does. It needs a
+# Role. Without it, Kubernetes may stop a member during an upgrade while another one is down.
+maintenance:
+  enabled: true
+  # Default: the members' image. Set it, with a tag, while the members run release 0.3.0 or earlier.
+  image: ""
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 256Mi}
 
 podSecurityContext:
   runAsNonRoot: true
@@ -115,7 +145,8 @@ archive:
   # Continuous backup to s3://BUCKET/PREFIX. Put archive-region, archive-endpoint and
   # archive-retention into `settings`.
   url: ""
-  # A Secret whose key "credentials" is an AWS credentials file.
+  # A Secret whose key "credentials" is an AWS credentials file. Without it, kvd uses the standard
+  # AWS variables, such as those that EKS sets for a service account with a role.
   existingSecret: ""
 
 standby:

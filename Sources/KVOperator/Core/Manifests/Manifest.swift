@@ -10,12 +10,17 @@ struct Manifest: Equatable {
     let owner: JSON
     /// Fields of the object's `spec`, or of a ConfigMap's `data`. A null field is removed.
     let content: JSON
+    /// The user's `annotations`, `labels` and `spec` fields. They are removed when the user removes them.
+    var extras: JSON = .null
+
+    /// The annotation that lists the extras of the last update.
+    private static let extrasKey: String = "\(Kind.group)/managed-fields"
 
     private var section: String { kind == .configMap ? "data" : "spec" }
 
     /// The parts of an object that a manifest can change.
     func managedPart(of object: JSON) -> JSON {
-        [object.uid, object.labels, object.controller, object[section]]
+        [object.uid, object.labels, object.annotations, object.controller, object[section]]
     }
 
     /// Sets the fields in an object, and keeps its other fields.
@@ -33,9 +38,22 @@ struct Manifest: Equatable {
             let owners: [JSON] = current["metadata"]["ownerReferences"].elements
             object["metadata"]["ownerReferences"] = .array(owners + [owner])
         }
+        let previous: JSON =
+            current.annotations[Self.extrasKey].asString.flatMap { JSON(parsing: $0.utf8) } ?? .null
+        var record: JSON = .null
+        func withExtras(_ part: String, _ fields: JSON) -> JSON {
+            var result: JSON = fields
+            for name in previous[part].elements { result[name.plainText] = .null }
+            let names: [JSON] = extras[part].normalized.fields.map { .string($0.name) }
+            if !names.isEmpty { record[part] = .array(names) }
+            return result.merging(extras[part].normalized)
+        }
         object["metadata"]["name"] = "\(name)"
-        object["metadata"]["labels"] = current.labels.merging(labels)
-        object[section] = current[section].merging(content)
+        object["metadata"]["labels"] = withExtras("labels", current.labels).merging(labels)
+        object[section] = withExtras("spec", current[section]).merging(content)
+        var annotations: JSON = withExtras("annotations", current.annotations)
+        annotations[Self.extrasKey] = .when(record.isPresent, .string(record.text()))
+        object["metadata"]["annotations"] = annotations
         return kind.object(object)
     }
 }

@@ -32,16 +32,60 @@ struct Manifests {
             "ports": [["name": "redis", "port": 6379, "targetPort": "proxy"]],
         ]
         let name: String = cluster.name
-        return [
+        var account: Manifest = manifest(.serviceAccount, name, .null)
+        account.extras = ["annotations": cluster.spec["serviceAccount"]["annotations"]]
+        let clients: JSON = ["selector": selector, "ports": .array(ports)]
+        return (cluster.spec["serviceAccount"].isPresent ? [account] : []) + [
             manifest(.configMap, Self.configMapName(of: cluster), variables),
             manifest(.service, name, peers),
-            manifest(.service, "\(name)-clients", ["selector": selector, "ports": .array(ports)]),
-            manifest(.service, "\(name)-proxy", proxy),
-            manifest(
-                .disruptionBudget, name,
-                ["maxUnavailable": 1, "selector": ["matchLabels": selector]]),
+            service("\(name)-clients", clients, settings: cluster.spec["service"]),
+            service("\(name)-proxy", proxy, settings: cluster.spec["proxyService"]),
+            // `BudgetRules` sets `maxUnavailable`. Until then, the budget allows no eviction.
+            manifest(.disruptionBudget, name, ["selector": ["matchLabels": selector]]),
             manifest(.statefulSet, name, statefulSet),
         ]
+    }
+
+    /// nil unless the spec enables it.
+    var podMonitor: Manifest? {
+        let settings: JSON = cluster.spec["podMonitor"]
+        guard settings["enabled"] == true else { return nil }
+        var endpoint: JSON = [
+            "port": "http", "path": "/metrics", "interval": settings["interval"],
+            "authorization": [
+                "type": "Bearer",
+                "credentials": ["name": "\(cluster.authSecret)", "key": "password"],
+            ],
+            "relabelings": [
+                [
+                    "action": "replace", "targetLabel": "kvd_cluster",
+                    "replacement": "\(cluster.name)",
+                ]
+            ],
+        ]
+        if let secret = cluster.tlsSecret {
+            endpoint["scheme"] = "https"
+            // Prometheus dials addresses. Every certificate covers the pods' names with a wildcard.
+            endpoint["tlsConfig"] = [
+                "serverName": "\(cluster.host(0))",
+                "ca": ["secret": ["name": "\(secret)", "key": "ca.crt"]],
+            ]
+        }
+        var monitor: Manifest = manifest(
+            .podMonitor, cluster.name,
+            ["selector": ["matchLabels": selector], "podMetricsEndpoints": [endpoint]])
+        monitor.extras = ["labels": settings["labels"]]
+        return monitor
+    }
+
+    private func service(_ name: String, _ content: JSON, settings: JSON) -> Manifest {
+        var service: Manifest = manifest(.service, name, content)
+        var fields: JSON = settings
+        (fields["annotations"], fields["labels"]) = (.null, .null)
+        service.extras = [
+            "annotations": settings["annotations"], "labels": settings["labels"], "spec": fields,
+        ]
+        return service
     }
 
     /// An adopted StatefulSet keeps its selector, which cannot change.

@@ -14,7 +14,12 @@ struct PodTemplate {
     private var spec: JSON { cluster.spec }
 
     /// With data, `--join` resumes the member. Without data, it joins under a new id.
+    /// A pod with an IPv6 address listens on `[::]`, which also takes IPv4 connections.
     private static let startScript: String = """
+        if grep -Eqs '^([0-9a-f]+ ){3}00 ' /proc/net/if_inet6; then
+            export KVD_PEER_ADDRESS='[::]:7379' KVD_CLIENT_ADDRESS='[::]:6379'
+            export KVD_HTTP_ADDRESS='[::]:8080' KVD_PROXY_ADDRESS='[::]:6380'
+        fi
         id=0 number=0 initial='' others=''
         for peer in $PEERS; do
             number=$((number + 1))
@@ -43,17 +48,29 @@ struct PodTemplate {
             "terminationGracePeriodSeconds": 15, "securityContext": spec["podSecurityContext"],
             "imagePullSecrets": spec["imagePullSecrets"], "nodeSelector": spec["nodeSelector"],
             "tolerations": spec["tolerations"], "priorityClassName": spec["priorityClassName"],
-            "affinity": affinity,
+            "affinity": affinity, "serviceAccountName": serviceAccountName,
             "topologySpreadConstraints": .when(spec["zoneLabel"].isPresent, [spread]),
             "initContainers": .when(restores, [restore]), "containers": [server],
-            "volumes": .array(secretVolumes + (restores ? [restoreVolume] : [])),
+            "volumes": .array(
+                secretVolumes + (restores ? restoreVolumes : []) + spec["volumes"].elements),
         ]
+        var annotations: JSON = spec["podAnnotations"]
+        // A cloud's webhook reads the account's annotations only when a pod is created.
+        if spec["serviceAccount"]["annotations"].isPresent {
+            annotations["\(Kind.group)/service-account"] = .string(
+                spec["serviceAccount"]["annotations"].normalized.text())
+        }
         let metadata: JSON = [
-            "labels": spec["podLabels"].merging(labels), "annotations": spec["podAnnotations"],
+            "labels": spec["podLabels"].merging(labels), "annotations": annotations,
         ]
         return JSON.object([("metadata", metadata), ("spec", pod)]).normalized
     }
 
+    private var serviceAccountName: JSON {
+        spec["serviceAccount"].isPresent ? "\(cluster.name)" : spec["serviceAccountName"]
+    }
+
+    /// The user's rules, and the one that keeps the pods apart.
     private var affinity: JSON {
         let mode: JSON = spec["antiAffinity"]["mode"]
         let term: JSON = [
@@ -65,7 +82,12 @@ struct PodTemplate {
             "preferredDuringSchedulingIgnoredDuringExecution": .when(
                 mode == "preferred", [["weight": 100, "podAffinityTerm": term]]),
         ]
-        return .when(mode != "none", ["podAntiAffinity": rules])
+        var result: JSON = spec["affinity"]
+        for rule in rules.normalized.fields {
+            let given: [JSON] = result["podAntiAffinity"][rule.name].elements
+            result["podAntiAffinity"][rule.name] = .array(given + rule.value.elements)
+        }
+        return result
     }
 
     private var secretVolumes: [JSON] {
@@ -84,6 +106,8 @@ struct PodTemplate {
         let mounts: [JSON] = volumes.map {
             ["name": $0["name"], "mountPath": "/\($0["name"].plainText)", "readOnly": true]
         }
+        let data: JSON = ["name": "data", "mountPath": "/data"]
+        let members: JSON = ["configMapRef": ["name": "\(Manifests.configMapName(of: cluster))"]]
         return [
             "name": "\(name)", "image": spec["image"], "imagePullPolicy": spec["imagePullPolicy"],
             "resources": spec["resources"],
@@ -91,8 +115,9 @@ struct PodTemplate {
                 "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
                 "capabilities": ["drop": ["ALL"]],
             ],
-            "envFrom": [["configMapRef": ["name": "\(Manifests.configMapName(of: cluster))"]]],
-            "volumeMounts": .array([["name": "data", "mountPath": "/data"]] + mounts),
+            // The last source wins.
+            "envFrom": .array(spec["envFrom"].elements + [members]),
+            "volumeMounts": .array([data] + mounts + spec["volumeMounts"].elements),
         ]
     }
 
@@ -117,13 +142,14 @@ struct PodTemplate {
         return timing.merging(["httpGet": ["path": path, "port": "http", "scheme": scheme]])
     }
 
-    private var restoreVolume: JSON {
+    private var restoreVolumes: [JSON] {
         let claim: JSON = spec["restore"]["backup"]["claim"]
         guard claim.isPresent else {
-            return Self.volume("restore", secret: spec["restore"]["archive"]["secret"])
+            let secret: JSON = spec["restore"]["archive"]["secret"]
+            return secret.isPresent ? [Self.volume("restore", secret: secret)] : []
         }
         return [
-            "name": "restore", "persistentVolumeClaim": ["claimName": claim, "readOnly": true],
+            ["name": "restore", "persistentVolumeClaim": ["claimName": claim, "readOnly": true]]
         ]
     }
 
@@ -136,7 +162,10 @@ struct PodTemplate {
         ]
         if archive.isPresent {
             let options: JSON = [
-                "archive-credentials-file": "/restore/credentials",
+                "archive-credentials-file": .when(
+                    archive["secret"].isPresent, "/restore/credentials"),
+                "archive-proxy": spec["settings"]["archive-proxy"],
+                "resident-memory": .integer(MemorySettings(spec).forRestore),
                 "archive-region": archive["region"], "archive-endpoint": archive["endpoint"],
                 "archive-ca-cert-file": .when(archive["privateCA"] == true, "/restore/ca.crt"),
                 "to-time": archive["toTime"], "before": archive["before"],
@@ -147,9 +176,9 @@ struct PodTemplate {
                 arguments += ["--\(option.name)", .string(option.value.plainText)]
             }
         }
-        return container("restore", mounting: [restoreVolume]).merging([
+        return container("restore", mounting: restoreVolumes).merging([
             "command": ["sh", "-euc", .string(Self.restoreScript), "restore"],
-            "args": .array(arguments),
+            "args": .array(arguments), "env": spec["env"],
         ])
     }
 }

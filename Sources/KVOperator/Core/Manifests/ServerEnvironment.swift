@@ -17,7 +17,7 @@ struct ServerEnvironment {
             let name: String = String(setting.name.uppercased().map { $0 == "-" ? "_" : $0 })
             variables.append(["name": "KVD_\(name)", "value": .string(setting.value.plainText)])
         }
-        return .array(variables)
+        return .array(variables + spec["env"].elements)
     }
 
     private var managedSettings: JSON {
@@ -35,7 +35,7 @@ struct ServerEnvironment {
             "tls-ca-cert-file": .when(hasTLS, "/tls/ca.crt"),
             "archive": archive["url"], "archive-region": archive["region"],
             "archive-endpoint": archive["endpoint"],
-            "archive-credentials-file": .when(archive.isPresent, "/archive/credentials"),
+            "archive-credentials-file": .when(archive["secret"].isPresent, "/archive/credentials"),
             "archive-ca-cert-file": .when(archive["privateCA"] == true, "/archive/ca.crt"),
             "standby-of": .when(!primary.isEmpty, .string(primary.joined(separator: ","))),
             "standby-user": standby["user"],

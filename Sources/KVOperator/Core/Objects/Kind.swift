@@ -6,6 +6,9 @@ internal import SwiftRaftJSON
 enum Kind: String {
     case cluster = "KvdCluster"
     case statefulSet = "StatefulSet"
+    case deployment = "Deployment"
+    case serviceAccount = "ServiceAccount"
+    case podMonitor = "PodMonitor"
     case service = "Service"
     case configMap = "ConfigMap"
     case disruptionBudget = "PodDisruptionBudget"
@@ -21,10 +24,11 @@ enum Kind: String {
     var apiVersion: String {
         switch self {
         case .cluster: "\(Self.group)/v1"
-        case .statefulSet: "apps/v1"
+        case .statefulSet, .deployment: "apps/v1"
+        case .podMonitor: "monitoring.coreos.com/v1"
         case .disruptionBudget: "policy/v1"
         case .lease: "coordination.k8s.io/v1"
-        case .service, .configMap, .secret, .pod, .claim, .event: "v1"
+        case .service, .serviceAccount, .configMap, .secret, .pod, .claim, .event: "v1"
         }
     }
 

@@ -9,6 +9,8 @@ struct KvdCluster {
     static let maximumUnshardedNodes: Int = 9
 
     var object: JSON
+    /// The kind of the object that events are recorded on.
+    var kind: Kind = .cluster
 
     var name: String { object.name }
     var namespace: String { object["metadata"]["namespace"].asString ?? "" }
@@ -46,9 +48,22 @@ struct KvdCluster {
     }
 
     func ordinal(ofPeer address: String) -> Int? {
-        (0..<Self.maximumNodes).first { peerAddress($0) == address }
+        // The plain manifest has the short form.
+        (0..<Self.maximumNodes).first {
+            peerAddress($0) == address || "\(pod($0)).\(name):7379" == address
+        }
     }
 
     /// Identifies the resource in an owner reference or an event.
-    var reference: JSON { Kind.cluster.object(["name": "\(name)", "uid": object.uid]) }
+    var reference: JSON { kind.object(["name": "\(name)", "uid": object.uid]) }
+}
+
+extension KvdCluster {
+    /// Stands in for the resource of a StatefulSet that has none. It knows only the names.
+    init(statefulSet: JSON) {
+        let volume: JSON = statefulSet["spec"]["template"]["spec"]["volumes"]
+            .element(where: "name", is: "secrets")
+        let spec: JSON = ["authSecret": volume["secret"]["secretName"]]
+        self.init(object: ["metadata": statefulSet["metadata"], "spec": spec], kind: .statefulSet)
+    }
 }

@@ -15,6 +15,30 @@ struct Pod {
     var hasJustExited: Bool { container["state"]["terminated"].isPresent }
     var hasRestarted: Bool { container["lastState"]["terminated"].isPresent }
     var isReady: Bool { condition("Ready")["status"] == "True" && !object.isBeingDeleted }
+    /// False while the pod is pending.
+    var hasStarted: Bool { object["status"]["phase"] == "Running" }
+    var isCrashLooping: Bool { container["state"]["waiting"]["reason"] == "CrashLoopBackOff" }
+    /// In seconds since 1970.
+    var readinessChangedAt: Int? {
+        UnixTime.seconds(condition("Ready")["lastTransitionTime"].asString)
+    }
+
+    /// True if the pod serves HTTP without TLS, as an old pod does while a rollout adds TLS.
+    var isPlaintext: Bool {
+        let kvd: JSON = object["spec"]["containers"].element(where: "name", is: "kvd")
+        return kvd["readinessProbe"]["httpGet"]["scheme"] == "HTTP"
+    }
+
+    /// True if the kubelet has tried to start a container, and has failed.
+    var failsToStart: Bool {
+        let reasons: [JSON] = [
+            "CrashLoopBackOff", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull",
+            "CreateContainerConfigError",
+        ]
+        return ([container] + object["status"]["initContainerStatuses"].elements).contains {
+            reasons.contains($0["state"]["waiting"]["reason"])
+        }
+    }
 
     /// Why kvd does not run, as far as Kubernetes knows.
     var problem: String? {

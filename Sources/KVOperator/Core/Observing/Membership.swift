@@ -96,7 +96,8 @@ struct Membership {
         groupWithoutMajority { node, _ in node.ordinal != ordinal && node.problem == nil }
     }
 
-    private func groupWithoutMajority(counting counts: (Node, _ group: Int) -> Bool) -> String? {
+    /// A group in which the nodes that count are no majority, as a phrase.
+    func groupWithoutMajority(counting counts: (Node, _ group: Int) -> Bool) -> String? {
         let voters: GroupMap.Group = GroupMap.Group(id: 0, nodes: nodes.filter(\.isVoter).map(\.id))
         let group: GroupMap.Group? = ([voters] + (map?.groups ?? [])).first { group in
             2 * nodes.count { group.nodes.contains($0.id) && counts($0, group.id) }

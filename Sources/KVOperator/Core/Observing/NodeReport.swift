@@ -20,6 +20,16 @@ struct NodeReport {
         var isVoter: Bool = true
     }
 
+    /// The state of the continuous backup of the groups that the node leads.
+    struct Archive {
+        /// The milliseconds by which it is further behind than its upload interval explains.
+        var lag: Int = 0
+        var isDamaged: Bool = false
+        var problem: String?
+        /// True if the node knows of no time that can be restored.
+        var isEmpty: Bool = false
+    }
+
     let id: Int
     var clusterID: String
     var term: Int
@@ -29,6 +39,8 @@ struct NodeReport {
     var version: String = ""
     /// The cluster's state among regions.
     var role: String = "primary"
+    /// nil if the node has no archive.
+    var archive: Archive?
 
     func replica(of group: Int) -> Replica? { replicas.first { $0.group == group } }
 }
@@ -59,5 +71,14 @@ extension NodeReport {
             isLeader: json["role"] == "leader", members: members.sorted { $0.id < $1.id },
             replicas: replicas, version: json["version"].plainText,
             role: json["region"]["state"].asString ?? "primary")
+        let figures: JSON = json["archive"]
+        guard figures.isPresent else { return }
+        // Release 0.3.0 reports neither the interval nor the restorable time.
+        let interval: Int? = figures["uploadIntervalMs"].asCount
+        archive = Archive(
+            lag: (figures["lagMs"].asCount ?? 0) - (interval ?? 0),
+            isDamaged: ["gaps", "damagedObjects"].contains { figures[$0].asCount ?? 0 > 0 },
+            problem: figures["problem"].asString,
+            isEmpty: interval != nil && !figures["restorableTimeMs"].isPresent)
     }
 }

@@ -9,6 +9,8 @@ struct Observation {
     var statefulSet: JSON = .null
     /// Null if it does not exist.
     var configMap: JSON = .null
+    /// The disruption budget; null if it does not exist.
+    var budget: JSON = .null
     /// Sorted by ordinal.
     var pods: [Pod] = []
     /// Sorted by ordinal.
@@ -17,6 +19,8 @@ struct Observation {
     private(set) var preparedClaims: [Claim] = []
     /// Taken after the objects were read.
     var survey: Survey = Survey()
+    /// In seconds since 1970.
+    var now: Int = 0
 
     /// The number of pods that the StatefulSet asks for; 0 if it does not exist.
     var podCount: Int { min(statefulSet["spec"]["replicas"].asCount ?? 0, KvdCluster.maximumNodes) }
@@ -42,6 +46,9 @@ struct Observation {
         guard isRevisionKnown else { return [] }
         return pods.filter { $0.revision != statefulSet["status"]["updateRevision"] }
     }
+
+    /// The pods that the StatefulSet asks for, and that are missing or not ready.
+    var unreadyOrdinals: [Int] { (0..<podCount).filter { pod($0)?.isReady != true } }
 
     /// Ignores the claims of other clusters.
     mutating func add(claim object: JSON) {

@@ -19,6 +19,10 @@ struct Survey {
     var failures: [Int: Failure] = [:]
     /// The leader's map; nil for an unsharded cluster.
     var map: GroupMap?
+    /// Whether each member may stop, by ordinal.
+    var verdicts: [Int: StopVerdict] = [:]
+    /// True if a pod runs release 0.3.0 or an earlier one, which lack that route.
+    var hasPodWithoutCanStop: Bool = false
     /// Each group's highest commit index when the survey began.
     private var targets: [Int: Int] = [:]
 

@@ -52,6 +52,8 @@ struct AdoptionRules {
             "the memory limit in bytes": .integer(Int(exactly: memory)),
             "nodeSelector": pod["nodeSelector"], "tolerations": pod["tolerations"],
             "imagePullSecrets": pod["imagePullSecrets"],
+            "the service account": .when(
+                pod["serviceAccountName"] != "default", pod["serviceAccountName"]),
         ]
         for variable in container["env"].elements {
             let name: String = variable["name"].plainText

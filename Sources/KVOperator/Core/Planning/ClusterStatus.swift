@@ -13,7 +13,8 @@ struct ClusterStatus {
     var json: JSON {
         var status: JSON = seen.cluster.status
         let members: Membership? = try? Membership(seen)
-        status["observedGeneration"] = generation
+        status["observedGeneration"] = seen.cluster.object["metadata"]["generation"]
+        status["rollout"] = Rollout(seen: seen).record
         status["readyNodes"] = .integer(seen.pods.count(where: \.isReady))
         if let members, seen.ownsStatefulSet {
             let versions: [String] = Set(members.nodes.compactMap(\.report?.version)).sorted()
@@ -24,6 +25,8 @@ struct ClusterStatus {
                 "role": "\(members.leader.report.role)",
                 "version": "\(versions.joined(separator: ","))",
             ])
+            status["replicasFollowNodes"] = .when(
+                ScalingRules(seen: seen, members: members).replicasFollowNodes, true)
         }
         var stalls: [Progress] = []
         for stall in differences where stall.response == .stall {
@@ -32,38 +35,33 @@ struct ClusterStatus {
         let stall: Progress? = stalls.first
         let current: Progress? =
             differences.first { $0.action != nil } ?? stall ?? differences.first
-        status["conditions"] = [
-            condition(
+        let risks: [Condition] = RiskConditions(seen: seen, members: members).all
+        let warnings: [String] = risks.filter { $0.holds == false }.map(\.reason)
+        status["warnings"] = .when(!warnings.isEmpty, .string(warnings.joined(separator: ",")))
+        let objection: String? = BudgetRules(seen).objection
+        let conditions: [Condition] = [
+            Condition(
                 "Ready", current == nil, current?.reason.rawValue ?? "Ready", current?.message),
             availability(members),
-            condition(
+            Condition(
                 "Stalled", stall != nil, stall?.reason.rawValue ?? "NotStalled",
                 stalls.map(\.message).joined(separator: "; ")),
+            Condition(
+                "Evictable", objection == nil, objection == nil ? "CanStop" : "CannotStop",
+                objection),
         ]
+        status["conditions"] = .array(
+            (conditions + risks).map { $0.json(for: seen.cluster, at: time) })
         return status.normalized
     }
 
-    private var generation: JSON { seen.cluster.object["metadata"]["generation"] }
-
-    private func availability(_ members: Membership?) -> JSON {
+    private func availability(_ members: Membership?) -> Condition {
         // Pods are ready only while they serve, so the operator may just be unable to ask them.
         if members == nil, seen.pods.contains(where: \.isReady) {
-            return condition("Available", nil, "NotObserved", "the operator reaches no leader")
+            return Condition("Available", nil, "NotObserved", "the operator reaches no leader")
         }
         let group: String? = members == nil ? "the cluster" : members?.unavailableGroup
-        guard let group else { return condition("Available", true, "Majority", nil) }
-        return condition("Available", false, "NoMajority", "\(group) has no majority")
-    }
-
-    private func condition(_ type: String, _ holds: Bool?, _ reason: String, _ message: String?)
-        -> JSON
-    {
-        let old: JSON = seen.cluster.status["conditions"].element(where: "type", is: type)
-        let value: JSON = holds.map { $0 ? "True" : "False" } ?? "Unknown"
-        return [
-            "type": "\(type)", "status": value, "reason": "\(reason)",
-            "message": "\(message?.prefix(1000) ?? "")", "observedGeneration": generation,
-            "lastTransitionTime": old["status"] == value ? old["lastTransitionTime"] : "\(time)",
-        ]
+        guard let group else { return Condition("Available", true, "Majority") }
+        return Condition("Available", false, "NoMajority", "\(group) has no majority")
     }
 }

@@ -18,15 +18,18 @@ struct Plan {
             differences = DeletionRules(seen: seen).cleanUp()
             return
         }
+        let budget: BudgetRules = BudgetRules(seen)
         guard cluster.spec["paused"] != true else {
-            differences = [.waiting(.paused, "spec.paused is true")]
+            // A budget that stayed as it is would allow unsafe evictions, or block all of them.
+            differences = seen.ownsStatefulSet ? budget.update : []
+            differences.append(.waiting(.paused, "spec.paused is true"))
             return
         }
         if let obstacle = AdoptionRules(seen: seen).obstacle ?? Bootstrap.obstacle(seen) {
             differences = [obstacle]
             return
         }
-        differences = DeletionRules(seen: seen).updateFinalizer()
+        differences = budget.update + DeletionRules(seen: seen).updateFinalizer()
         let restarts: RestartRules = RestartRules(seen: seen)
         let volumes: VolumeRules = VolumeRules(seen: seen)
         // A full disk can be what the other steps wait for.
@@ -49,5 +52,9 @@ struct Plan {
         }
         differences +=
             volumes.recreateMissingClaims() + volumes.resize().filter { $0.action == nil }
+        if budget.isTemporary, let objection = budget.objection {
+            differences.append(.waiting(.degraded, objection))
+        }
+        differences += Rollout(seen: seen).stall(among: differences)
     }
 }

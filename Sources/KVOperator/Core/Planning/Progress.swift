@@ -54,6 +54,7 @@ enum Reason: String {
     case shrinking = "Shrinking"
     case rebalancing = "Rebalancing"
     case restarting = "Restarting"
+    case rolloutStalled = "RolloutStalled"
     case replacingVolume = "ReplacingVolume"
     case resizingVolume = "ResizingVolume"
     case degraded = "Degraded"

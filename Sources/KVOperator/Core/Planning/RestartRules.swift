@@ -5,6 +5,8 @@ internal import SwiftRaftJSON
 /// Replaces the pods that were created from an older template.
 struct RestartRules {
     let seen: Observation
+    /// Whether to restart a pod that a group of one or two voters can never spare.
+    var acceptsUnavoidableOutage: Bool = false
 
     /// Deleting a pod would release its deleted claim, so only ``VolumeRules`` may do that.
     private var outdated: [Pod] {
@@ -57,34 +59,73 @@ struct RestartRules {
             return seen.outdatedPods.map { .waiting(.restarting, "\($0.name) is being replaced") }
         }
         if let obstacle = obstacle(toStopping: pod, members) { return [obstacle] }
-        guard pod.isReady else { return [recreation(of: pod)] }
-        return [.step(.restarting, "restarting \(pod.name)", .evict(pod: pod.object))]
+        switch StopCheck(seen: seen, members: members).verdict(on: pod.ordinal) {
+        case .allowed: return [pod.isReady ? restart(of: pod) : recreation(of: pod)]
+        case .notYet(let reason):
+            // kvd names members by id, so the message also names a pod that is the likely cause.
+            let cause: String? = members.nodes.compactMap(\.problem).first
+            let details: [String] = [reason] + (cause.map { $0 == reason ? [] : [$0] } ?? [])
+            return [
+                .waiting(
+                    .restarting,
+                    "\(pod.name) cannot stop now: \(details.joined(separator: "; "))")
+            ]
+        case .never(let reason):
+            guard !acceptsUnavoidableOutage else {
+                let message: String = "restarting \(pod.name), although \(reason)"
+                return [.step(.restarting, message, .delete(.pod, object: pod.object))]
+            }
+            return [
+                .stalled(
+                    .restarting,
+                    "there is no majority without \(pod.name) (\(reason)): use at least 3 nodes and replicas, or accept an outage with kubectl delete pod \(pod.name)"
+                )
+            ]
+        }
     }
 
+    /// A rollout stops one pod at a time, even if the cluster could spare more.
     private func obstacle(toStopping pod: Pod, _ members: Membership) -> Progress? {
-        let others: [Membership.Node] = members.nodes.filter { $0.ordinal != pod.ordinal }
-        if let problem = others.compactMap(\.problem).first {
-            return .waiting(.restarting, problem)
+        // A pod that is not a member must not keep a broken member from being replaced.
+        if let other = seen.unreadyOrdinals.first(where: {
+            $0 != pod.ordinal && (pod.isReady || members.node(at: $0) != nil)
+        }) {
+            return .waiting(
+                .restarting,
+                seen.problem(ofPod: other) ?? "\(seen.cluster.pod(other)) is not ready")
         }
         if pod.isReady {
-            if let other = (0..<seen.podCount).first(where: { seen.pod($0)?.isReady != true }) {
-                return .waiting(.restarting, "\(seen.cluster.pod(other)) is not ready")
-            }
             guard members.isUnanimous, members.map?.isSettled != false else {
-                return .waiting(.restarting, "members or replicas are changing")
+                let problem: String? = members.nodes.compactMap(\.problem).first
+                return .waiting(.restarting, problem ?? "members or replicas are changing")
             }
-        } else if members.node(at: pod.ordinal)?.report?.replica(of: 0)?.isServing == true {
+        } else if members.node(at: pod.ordinal)?.report?.replica(of: 0)?.isServing == true,
+            pod.readinessChangedAt.map({ seen.now - $0 < Self.catchUpSeconds }) != false
+        {
             // It follows a leader, so it will become ready. A restart would only repeat its work.
             return .waiting(.restarting, "\(pod.name) is catching up")
         }
-        guard let group = members.group(needing: pod.ordinal) else { return nil }
-        if let learner = others.first(where: { !$0.isVoter }), members.nodes.count <= 7 {
-            return .waiting(.restarting, "\(seen.cluster.pod(learner.ordinal)) is not a voter yet")
+        return nil
+    }
+
+    /// After this time, the new template may be what a pod needs to become ready.
+    private static let catchUpSeconds: Int = 1800
+
+    private func restart(of pod: Pod) -> Progress {
+        let rules: BudgetRules = BudgetRules(seen)
+        // The budget stays closed for another pod's sake, but this pod may stop.
+        if rules.objection != nil, !rules.isTemporary {
+            return .step(.restarting, "restarting \(pod.name)", .delete(.pod, object: pod.object))
         }
-        return .stalled(
-            .restarting,
-            "\(group) has no majority without \(pod.name): use at least 3 nodes and replicas, or accept an outage with kubectl delete pod \(pod.name)"
-        )
+        let budget: JSON = seen.budget
+        // The API server would refuse the eviction, and ask for a pause of ten seconds.
+        guard budget["status"]["observedGeneration"] == budget["metadata"]["generation"],
+            budget["status"]["disruptionsAllowed"] != 0
+        else {
+            let reason: String = rules.objection ?? "it has not been updated yet"
+            return .waiting(.restarting, "the disruption budget allows no eviction: \(reason)")
+        }
+        return .step(.restarting, "restarting \(pod.name)", .evict(pod: pod.object))
     }
 
     private func recreation(of pod: Pod) -> Progress {

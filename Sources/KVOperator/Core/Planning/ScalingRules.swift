@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftJSON
+
 /// Changes the numbers of nodes, groups and replicas.
 struct ScalingRules {
     let seen: Observation
@@ -24,6 +26,18 @@ struct ScalingRules {
         let leftover: Claim? = seen.claims.first { $0.ordinal >= max(seen.podCount, needed) }
         return max(needed, min(target, leftover?.ordinal ?? target))
     }
+
+    /// True while the groups have fewer than the usual replicas only because nodes were missing.
+    ///
+    /// The status records it, because a grown cluster looks like one whose number the user has chosen.
+    var replicasFollowNodes: Bool {
+        guard let count = members.map?.replicasPerGroup, count < Self.usualReplicas,
+            cluster.replicasPerGroup == nil
+        else { return false }
+        return count >= members.nodes.count || cluster.status["replicasFollowNodes"] == true
+    }
+
+    private static let usualReplicas: Int = 3
 
     /// The next step, after the parts of the spec that are impossible.
     var next: [Progress] {
@@ -70,7 +84,10 @@ struct ScalingRules {
             guard let learner = staying.first(where: { !$0.isVoter }) else { return removal }
             return .waiting(.growing, "\(name(learner)) is not a voter yet")
         }
-        if let count = cluster.replicasPerGroup, count != map.replicasPerGroup {
+        let grown: Int = max(map.replicasPerGroup, min(target, Self.usualReplicas))
+        if let count = replicasFollowNodes ? grown : cluster.replicasPerGroup,
+            count != map.replicasPerGroup
+        {
             return command(
                 .rebalancing, "changing to \(count) replicas per group",
                 "KV.GROUP REBALANCE REPLICAS \(count)")

@@ -83,6 +83,12 @@ struct VolumeRules {
             return .waiting(
                 .replacingVolume, "keeping claim \(claim.name) until the other members are healthy")
         }
+        if members.node(at: claim.ordinal)?.report != nil,
+            let reason = StopCheck(seen: seen, members: members).verdict(on: claim.ordinal)
+                .objection
+        {
+            return .waiting(.replacingVolume, "keeping claim \(claim.name): \(reason)")
+        }
         guard !claim.object.isBeingDeleted else { return release(claim, .replacingVolume) }
         return .step(
             .replacingVolume, "deleting claim \(claim.name), whose volume is lost",

@@ -21,6 +21,7 @@ spec:
         - {name: Replicas, type: integer, jsonPath: .status.replicasPerGroup}
         - {name: Version, type: string, jsonPath: .status.version}
         - {name: Status, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Warnings, type: string, jsonPath: .status.warnings}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Role, type: string, priority: 1, jsonPath: .status.role}
         - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
@@ -46,6 +47,8 @@ spec:
                   message: restore applies only to a new KvdCluster
                 - rule: "!has(self.restore) || !has(self.standby) || !has(self.standby.of)"
                   message: a standby copies its primary, so remove restore or standby.of
+                - rule: "!has(self.serviceAccount) || !has(self.serviceAccountName)"
+                  message: set either serviceAccount or serviceAccountName
               properties:
                 image:
                   description: The image that deploy/Dockerfile builds. Changing it starts a rolling upgrade.
@@ -76,7 +79,7 @@ spec:
                 replicasPerGroup:
                   description: >-
                     The nodes that hold each group of a sharded cluster. If you omit it, a new cluster
-                    has up to 3, and an existing one keeps its number.
+                    has up to 3, and gets more as it grows to 3 nodes. Otherwise the number is kept.
                   type: integer
                   minimum: 1
                   maximum: 7
@@ -109,7 +112,7 @@ spec:
                   enum: [Retain, Delete]
                   default: Retain
                 resources:
-                  description: As in a container. kvd logs a warning if the memory limit is too low for max-memory.
+                  description: As in a container. The condition MemorySufficient says whether the memory limit fits the settings.
                   type: object
                   default: {requests: {cpu: 500m, memory: 2Gi}, limits: {memory: 2Gi}}
                   properties:
@@ -157,11 +160,16 @@ spec:
                 archive:
                   description: Continuous backup to an S3-compatible store.
                   type: object
-                  required: [url, secret]
+                  required: [url]
+                  x-kubernetes-validations: &privateCA
+                    - rule: "!has(self.privateCA) || !self.privateCA || has(self.secret)"
+                      message: privateCA needs a secret with ca.crt
                   properties: &archive
                     url: {description: "s3://BUCKET/PREFIX", type: string, pattern: '^s3://\S+$'}
                     secret:
-                      description: A Secret whose key credentials is an AWS credentials file.
+                      description: >-
+                        A Secret whose key credentials is an AWS credentials file. Without it, kvd uses
+                        the standard AWS variables, such as those of a service account with a role.
                       type: string
                       pattern: *name
                     region: {description: Required for AWS., type: string}
@@ -183,7 +191,8 @@ spec:
                     archive:
                       description: A continuous backup. The fields are the options of kvcli archive restore.
                       type: object
-                      required: [url, secret]
+                      required: [url]
+                      x-kubernetes-validations: *privateCA
                       properties:
                         <<: *archive
                         toTime: {description: Restore the writes before this time., type: string, format: date-time}
@@ -209,7 +218,7 @@ spec:
                   description: Allows the operator to take over the Helm chart's StatefulSet with this name.
                   type: boolean
                 paused:
-                  description: Stops the operator from changing the cluster. It still updates the status.
+                  description: Stops the operator from changing the cluster. It still updates the status and the disruption budget.
                   type: boolean
                 antiAffinity:
                   description: Keeps the pods on different Kubernetes nodes.
@@ -218,12 +227,81 @@ spec:
                   properties:
                     mode: {type: string, enum: [required, preferred, none], default: preferred}
                     topologyKey: {type: string, default: kubernetes.io/hostname}
+                affinity:
+                  description: As in a pod. The rule of antiAffinity is added to it.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 nodeSelector: &strings
                   description: As in a pod.
                   type: object
                   additionalProperties: {type: string}
                 podLabels: *strings
                 podAnnotations: *strings
+                env:
+                  description: Further variables for kvd and for a restore, as in a container.
+                  type: array
+                  maxItems: 100
+                  items:
+                    type: object
+                    required: [name]
+                    x-kubernetes-validations:
+                      - rule: "!self.name.startsWith('KVD_') && !(self.name in ['POD', 'PEERS', 'INITIAL_NODES'])"
+                        message: the operator sets POD, PEERS and INITIAL_NODES, and options of kvd belong in settings
+                    properties:
+                      name: {type: string, minLength: 1, maxLength: 253}
+                      value: {type: string}
+                      valueFrom: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                envFrom: &objects
+                  description: As in a pod or its container, for kvd and for a restore.
+                  type: array
+                  items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                volumes: *objects
+                volumeMounts: *objects
+                serviceAccountName:
+                  description: An existing service account for the pods.
+                  type: string
+                  pattern: *name
+                serviceAccount:
+                  description: Creates a service account with the name of this resource for the pods.
+                  type: object
+                  properties:
+                    annotations: &annotations
+                      description: As in any object.
+                      type: object
+                      additionalProperties: {type: string}
+                service:
+                  description: Settings of the Service NAME-clients, as in a Service.
+                  type: object
+                  properties: &service
+                    annotations: *annotations
+                    labels: *annotations
+                    type: {type: string, enum: [ClusterIP, NodePort, LoadBalancer]}
+                    loadBalancerClass: {type: string}
+                    loadBalancerSourceRanges: {type: array, items: {type: string}}
+                    externalTrafficPolicy: {type: string, enum: [Cluster, Local]}
+                    internalTrafficPolicy: {type: string, enum: [Cluster, Local]}
+                    trafficDistribution: {type: string}
+                    ipFamilyPolicy: {type: string, enum: [SingleStack, PreferDualStack, RequireDualStack]}
+                    ipFamilies: {type: array, items: {type: string, enum: [IPv4, IPv6]}}
+                proxyService:
+                  description: Settings of the Service NAME-proxy, as in a Service.
+                  type: object
+                  properties: *service
+                podMonitor:
+                  description: A PodMonitor for the Prometheus Operator.
+                  type: object
+                  properties:
+                    enabled: {type: boolean, default: true}
+                    interval: {type: string, pattern: '^([0-9]+(ms|s|m|h))+$', default: 15s}
+                    labels:
+                      description: The labels by which your Prometheus selects PodMonitors.
+                      type: object
+                      additionalProperties: {type: string}
+                progressDeadlineSeconds:
+                  description: A rollout counts as stalled when no new pod has become ready for this long.
+                  type: integer
+                  minimum: 1
+                  default: 300
                 priorityClassName: {description: As in a pod., type: string}
                 tolerations:
                   description: As in a pod.
@@ -265,8 +343,19 @@ spec:
                 version: {description: The releases that the members run., type: string}
                 role: {description: The state that KV.REGION STATUS reports., type: string}
                 balancedLayout: {description: The zones and replica counts at the last rebalance., type: string}
+                replicasFollowNodes:
+                  description: True while the operator will add replicas when the cluster grows.
+                  type: boolean
+                warnings: {description: The reasons of the false conditions about risks., type: string}
+                rollout:
+                  description: The last progress of the rollout, while there is one.
+                  type: object
+                  properties:
+                    revision: {type: string}
+                    updatedNodes: {description: The number of ready pods with that revision., type: integer}
+                    progressedAt: {description: In seconds since 1970., type: integer, format: int64}
                 conditions:
-                  description: Ready, Available and Stalled.
+                  description: Ready, Available, Stalled, Evictable, ArchiveHealthy, MemorySufficient and ZoneRedundant.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

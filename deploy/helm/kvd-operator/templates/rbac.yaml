@@ -15,8 +15,9 @@ rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, create, update]}
   - {apiGroups: [kvd.swift-raft], resources: [kvdclusters], verbs: [get, list, watch, patch]}
   - {apiGroups: [kvd.swift-raft], resources: [kvdclusters/status], verbs: [update]}
-  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, create, update]}
-  - {apiGroups: [""], resources: [configmaps, services], verbs: [get, create, update]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, create, update, patch]}
+  - {apiGroups: [monitoring.coreos.com], resources: [podmonitors], verbs: [get, create, update, delete]}
+  - {apiGroups: [""], resources: [configmaps, services, serviceaccounts], verbs: [get, create, update]}
   - {apiGroups: [""], resources: [secrets], verbs: [get, create]}
   - {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, patch, delete]}

@@ -43,7 +43,6 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/* The fields that all pods share. */}}
 {{- define "kvd.pod" -}}
-automountServiceAccountToken: false
 # The variables that Kubernetes sets for Services would look like settings of kvd.
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
@@ -62,6 +61,30 @@ tolerations: {{ toJson . }}
 {{- with .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
 {{- end }}
+{{- end }}
+
+{{/* Empty if maintenance.enabled is false. `helm upgrade --reuse-values` of an older release lacks that value. */}}
+{{- define "kvd.hasMaintenance" -}}
+{{ if ne (toString (.Values.maintenance).enabled) "false" }}true{{ end }}
+{{- end }}
+
+{{/* A Service's metadata and the settings in its spec. Takes (list $ SUFFIX SETTINGS). */}}
+{{- define "kvd.service" -}}
+{{- $root := first . -}}
+{{- $settings := last . | default dict -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "kvd.name" $root }}-{{ index . 1 }}
+  labels: {{ merge (include "kvd.labels" $root | fromYaml) ($settings.labels | default dict) | toJson }}
+  {{- with $settings.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  {{- range $field, $value := omit $settings "labels" "annotations" }}
+  {{ $field }}: {{ toJson $value }}
+  {{- end }}
+  selector: {{- include "kvd.selector" $root | nindent 4 }}
 {{- end }}
 
 {{/* The fields that all containers share. */}}
@@ -98,6 +121,10 @@ securityContext:
     secretName: {{ include "kvd.authSecret" . | quote }}
     defaultMode: 288
     items: [{key: password, path: password}]
+{{- include "kvd.authorityVolume" . }}
+{{- end }}
+
+{{- define "kvd.authorityVolume" -}}
 {{- if .Values.tls.enabled }}
 - name: tls
   secret:
@@ -125,6 +152,14 @@ storageClassName: {{ quote . }}
 {{- end -}}
 {{- if has (toString (get .Values.settings "tls-auth-clients")) (list "yes" "true") -}}
 {{- fail "settings.tls-auth-clients cannot be yes, because the kubelet's probes have no certificate: use optional" -}}
+{{- end -}}
+{{- range .Values.env -}}
+{{- if regexMatch "^(KVD_.*|POD|MEMBERS|PLACE)$" .name -}}
+{{- fail (printf "env cannot set %s: put options of kvd into settings" .name) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.serviceAccountName (.Values.serviceAccount).annotations -}}
+{{- fail "set either serviceAccountName or serviceAccount.annotations" -}}
 {{- end -}}
 {{- $sharding := .Values.sharding | default dict -}}
 {{- $isSharded := gt (int $sharding.groups) 1 -}}

@@ -21,6 +21,7 @@ spec:
             app.kubernetes.io/component: backup
         spec:
           {{- include "kvd.pod" . | nindent 10 }}
+          automountServiceAccountToken: false
           restartPolicy: Never
           containers:
             - name: backup
@@ -51,5 +52,32 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 spec: {{- include "kvd.claim" .Values.backup.storage | nindent 2 }}
+{{- if ne (dig "status" "phase" "" (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name)) "Bound" }}
+---
+# Many storage classes bind a claim only when a pod uses it, and `helm install --wait` waits for that.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A Job cannot change, so other values give another name.
+  name: {{ include "kvd.name" . }}-bind-{{ list .Values .Chart.Version | toJson | sha256sum | trunc 8 }}
+  labels: {{- include "kvd.labels" . | nindent 4 }}
+spec:
+  template:
+    metadata:
+      labels:
+        {{- include "kvd.labels" . | nindent 8 }}
+        app.kubernetes.io/component: backup
+    spec:
+      {{- include "kvd.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
+      restartPolicy: Never
+      containers:
+        - name: bind
+          {{- include "kvd.container" . | nindent 10 }}
+          command: [test, -w, /backups]
+          resources: {{ toJson .Values.backup.resources }}
+          volumeMounts: [{name: backups, mountPath: /backups}]
+      volumes: [{name: backups, persistentVolumeClaim: {claimName: {{ $name }}}}]
+{{- end }}
 {{- end }}
 {{- end }}

@@ -21,6 +21,7 @@ spec:
         app.kubernetes.io/component: scale-down
     spec:
       {{- include "kvd.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
       restartPolicy: Never
       containers:
         - name: check

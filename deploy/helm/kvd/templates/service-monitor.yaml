@@ -17,6 +17,8 @@ spec:
     - port: http
       path: /metrics
       interval: {{ quote .Values.serviceMonitor.interval }}
+      relabelings:
+        - {action: replace, targetLabel: kvd_cluster, replacement: {{ include "kvd.name" . }}}
       authorization:
         type: Bearer
         credentials: {name: {{ include "kvd.authSecret" . | quote }}, key: password}

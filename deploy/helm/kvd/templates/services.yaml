@@ -17,26 +17,14 @@ spec:
     - {name: sentinel, port: 26379}
     - {name: http, port: 8080}
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ include "kvd.name" . }}-clients
-  labels: {{- include "kvd.labels" . | nindent 4 }}
-spec:
-  selector: {{- include "kvd.selector" . | nindent 4 }}
+{{ include "kvd.service" (list . "clients" .Values.service) }}
   ports:
     - {name: redis, port: 6379}
     - {name: sentinel, port: 26379}
     - {name: http, port: 8080}
 {{- if (.Values.proxy).enabled }}
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ include "kvd.name" . }}-proxy
-  labels: {{- include "kvd.labels" . | nindent 4 }}
-spec:
-  selector: {{- include "kvd.selector" . | nindent 4 }}
+{{ include "kvd.service" (list . "proxy" .Values.proxyService) }}
   ports:
     - {name: redis, port: 6379, targetPort: proxy}
 {{- end }}

@@ -7,6 +7,7 @@
 {{- $sharding := .Values.sharding | default dict -}}
 {{- $hasProxy := (.Values.proxy).enabled -}}
 {{- $archive := .Values.archive | default dict -}}
+{{- $hasArchiveKey := and $archive.url $archive.existingSecret -}}
 {{- $standby := .Values.standby | default dict -}}
 {{- $hosts := list -}}
 {{- range $host := list (printf "%s-clients" $name) (printf "$(POD).%s" $name) -}}
@@ -24,28 +25,41 @@ spec:
   replicas: {{ .Values.replicas }}
   # Bootstrap needs all initial members, so the pods must start together.
   podManagementPolicy: Parallel
+  {{- if include "kvd.hasMaintenance" . }}
+  # Kubernetes would stop a pod while another one is down, so the maintenance pod replaces them.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  updateStrategy: {type: RollingUpdate}
+  {{- end }}
   selector:
     matchLabels: {{- include "kvd.selector" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "kvd.selector" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+      {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+      {{- with (.Values.serviceAccount).annotations }}
+      {{- /* A cloud's webhook reads the account's annotations only when a pod is created. */}}
+      {{- $_ := set $annotations "kvd.swift-raft/service-account" (toJson .) }}
+      {{- end }}
+      {{- with $annotations }}
       annotations: {{ toJson . }}
       {{- end }}
     spec:
       {{- include "kvd.pod" . | nindent 6 }}
+      serviceAccountName: {{ empty (.Values.serviceAccount).annotations | ternary (.Values.serviceAccountName | default "default") $name | quote }}
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: 15
       {{- $term := dict "topologyKey" .Values.antiAffinity.topologyKey "labelSelector" (dict "matchLabels" (include "kvd.selector" . | fromYaml)) }}
-      {{- if eq .Values.antiAffinity.mode "required" }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution: {{- list $term | toYaml | nindent 12 }}
-      {{- else if eq .Values.antiAffinity.mode "preferred" }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: {{- toYaml $term | nindent 16 }}
+      {{- $affinity := deepCopy (.Values.affinity | default dict) }}
+      {{- if ne .Values.antiAffinity.mode "none" }}
+      {{- $field := printf "%sDuringSchedulingIgnoredDuringExecution" .Values.antiAffinity.mode }}
+      {{- $rule := eq .Values.antiAffinity.mode "required" | ternary $term (dict "weight" 100 "podAffinityTerm" $term) }}
+      {{- $rules := $affinity.podAntiAffinity | default dict }}
+      {{- $_ := set $rules $field (append (get $rules $field | default list) $rule) }}
+      {{- $_ := set $affinity "podAntiAffinity" $rules }}
+      {{- end }}
+      {{- with $affinity }}
+      affinity: {{ toJson . }}
       {{- end }}
       {{- with $sharding.zoneLabel }}
       topologySpreadConstraints:
@@ -98,6 +112,8 @@ spec:
             {{- end }}
             {{- with $archive.url }}
             - {name: KVD_ARCHIVE, value: {{ quote . }}}
+            {{- end }}
+            {{- if $hasArchiveKey }}
             - {name: KVD_ARCHIVE_CREDENTIALS_FILE, value: /archive/credentials}
             {{- end }}
             {{- with $standby.of }}
@@ -115,6 +131,12 @@ spec:
               value: {{ kindIs "float64" $value | ternary (int64 $value) $value | quote }}
             {{- end }}
             {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: peers, containerPort: 7379}
             - {name: redis, containerPort: 6379}
@@ -139,7 +161,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secrets, mountPath: /secrets, readOnly: true}
-            {{- if $archive.url }}
+            {{- if $hasArchiveKey }}
             - {name: archive, mountPath: /archive, readOnly: true}
             {{- end }}
             {{- if $standby.existingSecret }}
@@ -147,6 +169,9 @@ spec:
             {{- end }}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
             {{- end }}
       volumes:
         # 288 is mode 0440.
@@ -156,9 +181,9 @@ spec:
         - name: tls
           secret: {secretName: {{ include "kvd.tlsSecret" . | quote }}, defaultMode: 288}
         {{- end }}
-        {{- if $archive.url }}
+        {{- if $hasArchiveKey }}
         - name: archive
-          secret: {secretName: {{ required "archive.url needs archive.existingSecret" $archive.existingSecret | quote }}, defaultMode: 288}
+          secret: {secretName: {{ quote $archive.existingSecret }}, defaultMode: 288}
         {{- end }}
         {{- if or $standby.of $standby.existingSecret }}
         - name: standby
@@ -167,6 +192,9 @@ spec:
         {{- with .Values.restore.fromClaim }}
         - name: backups
           persistentVolumeClaim: {claimName: {{ quote . }}, readOnly: true}
+        {{- end }}
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
