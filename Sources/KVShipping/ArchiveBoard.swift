@@ -35,6 +35,13 @@ package struct ArchiveProgress: Codable, Equatable, Sendable {
     package var isFailing: Bool = false
 
     package init(group: GroupNumber) { self.group = group }
+
+    var isValid: Bool {
+        [
+            lastChange, logged, awaited, lag, tail?.time, restorable?.lowerBound,
+            restorable?.upperBound,
+        ].allSatisfy { 0..<1 << 55 ~= $0 ?? 0 }
+    }
 }
 
 /// The ``ArchiveProgress`` of all groups together.
@@ -68,7 +75,7 @@ package struct ArchiveBoard {
 
     package mutating func add(_ news: [ArchiveProgress], epoch: UInt64, at now: UInt64) {
         if epoch != self.epoch { (self.epoch, reports) = (epoch, [:]) }
-        for progress in news { reports[progress.group] = (progress, now) }
+        for progress in news where progress.isValid { reports[progress.group] = (progress, now) }
     }
 
     /// - Parameter groups: Those that a restore needs. Others count for as long as they report.
@@ -101,7 +108,7 @@ package struct ArchiveBoard {
             if times.upperBound < until { (until, summary.slowest) = (times.upperBound, group) }
             if now >= at + Self.timeout || progress.isFailing { silent = silent ?? group }
             from = max(from, times.lowerBound)
-            lag = max(lag, min(progress.lag, 1 << 53) + Int64(clamping: now - min(now, at)))
+            lag = max(lag, progress.lag + Int64(clamping: now - min(now, at)))
         }
         summary.slowest = silent ?? summary.slowest
         if from <= until { (summary.restorableUntil, summary.lag) = (until, lag) }

@@ -30,6 +30,10 @@ import Testing
         #expect(summary.restorableUntil == 50 && summary.lag == 30_000 && summary.slowest == 1)
     }
 
+    @Test func aReportWithAnImpossibleTimeIsIgnored() {
+        #expect(summary([progress(0, until: 1, lastChange: .max)]).restorableUntil == nil)
+    }
+
     @Test func aGroupUploadsStampsOnlyUntilItHasPassedTheLastChange() {
         var pacer = UploadPacer(1, schedule)
         var state = UploadPacer.Situation(

@@ -80,9 +80,9 @@ struct Segment: Codable, Equatable, Sendable {
 
     /// The times since the latest gap to which the group can be restored.
     var currentCuts: ClosedRange<Int64>? {
-        catalog.snapshots.first { $0.end == nil }.map(cuts).flatMap {
-            $0.isEmpty ? nil : ClosedRange($0)
-        }
+        let times: Range<Int64>? = catalog.snapshots.first { $0.end == nil }.map(cuts)?.clamped(
+            to: 0..<end.time + 2)
+        return times.flatMap { $0.isEmpty ? nil : ClosedRange($0) }
     }
 
     /// The next segment, without entries.

@@ -12,6 +12,8 @@ struct ArchiveCleaner: Sendable {
     /// The ``ArchiveSummary/revision`` at the last complete run; nil if the next run must not be skipped.
     private var revision: Int? = 0
     private var wasFailing: Bool = false
+    /// When to look for abandoned uploads, which have to be days old anyway.
+    private var nextSweep: Int64 = SystemClock.monotonicMilliseconds + 600_000
 
     mutating func runIfDue(for task: GroupTask, in cluster: ClusterProgress) {
         let summary: ArchiveSummary? = cluster.summary(of: task.source.history)
@@ -38,7 +40,10 @@ struct ArchiveCleaner: Sendable {
             try pruner.deleteUnlisted(in: archive)
             try pruner.deleteEpochs(
                 before: archive, windowStart: archive.lastTime - task.schedule.retention)
-            try pruner.removeAbandonedUploads()
+            if now >= nextSweep {
+                try pruner.removeAbandonedUploads()
+                nextSweep = now + 3_600_000
+            }
             if !archive.hasOpenGap, !isFailing { revision = summary?.revision }
             task.succeed(.retention)
         } catch { task.fail(.retention, error) }

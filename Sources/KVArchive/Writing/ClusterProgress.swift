@@ -12,6 +12,7 @@ final class ClusterProgress: Sendable {
         /// nil unless the cluster is a primary whose nodes all report their progress.
         var history: History?
         var nextDescription: Int64 = 0
+        var predatesBoard: Bool = false
         var summary: ArchiveSummary?
         /// The writes before this time can be restored.
         var confirmedUntil: Int64 = 0
@@ -26,6 +27,9 @@ final class ClusterProgress: Sendable {
 
     var history: History? { state.withLock { $0.history } }
     var restorableTime: Int64? { state.withLock { $0.restorableTime } }
+
+    /// True while the cluster runs a machine version without the board.
+    var predatesBoard: Bool { state.withLock { $0.predatesBoard } }
 
     /// The age of the oldest write that may not be restorable. It rises while any group fails to report.
     var lag: Int64 {
@@ -71,13 +75,13 @@ final class ClusterProgress: Sendable {
 
     private func refreshHistory(at now: Int64) throws {
         let description: ClusterDescription = try host.describe()
-        let hasBoard: Bool =
-            description.record.phase == .primary
-            && description.machineVersion >= StoreFeature.release4Commands.version.rawValue
+        let predatesBoard: Bool =
+            description.machineVersion < StoreFeature.release4Commands.version.rawValue
+        let hasBoard: Bool = description.record.phase == .primary && !predatesBoard
         let history: History? = hasBoard ? host.ownHistory(in: description) : nil
         state.withLock { state in
             if state.history != history { state = State(history: history, confirmedUntil: now) }
-            state.nextDescription = now + 1000
+            (state.nextDescription, state.predatesBoard) = (now + 1000, predatesBoard)
         }
     }
 }

@@ -137,7 +137,9 @@ final class LogArchiver {
     /// The catalog without what has expired. It keeps the cluster's newest restorable state, however old that is.
     private func expiring(_ segment: Segment, _ summary: ArchiveSummary?) -> Catalog {
         var time: Int64 = (progress?.buffer.clock.time ?? 0) - task.schedule.retention
-        if let summary, !segment.isOnlyGroup { time = min(time, summary.restorableUntil ?? 0) }
+        if !segment.isOnlyGroup, !cluster.predatesBoard {
+            time = min(time, summary?.restorableUntil ?? 0)
+        }
         var catalog: Catalog = segment.catalog
         catalog.expire(before: time)
         return catalog

@@ -134,7 +134,9 @@ struct S3Client {
             sentChecksum: complete.headers[UploadChecksum.sha256Header])
         // With status 200, the root can be an error, and a batch delete has one for each failed key.
         let nested: XMLNode? = document?.all("Error").first
-        if !isSuccess || document?.name != request.result || nested != nil {
+        // Some servers name the root `…Response`.
+        let root: String? = document?.name.replacing("Response", with: "Result")
+        if !isSuccess || root != request.result || nested != nil {
             reply.error = diagnosis.explain(response, nested ?? reply.document)
         }
         return reply

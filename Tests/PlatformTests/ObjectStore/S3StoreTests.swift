@@ -56,6 +56,13 @@ import Testing
         #expect(server.requests[1...2].map(\.body) == [[1, 2], [3]])
     }
 
+    @Test func aCompletionMayBeNamedAsAResponse() throws {
+        try upload(
+            to: ScriptedS3(
+                started, .reply(200), .reply(200), .reply(200, "<CompleteMultipartUploadResponse/>")
+            ))
+    }
+
     @Test func aCompletionWhoseResponseWasLostSucceeds() throws {
         try upload(
             to: ScriptedS3(

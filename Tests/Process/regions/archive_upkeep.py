@@ -12,6 +12,8 @@
 import argparse
 import random
 import re
+import subprocess
+import threading
 import time
 from collections import Counter
 from datetime import UTC, datetime, timedelta, timezone
@@ -307,6 +309,41 @@ def interrupted_restore() -> None:
         )
 
 
+def killed_restore() -> None:
+    """A slow restore saves checkpoints, and resumes from the last one after a kill."""
+    with MockArchive() as archive, archive.cluster() as cluster:
+        cloud = archive.cloud
+        cluster.start()
+        for _ in range(6):
+            cluster.call("INCR", "count")
+            archive.catch_up(cluster)
+        cluster.end()
+        usual = archive.ask("restore", "--output", archive.folder / "usual")
+        log = sorted(key for key in cloud.objects if "/log/" in key)
+        words = ["restore", "--output", archive.folder / "resumed"]
+        scratch = archive.folder / "resumed.archive-restore.tmp"
+        is_held, may_pass = threading.Event(), threading.Event()
+
+        def slow_down(request: Request) -> None:
+            if log[0] in request.path:
+                may_pass.wait(5)
+            elif any(not path.name.endswith(("-0", "-part")) for path in scratch.glob("saved-*")):
+                is_held.set()
+                may_pass.wait(60)
+
+        cloud.intercept = slow_down
+        with subprocess.Popen(archive.command(*words), env=archive.environment) as process:
+            try:
+                eventually("a checkpoint", is_held.is_set)
+            finally:
+                process.kill()
+        may_pass.set()
+        first = len(cloud.requests)
+        expect_equal(archive.ask(*words), usual, "the resumed restore")
+        repeated = [r.path for r in cloud.requests[first:] if re.search("/snap|/000$", r.path)]
+        expect_equal(repeated, [], "objects that were read again")
+
+
 def time_formats() -> None:
     """--to-time takes Unix time and the usual forms of a zone, and refuses to guess."""
     with Archive() as archive, archive.cluster() as cluster:
@@ -336,7 +373,8 @@ def time_formats() -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [idle_cost, upload_interval, one_group_down, damaged_end, ended_history, full_store]
-    run_checks(select_checks([*checks, prune, interrupted_restore, time_formats], options.names))
+    checks += [prune, interrupted_restore, killed_restore, time_formats]
+    run_checks(select_checks(checks, options.names))
 
 
 if __name__ == "__main__":
