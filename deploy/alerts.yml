@@ -294,7 +294,7 @@ groups:
           summary: "{{ or $labels.kvd_cluster $labels.job }} neither takes writes nor follows another region"
           description: Run `kvcli region rejoin` after a promotion. If a switch is stuck, check the standby.
       - alert: KvdArchiveIsBehind
-        expr: max by (cluster, namespace, job, service, kvd_cluster) (kv_archive_lag_seconds) > 60
+        expr: max by (cluster, namespace, job, service, kvd_cluster) ((kv_archive_lag_seconds - kv_archive_upload_interval_seconds) or kv_archive_lag_seconds) > 60
         for: 1m
         labels: {severity: warning}
         annotations:

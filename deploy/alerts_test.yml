@@ -309,3 +309,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvdServesNothing",job="one"}', value: 1}
           - {labels: '{alertname="KvdIsOutOfDiskSpace",job="two"}', value: 1}
+  - name: an archive is behind by more than its upload interval
+    interval: 1m
+    input_series:
+      - {series: 'kv_archive_lag_seconds{job="waiting"}', values: '290x10'}
+      - {series: 'kv_archive_upload_interval_seconds{job="waiting"}', values: '300x10'}
+      - {series: 'kv_archive_lag_seconds{job="late"}', values: '400x10'}
+      - {series: 'kv_archive_upload_interval_seconds{job="late"}', values: '300x10'}
+      - {series: 'kv_archive_lag_seconds{job="older"}', values: '100x10'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing",alertname="KvdArchiveIsBehind"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{job="late"}', value: 1}
+          - {labels: '{job="older"}', value: 1}

@@ -249,7 +249,7 @@ def interrupted_restore() -> None:
         def big_snapshots() -> list[str]:
             return [k for k, v in cloud.objects.copy().items() if "/snap" in k and len(v) > 9 << 20]
 
-        eventually("a large snapshot", lambda: len(big_snapshots()) > 1)
+        eventually("large snapshots", lambda: cluster.call("INCR", "n") and big_snapshots()[1:])
         cluster.end()
         member.environment["KVD_ARCHIVE_SNAPSHOT_INTERVAL"] = "1d"
         cluster.start()
