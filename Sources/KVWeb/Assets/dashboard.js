@@ -33,7 +33,7 @@ const AILMENTS = [
     () => 'The standby is taking a full copy', 'See “kvcli region status”.'],
   [r => r.archive?.gaps || r.archive?.damagedObjects,
     () => 'The archive has a gap or is damaged', 'Some times cannot be restored. Run “kvcli archive verify”.'],
-  [r => r.archive?.lagMs > 60000,
+  [r => r.archive?.lagMs > 60000 + (r.archive?.uploadIntervalMs ?? 0),
     () => 'The archive is behind', 'The newest writes are not backed up.'],
   [r => !r.leader && cluster.members.get(r.id).silentMs >= 1000,
     who => `The leader cannot reach ${who}`, 'Check the network between the members.'],
