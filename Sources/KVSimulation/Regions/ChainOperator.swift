@@ -12,6 +12,8 @@ internal import RaftSimulation
 final class ChainOperator {
     private struct Change {
         let isForced: Bool
+        /// True if the primary is promoted again as soon as it has yielded.
+        let isCancelled: Bool
         let primary: Region
         let standby: Region
         let epoch: UInt64
@@ -51,9 +53,8 @@ final class ChainOperator {
         if let change, (primary.record.promotion?.epoch ?? 1) > change.epoch { finish(change) }
         if primary.record.phase == .yielding {
             // A standby that needs a new copy gets it only from a primary.
-            if change?.standby.status?.problem?.hasSuffix("it is yielding") != false {
-                send(["PROMOTE"], to: primary)
-            }
+            let isStuck: Bool = change?.standby.status?.problem?.hasSuffix("it is yielding") == true
+            if isStuck || change?.isCancelled ?? true { send(["PROMOTE"], to: primary) }
         } else if let change {
             let words: [String] =
                 change.isForced
@@ -83,7 +84,8 @@ final class ChainOperator {
         }
         let isForced: Bool = random.isOne(in: 2)
         change = Change(
-            isForced: isForced, primary: primary, standby: random.one(of: standbys),
+            isForced: isForced, isCancelled: random.isOne(in: 6), primary: primary,
+            standby: random.one(of: standbys),
             epoch: primary.record.epoch)
         remaining -= 1
         if isForced, !random.isOne(in: 4) { isolated.append(primary) }
