@@ -21,7 +21,7 @@ struct ConnectionWriter {
             if !connection.isClosing { connection.beginClosing() }
             sink.expectEnd(of: connection.id)
         }
-        if connection.redirection != .none { Redirection.advance(connection) }
+        if case .none = connection.redirection {} else { Redirection.advance(connection) }
         var backlog = connection.socket.backlog
         if connection.replies.hasOutput, !connection.socket.isFull {
             guard send(connection, &backlog) else {

@@ -9,15 +9,21 @@ internal import SwiftRaftSlots
 ///
 /// The first refused command gets `-READONLY`, after which Sentinel clients look for the master. A client that tries again is
 /// disconnected after the reply, so that it resolves its host name again. A cluster client would just come back, so it needs
-/// `-MOVED`. Without sharding it cannot be told from a plain client, and gets that reply at its second attempt.
-enum Redirection {
+/// `-MOVED`. Without sharding it cannot be told from a plain client, and gets that reply from its second attempt on. A client
+/// that does not follow it is disconnected too.
+enum Redirection: Equatable {
     case none
     /// A command is being refused.
     case refusing
     /// The client has had all replies since then.
     case warned
-    /// Another command is being refused.
+    /// The client has got `-MOVED` since a time in milliseconds, last for this slot.
+    case redirecting(since: UInt64, slot: UInt16)
+    /// The connection closes when it has its replies.
     case closing
+
+    /// How long a cluster client may take to read the slots again, in milliseconds.
+    private static var timeout: UInt64 { 1000 }
 
     /// Looks at a command while the cluster has a successor.
     /// - Returns: nil if the command goes on to the back end, which refuses it if it needs the primary.
@@ -26,14 +32,30 @@ enum Redirection {
         -> Step?
     {
         guard needsPrimary(id, connection.consistency) else { return nil }
-        let isRepeat: Bool = connection.redirection == .warned || connection.redirection == .closing
-        connection.redirection = isRepeat ? .closing : .refusing
-        let view: ClientView = connection.info.view
-        guard view.isOnClientPort, !view.isForwarded, isRepeat || view.isClusterClient,
-            connection.database == 0, let slot = slot(of: id, arguments),
+        let (state, view): (Redirection, ClientView) = (
+            connection.redirection, connection.info.view
+        )
+        let isRepeat: Bool = state != .none && state != .refusing
+        // Cluster clients that read from replicas have sent `READONLY`. Redis redirects their writes too.
+        guard view.isOnClientPort, !view.isForwarded, connection.database == 0,
+            isRepeat || view.isClusterClient || connection.consistency == .stale,
+            let slot = slot(of: id, arguments),
             let error = connection.context.view.successor?.redirection(of: slot)
-        else { return nil }
+        else {
+            connection.redirection = isRepeat ? .closing : .refusing
+            return nil
+        }
+        connection.redirection = state.redirecting(slot, at: connection.context.now)
         return TransactionCommands.reject(id, error, on: connection)
+    }
+
+    private func redirecting(_ slot: UInt16, at now: UInt64) -> Redirection {
+        switch self {
+        case .none, .refusing, .warned: .redirecting(since: now, slot: slot)
+        case .redirecting(let since, let last) where slot != last && now < since + Self.timeout:
+            .redirecting(since: since, slot: slot)
+        case .redirecting, .closing: .closing
+        }
     }
 
     /// Takes the next step when the replies so far are about to be sent.
@@ -44,7 +66,7 @@ enum Redirection {
         }
         guard connection.isBetweenCommands, !connection.isClosing else { return }
         switch connection.redirection {
-        case .none, .warned: break
+        case .none, .warned, .redirecting: break
         case .refusing: connection.redirection = .warned
         case .closing: connection.beginClosing()
         }

@@ -68,7 +68,8 @@ PYTHON_CLIENTS = {
     "sentinel": "redis.Sentinel([('127.0.0.1', port) for port in ports]).master_for('kvd')",
     "cluster": "redis.RedisCluster(startup_nodes=nodes)",
     "cluster-with-fixed-seeds": "redis.RedisCluster(startup_nodes=nodes, dynamic_startup_nodes=False)",
-    "cluster-with-replica-reads": "redis.RedisCluster(startup_nodes=nodes, read_from_replicas=True)",
+    "cluster-with-replica-reads": "redis.RedisCluster(startup_nodes=nodes, dynamic_startup_nodes=False, "
+    "load_balancing_strategy=redis.cluster.LoadBalancingStrategy.ROUND_ROBIN)",
 }
 RUBY_CLIENTS = {
     "plain": "Redis.new(host: '127.0.0.1', port: address)",
@@ -186,6 +187,9 @@ def replies_of_a_former_primary(old: Region, new: Region) -> None:
     with node.connect() as connection:
         expect_error(connection, "SET key 2", "MOVED" if IS_SHARDED else "READONLY")
         expect_error(connection, "SET key 2", "MOVED 12539 ")
+        if not IS_SHARDED:
+            expect_error(connection, "SET key 2", "MOVED 12539 ")
+        expect_closed(connection, "a client that ignores MOVED")
     old.kvcli("set", "key", 2, code=1)
     expect_equal(new.call("GET", "key"), b"1", "the key after the refused writes")
 
@@ -196,7 +200,8 @@ def stale_readers_stay(old: Region, new: Region) -> None:
         replica = sentinel.slave_for("kvd")
         # The pool has only this connection.
         replica.readonly()
-        for client in (replica, region.cluster_client(read_from_replicas=True)):
+        strategy = redis.cluster.LoadBalancingStrategy.ROUND_ROBIN
+        for client in (replica, region.cluster_client(load_balancing_strategy=strategy)):
             expect_equal([client.get("key") for _ in range(4)], [b"1"] * 4, "stale reads")
 
     old.call("SET", "key", 1)
