@@ -18,6 +18,8 @@ struct OperatorProgram {
                     arguments: arguments, environment: Process.environment)
                 if let name = options.statefulSet {
                     try MaintenanceController.run(name, options)
+                } else if let name = options.preparedSet {
+                    try MaintenanceController.prepare(name, options)
                 } else {
                     try Controller.run(options)
                 }

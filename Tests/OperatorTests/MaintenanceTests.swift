@@ -51,6 +51,17 @@ struct OperatorBudgetTests {
         #expect(maxUnavailable == 0)
     }
 
+    @Test(arguments: [["running": [:]], ["waiting": ["reason": "CrashLoopBackOff"]]] as [JSON])
+    mutating func aCrashLoopDoesNotKeepItsPodFromBeingReplaced(state: JSON) {
+        seen.changeTemplate()
+        seen.crash(2)
+        let container: JSON = [
+            "name": "kvd", "state": state, "lastState": ["terminated": ["exitCode": 2]],
+        ]
+        seen.pods[2].object["status"] = ["phase": "Running", "containerStatuses": [container]]
+        #expect(seen.steps.first == "delete kvd-2")
+    }
+
     @Test mutating func aRolloutAndANewVolumeWaitForTheAnswerOfKvd() {
         seen.budget = .null
         seen.survey.verdicts[2] = .notYet(reason: "node 2 is building an index")

@@ -33,6 +33,15 @@ package struct MaintenanceController {
         Log.info("stopped")
     }
 
+    /// Removes the settings that the API server has added to a rolling update by default.
+    ///
+    /// They are invalid with `OnDelete`, and a server-side apply cannot remove fields that it has not set.
+    package static func prepare(_ name: String, _ options: OperatorOptions) throws {
+        try APIClient(options, timeout: 10_000).send(
+            "PATCH", Kind.statefulSet.path(in: options.ownNamespace, name),
+            ["spec": ["updateStrategy": ["rollingUpdate": .null]]])
+    }
+
     private init(name: String, writer: APIWriter) { (self.name, self.writer) = (name, writer) }
 
     /// Returns the milliseconds until the next run.

@@ -23,6 +23,8 @@ package struct OperatorOptions: Sendable {
           --statefulset NAME   Manage no KvdCluster. Only update the disruption budget
                                and replace the outdated pods of this StatefulSet, as
                                the chart deploy/helm/kvd does.
+          --prepare NAME       Only remove the rollingUpdate settings of this
+                               StatefulSet, so that its strategy can change.
           --lease-seconds N    Take over from a leader that has been silent for this
                                long, from 5 to 3600 (default: 30).
           --version            Show the version.
@@ -44,6 +46,8 @@ package struct OperatorOptions: Sendable {
     private(set) var watchedNamespace: String?
     /// The StatefulSet to maintain, in the pod's namespace; nil to manage `KvdCluster` resources.
     package private(set) var statefulSet: String?
+    /// The StatefulSet to prepare for maintenance, in the pod's namespace.
+    package private(set) var preparedSet: String?
     private(set) var leaseSeconds: Int = 30
 
     package init(arguments: [String], environment: [String: String]) throws(Invalid) {
@@ -53,11 +57,15 @@ package struct OperatorOptions: Sendable {
         while let option = words.popFirst() {
             let value: String = String(words.popFirst() ?? "")
             switch option {
-            case "--namespace", "--statefulset":
+            case "--namespace", "--statefulset", "--prepare":
                 guard !value.isEmpty, PercentEncoding.encode(value) == value else {
                     throw Invalid(description: "invalid \(option) '\(value)': expected a name")
                 }
-                if option == "--namespace" { watchedNamespace = value } else { statefulSet = value }
+                switch option {
+                case "--namespace": watchedNamespace = value
+                case "--statefulset": statefulSet = value
+                default: preparedSet = value
+                }
             case "--lease-seconds":
                 guard let seconds = Int(value), 5...3600 ~= seconds else {
                     throw Invalid(
@@ -68,8 +76,8 @@ package struct OperatorOptions: Sendable {
                 throw Invalid(description: "unknown option '\(option)': see kvd-operator --help")
             }
         }
-        guard watchedNamespace == nil || statefulSet == nil else {
-            throw Invalid(description: "give either --namespace or --statefulset")
+        guard [watchedNamespace, statefulSet, preparedSet].count(where: { $0 != nil }) <= 1 else {
+            throw Invalid(description: "give only one of --namespace, --statefulset and --prepare")
         }
         guard let host = environment["KUBERNETES_SERVICE_HOST"],
             let port = environment["KUBERNETES_SERVICE_PORT"], let pod = environment["POD"],

@@ -13,8 +13,8 @@ from script import say
 
 environment.require_tools("tc")
 
-#: With these, a new node needs about ten seconds for its replicas.
-_RATE, _VALUES, _VALUE_BYTES = "4mbit", 250, 20_000
+#: With these, a new node needs several seconds for its replicas.
+_RATE, _VALUES, _VALUE_BYTES = "4mbit", 60, 20_000
 #: How long each pod keeps an earlier address, by its ordinal.
 _DNS_SECONDS = (20, 0, 10)
 

@@ -17,7 +17,6 @@ struct Pod {
     var isReady: Bool { condition("Ready")["status"] == "True" && !object.isBeingDeleted }
     /// False while the pod is pending.
     var hasStarted: Bool { object["status"]["phase"] == "Running" }
-    var isCrashLooping: Bool { container["state"]["waiting"]["reason"] == "CrashLoopBackOff" }
     /// In seconds since 1970.
     var readinessChangedAt: Int? {
         UnixTime.seconds(condition("Ready")["lastTransitionTime"].asString)

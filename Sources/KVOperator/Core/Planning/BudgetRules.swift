@@ -43,7 +43,7 @@ struct BudgetRules {
         let check: StopCheck = StopCheck(seen: seen, members: try? Membership(seen))
         if let ordinal = seen.unreadyOrdinals.first {
             // A broken pod uses up the budget, so an open budget lets only that pod be evicted.
-            if let pod = seen.pod(ordinal), isBroken(pod, at: seen.now),
+            if let pod = seen.pod(ordinal), isBroken(pod, seen),
                 check.verdict(on: ordinal) == .allowed
             {
                 return .allowed
@@ -63,8 +63,10 @@ struct BudgetRules {
     }
 
     /// Kubernetes evicts a pending pod whatever the budget says, so such a pod need not count.
-    private static func isBroken(_ pod: Pod, at now: Int) -> Bool {
+    private static func isBroken(_ pod: Pod, _ seen: Observation) -> Bool {
         guard pod.hasStarted, !pod.object.isBeingDeleted else { return false }
-        return pod.isCrashLooping || pod.readinessChangedAt.map { now - $0 > startSeconds } == true
+        // This holds throughout a crash loop, so that the budget does not change with each attempt.
+        if pod.hasRestarted, seen.survey.report(of: pod.ordinal) == nil { return true }
+        return pod.readinessChangedAt.map { seen.now - $0 > startSeconds } == true
     }
 }

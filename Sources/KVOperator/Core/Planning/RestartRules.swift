@@ -60,7 +60,12 @@ struct RestartRules {
         }
         if let obstacle = obstacle(toStopping: pod, members) { return [obstacle] }
         switch StopCheck(seen: seen, members: members).verdict(on: pod.ordinal) {
-        case .allowed: return [pod.isReady ? restart(of: pod) : recreation(of: pod)]
+        case .allowed:
+            guard !pod.isReady else { return [restart(of: pod)] }
+            // It may stop in any state, and a crash loop changes its version faster than a survey ends.
+            var anyVersion: Pod = pod
+            anyVersion.object["metadata"]["resourceVersion"] = .null
+            return [recreation(of: anyVersion)]
         case .notYet(let reason):
             // kvd names members by id, so the message also names a pod that is the likely cause.
             let cause: String? = members.nodes.compactMap(\.problem).first

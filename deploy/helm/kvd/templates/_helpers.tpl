@@ -97,6 +97,13 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* The same for a container that runs kvd-operator. */}}
+{{- define "kvd.maintenanceContainer" -}}
+{{- $container := include "kvd.container" . | fromYaml -}}
+{{- with (.Values.maintenance).image }}{{ $_ := set $container "image" . }}{{ end -}}
+{{- toYaml $container -}}
+{{- end }}
+
 {{/* The options with which a job's kvcli reaches the members. */}}
 {{- define "kvd.clientArguments" -}}
 - --endpoints={{ include "kvd.addresses" (list . 6379) }}

@@ -32,9 +32,7 @@ spec:
       {{- end }}
       containers:
         - name: maintenance
-          {{- $container := include "kvd.container" . | fromYaml }}
-          {{- with (.Values.maintenance).image }}{{ $_ := set $container "image" . }}{{ end }}
-          {{- toYaml $container | nindent 10 }}
+          {{- include "kvd.maintenanceContainer" . | nindent 10 }}
           command: [kvd-operator, --statefulset, {{ $set }}]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
