@@ -61,7 +61,7 @@ package final class ServerLink {
 
     private static func connect(_ server: Server) throws -> Socket {
         var reason = "no such host"
-        for address in (try? SocketAddress.all(parsing: server.place)) ?? [] {
+        for address in (try? SocketAddress.all(ofEndpoint: server.place)) ?? [] {
             do {
                 return try .connected(
                     to: address, at: server.place, server.tls, timeoutMilliseconds: 3000)

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-/// Endpoints as people write them: `host`, `host:port`, `[::1]:port`, or a `redis://` or
+/// Endpoints as people write them: `host`, `host:port`, `[::1]:port`, `unix:PATH`, or a `redis://` or
 /// `rediss://` URL, separated by commas, semicolons or white space.
 package struct EndpointList: Sendable, Equatable {
     /// Why a text is not a list of endpoints.
@@ -11,7 +11,7 @@ package struct EndpointList: Sendable, Equatable {
         package let reason: String
     }
 
-    /// Each endpoint as `HOST:PORT`.
+    /// Each endpoint as `HOST:PORT` or `unix:PATH`.
     package private(set) var addresses: [String] = []
     /// Whether the URLs ask for TLS.
     package private(set) var usesTLS = false
@@ -50,6 +50,10 @@ package struct EndpointList: Sendable, Equatable {
 
     /// Applies what the URLs say to a client's options.
     package func configure(_ options: inout KVClient.Options) throws(Invalid) {
+        // A client that was given only sockets may have no way to the members' ports.
+        if addresses.allSatisfy({ SocketAddress.path(ofEndpoint: $0) != nil }) {
+            options.findsMembers = false
+        }
         if usesTLS, options.tls == nil { options.tls = .init() }
         guard user == nil || [user, "default"].contains(options.user),
             password == nil || options.password == nil || password == options.password
@@ -73,6 +77,13 @@ package struct EndpointList: Sendable, Equatable {
     private mutating func add(_ entry: Substring) throws(Invalid) -> Bool? {
         func invalid(_ reason: String) -> Invalid {
             Invalid(reason: "invalid endpoint \"\(entry)\": \(reason)")
+        }
+        if let path = SocketAddress.path(ofEndpoint: entry) {
+            guard let address = SocketAddress(path: path), !path.contains("?") else {
+                throw invalid("expected unix:PATH, with at most 107 bytes and no options")
+            }
+            addresses.append(address.description)
+            return nil
         }
         var rest = entry
         var isTLS: Bool?

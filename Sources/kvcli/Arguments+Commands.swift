@@ -225,7 +225,10 @@ extension Arguments {
         func places(_ names: [String]) throws(Complaint) -> [Load.Place] {
             do throws(AddressError) {
                 return try names.map { name throws(AddressError) in
-                    (name, try SocketAddress(parsing: name))
+                    let socket: SocketAddress? = SocketAddress.path(ofEndpoint: name).flatMap(
+                        SocketAddress.init(path:))
+                    if let socket { return (name, socket) }
+                    return (name, try SocketAddress(parsing: name))
                 }
             } catch {
                 throw Self.usage(error.description)

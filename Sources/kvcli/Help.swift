@@ -164,7 +164,7 @@ enum Help {
 
         Options, before the command:
           --endpoints LIST         Members to connect to, separated by commas. Each is
-                                   HOST[:PORT], redis://HOST[:PORT] or rediss://...
+                                   HOST[:PORT], redis[s]://HOST[:PORT] or unix:PATH.
                                    Default: $KVCLI_ENDPOINTS, or 127.0.0.1:6379.
           -w simple|table|json     Output format. simple prints like redis-cli.
           --consistency linearizable|stale

@@ -33,7 +33,7 @@ final class LaneSocket: IOHandler {
             case .success(let found):
                 // Servers that listen on loopback mostly use only IPv4.
                 let sorted: [SocketAddress] =
-                    found.filter { $0.family == .ipv4 } + found.filter { $0.family == .ipv6 }
+                    found.filter { $0.family == .ipv4 } + found.filter { $0.family != .ipv4 }
                 let first: Int = attempt % max(1, sorted.count)
                 addresses = sorted[first...] + sorted[..<first]
                 connectToNext(reason: "the host has no address")
@@ -96,7 +96,9 @@ final class LaneSocket: IOHandler {
                 return fail(reason: error.description)
             }
             // A host that vanishes is noticed although nothing is owed.
-            try TCP.setKeepAlive(descriptor, idleSeconds: 15, intervalSeconds: 5, probeCount: 3)
+            if address.family != .unix {
+                try TCP.setKeepAlive(descriptor, idleSeconds: 15, intervalSeconds: 5, probeCount: 3)
+            }
             registration = try owner.loop.register(descriptor, interest: .write, handler: self)
         } catch {
             release()

@@ -44,7 +44,7 @@ public final class Resolver: @unchecked Sendable {
     }
 
     private func lookUp() -> Result<[SocketAddress], AddressError> {
-        Result { () throws(AddressError) in try SocketAddress.all(parsing: name) }
+        Result { () throws(AddressError) in try SocketAddress.all(ofEndpoint: name) }
     }
 
     private var isNumeric: Bool { name.hasPrefix("[") || name.allSatisfy("0123456789.:".contains) }

@@ -18,13 +18,13 @@ public struct Socket {
     /// A socket that this side has connected, or is about to; call ``shakeHands()`` when it is.
     /// - Parameters:
     ///   - place: Where it is connected to, as `HOST:PORT`: the other's certificate has to be for that host.
-    ///   - context: nil for no TLS.
+    ///   - context: nil for no TLS. A Unix socket never has TLS.
     public init(
         _ descriptor: FileDescriptor, to place: String, _ context: TLSContext?
     ) throws(TLSError) {
         self.descriptor = descriptor
         session =
-            if let context {
+            if let context, SocketAddress.path(ofEndpoint: place) == nil {
                 try TLSSession(descriptor, context, host: SocketAddress.host(of: place))
             } else { nil }
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 
-/// An IPv4 or IPv6 address with a port.
+/// An IPv4 or IPv6 address with a port, or the path of a Unix socket.
 ///
 /// Always numeric: a name is resolved once, when the address is parsed. Whoever connects again later
 /// parses the name again, because what it stands for may have moved.
@@ -12,6 +12,8 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         case ipv4
         /// Internet Protocol version 6.
         case ipv6
+        /// A socket in the file system.
+        case unix
     }
 
     /// IPv4 or IPv6.
@@ -23,8 +25,11 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     // Network byte order as in memory, zero padded; IPv4 uses the first four bytes.
     let address: SIMD16<UInt8>
     let scope: UInt32
+    /// Empty unless it is a named Unix socket.
+    package let path: String
 
-    init(family: Family, address: SIMD16<UInt8>, scope: UInt32, port: UInt16) {
+    init(family: Family, address: SIMD16<UInt8>, scope: UInt32, port: UInt16, path: String = "") {
+        self.path = path
         self.family = family
         self.address = address
         self.scope = scope
@@ -51,6 +56,7 @@ public struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
         switch family {
         case .ipv4: "\(host):\(port)"
         case .ipv6: "[\(host)]:\(port)"
+        case .unix: "unix:\(path)"
         }
     }
 
@@ -105,6 +111,10 @@ extension SocketAddress {
                     withUnsafeMutableBytes(of: &value.sin6_addr) { $0.copyMemory(from: address) }
                     bytes.storeBytes(of: value, as: sockaddr_in6.self)
                     return MemoryLayout<sockaddr_in6>.size
+                case .unix:
+                    bytes.storeBytes(of: sa_family_t(AF_UNIX), as: sa_family_t.self)
+                    for (index, byte) in path.utf8.enumerated() { bytes[2 + index] = byte }
+                    return 3 + path.utf8.count
                 }
             }
         }
@@ -113,7 +123,7 @@ extension SocketAddress {
         }
     }
 
-    /// Lets the kernel fill in an address; nil for families other than IP.
+    /// Lets the kernel fill in an address; nil for other families.
     static func reading<Result>(
         _ body: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result
     ) -> (result: Result, address: SocketAddress?) {
@@ -126,7 +136,7 @@ extension SocketAddress {
         return (result, address)
     }
 
-    /// Reads the kernel's form; nil for families other than IP.
+    /// Reads the kernel's form; nil for other families.
     init?(kernel bytes: UnsafeRawBufferPointer) {
         var address = SIMD16<UInt8>(repeating: 0)
         let family = Int32(bytes.load(as: sa_family_t.self))
@@ -145,6 +155,9 @@ extension SocketAddress {
             self.init(
                 family: .ipv6, address: address, scope: value.sin6_scope_id,
                 port: UInt16(bigEndian: value.sin6_port))
+        } else if family == AF_UNIX {
+            let path: String = String(decoding: bytes[2...].prefix { $0 != 0 }, as: UTF8.self)
+            self.init(family: .unix, address: address, scope: 0, port: 0, path: path)
         } else {
             return nil
         }

@@ -2,7 +2,7 @@
 internal import CSwiftRaftLinux
 internal import Glibc
 
-/// TCP sockets, all of them non-blocking and closed on exec.
+/// TCP sockets, and connections over Unix sockets, all of them non-blocking and closed on exec.
 public enum TCP {
     /// Opens a listening socket with `SO_REUSEADDR`; port 0 picks a free one (see `localAddress`).
     public static func listen(
@@ -46,7 +46,9 @@ public enum TCP {
                     continue
                 }
                 do throws(SystemError) {
-                    try setOption(fd, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
+                    if peer.family != .unix {
+                        try setOption(fd, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
+                    }
                 } catch {
                     fd.close()
                     continue
@@ -86,7 +88,7 @@ public enum TCP {
     public static func connect(to address: SocketAddress) throws(SystemError) -> FileDescriptor {
         let fd = try socket(for: address)
         do throws(SystemError) {
-            try setOption(fd, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
+            if address.family != .unix { try setOption(fd, Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
             let result = address.withSocketAddress { Glibc.connect(fd.rawValue, $0, $1) }
             // An interrupted connect goes on in the background, like one in progress.
             if result != 0 && errno != EINPROGRESS && errno != EINTR {
@@ -199,9 +201,10 @@ public enum TCP {
         return (FileDescriptor(rawValue: pair.0), FileDescriptor(rawValue: pair.1))
     }
 
-    private static func socket(for address: SocketAddress) throws(SystemError) -> FileDescriptor {
+    static func socket(for address: SocketAddress) throws(SystemError) -> FileDescriptor {
         let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
-        let family = address.family == .ipv4 ? AF_INET : AF_INET6
+        let family =
+            address.family == .unix ? AF_UNIX : address.family == .ipv4 ? AF_INET : AF_INET6
         let raw = try systemCall("socket", address.description) { Glibc.socket(family, kind, 0) }
         return FileDescriptor(rawValue: raw)
     }

@@ -70,6 +70,9 @@ enum Help {
                                       127.0.0.1:7379 with --join).
           --client-address HOST:PORT  Listen here for Redis clients (default:
                                       127.0.0.1:6379).
+          --unix-socket PATH          Listen at this Unix socket too. It behaves like
+                                      the proxy port, without TLS (default: off).
+          --unix-socket-mode MODE     Its permissions, in octal (default: 600).
           --http-address HOST:PORT    Listen here for the HTTP API, dashboard and
                                       metrics (default: 127.0.0.1:8080, or a free port
                                       if that one is in use).

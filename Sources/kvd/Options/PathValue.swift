@@ -6,7 +6,7 @@ import SwiftRaftPlatform
 enum PathValue {
     /// True for the settings whose value is a path.
     static func isPath(_ name: String) -> Bool {
-        name == "data-dir" || name == "config" || name.hasSuffix("-file")
+        name == "data-dir" || name == "config" || name == "unix-socket" || name.hasSuffix("-file")
     }
 
     /// True if a path, with its quotes, comment or `~` taken literally, names a file or a directory with contents.

@@ -51,6 +51,7 @@ struct ServerOptions: Equatable {
     /// The log size that triggers a snapshot; nil to adapt it to the data and the free disk space.
     var snapshotLogBytes: Int?
     var scrub: ScrubOptions
+    var unixSocket: UnixSocketOptions = UnixSocketOptions()
     var standby: StandbyOptions
     var archive: ArchiveOptions?
     /// nil unless it was given: the library treats a limit that is set as a hard one.
@@ -68,7 +69,8 @@ struct ServerOptions: Equatable {
     /// What can be set.
     static let names: [String] =
         SentinelOptions.names + ShardingOptions.names + ResidentMemoryOptions.names
-        + ScrubOptions.names + StandbyOptions.names + ArchiveOptions.names + [
+        + UnixSocketOptions.names + ScrubOptions.names + StandbyOptions.names + ArchiveOptions.names
+        + [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
             "http-address", "advertise-peer-address", "advertise-client-address",
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
@@ -176,6 +178,7 @@ struct ServerOptions: Equatable {
         archive = try ArchiveOptions(settings)
         warnings += ArchiveOptions.warnings(settings)
         scrub = try ScrubOptions(settings)
+        unixSocket = try UnixSocketOptions(settings)
         standby = try StandbyOptions(settings, tls: try TLSSettings(settings))
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")
         electionTimeout =

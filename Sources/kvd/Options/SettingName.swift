@@ -12,6 +12,7 @@ enum SettingName {
         "requirepass": "password-file", "password": "password-file", "masterauth": "password-file",
         "clustersecret": "cluster-secret-file", "replicaof": "join", "slaveof": "join",
         "tlsport": "client-address", "protectedmode": "insecure",
+        "unixsocketperm": "unix-socket-mode",
     ]
 
     /// `data-dir` is `KVD_DATA_DIR`.

@@ -23,7 +23,8 @@ struct Settings {
 
     /// Default values that count as not given, because the setting otherwise turns something on or needs another one.
     private static let neutralValues: [String: [String]] = [
-        "proxy-address": ["off", "OFF", "Off"], "value-cache": ["-1"], "standby-user": ["default"],
+        "proxy-address": ["off", "OFF", "Off"], "unix-socket": ["off", "OFF", "Off"],
+        "value-cache": ["-1"], "standby-user": ["default"],
         "archive-retention": ["7d"], "archive-snapshot-interval": ["1d"],
         "archive-verify-interval": ["1d"], "archive-upload-interval": ["500ms"],
         "requirepass": [""],

@@ -40,6 +40,8 @@ struct SettingsChange {
         wait("sentinel-address", \.sentinel.address)
         wait("advertise-sentinel-address", \.sentinel.advertised)
         wait("proxy-address", \.sharding.proxyAddress)
+        wait("unix-socket", \.unixSocket.address)
+        wait("unix-socket-mode", \.unixSocket.mode)
         wait("proxy-order", \.sharding.proxyOrder)
         wait("zone", \.sharding.zone)
         wait("group-threads", \.sharding.threadCount)

@@ -12,6 +12,7 @@ final class ClientListener: IOHandler, TurnTaker {
     private let loop: EventLoop
     private let descriptor: FileDescriptor
     private let log: Log
+    private var file: UnixSocket?
     private var registration: Registration?
     private var accept: ((Socket, SocketAddress) -> Void)?
     private var reception: TLSReception?
@@ -40,6 +41,11 @@ final class ClientListener: IOHandler, TurnTaker {
         self.log = log
     }
 
+    init(_ file: UnixSocket, at address: SocketAddress, loop: EventLoop, log: Log) {
+        (self.file, self.address, descriptor) = (file, address, file.descriptor)
+        (self.loop, self.log) = (loop, log)
+    }
+
     /// Begins to accept clients.
     /// - Parameters:
     ///   - encryption: nil for none.
@@ -57,6 +63,7 @@ final class ClientListener: IOHandler, TurnTaker {
 
     /// Accepts no more.
     func stop() {
+        file.take()?.removeFile()
         guard let registration else { return }
         self.registration = nil
         loop.unregister(registration)
@@ -73,7 +80,7 @@ final class ClientListener: IOHandler, TurnTaker {
                 if let reception {
                     reception.welcome(client, from: address)
                 } else {
-                    accept?(Socket(client), address)
+                    accept?(Socket(client), file == nil ? address : self.address)
                 }
             } catch {
                 log.write(.warning, "cannot accept clients; will try again", ["error": error])

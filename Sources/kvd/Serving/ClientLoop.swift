@@ -53,11 +53,13 @@ final class ClientLoop {
         _ make: (ConnectionID) throws(SystemError) -> any GatewayClient
     ) throws(ConnectionRefusal) {
         catchUp()
+        // Redis shows both ends of a Unix socket as its path, with the port 0.
+        let path: String? = address.family == .unix ? "\(address.path):0" : nil
         let local = SocketDescription(
-            localAddress: (try? TCP.localAddress(of: socket.descriptor))?.description ?? "",
+            localAddress: path ?? (try? TCP.localAddress(of: socket.descriptor))?.description ?? "",
             descriptor: socket.descriptor.rawValue)
         let id: ConnectionID = try frontEnd.connect(
-            address: address.description, socket: local, kind: kind)
+            address: path ?? address.description, socket: local, kind: kind)
         do throws(SystemError) {
             sockets.add(try make(id))
         } catch {

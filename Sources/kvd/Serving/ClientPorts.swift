@@ -9,6 +9,7 @@ struct ClientPorts {
     let sentinel: SentinelPort?
     let proxy: ClientListener?
     let http: ClientListener
+    let unix: ClientListener?
 
     private static let clientHint =
         "-ERR this port requires TLS; connect with --tls --cacert FILE\r\n"
@@ -24,6 +25,15 @@ struct ClientPorts {
         }
         http = try Self.listenForHTTP(options, loop, log)
         sentinel = try SentinelPort(options, client: client.address, loop: loop, log: log)
+        unix = options.unixSocket.address.map { address in
+            do throws(SystemError) {
+                let file: UnixSocket = try UnixSocket(
+                    listeningAt: address, mode: options.unixSocket.mode)
+                return ClientListener(file, at: address, loop: loop, log: log)
+            } catch {
+                KVD.fail(.failure, "cannot use --unix-socket: \(UnixSocket.advice(for: error))")
+            }
+        }
     }
 
     /// Begins to accept HTTP connections. Call it before the loop runs.
@@ -54,6 +64,7 @@ struct ClientPorts {
         try proxy?.start(encryption, hint: Self.clientHint) {
             threads.accept($0, from: $1, as: .proxy)
         }
+        try unix?.start(nil, hint: "") { threads.accept($0, from: $1, as: .proxy) }
     }
 
     /// Closes the ports. Call it on their loop.
@@ -61,6 +72,7 @@ struct ClientPorts {
         client.stop()
         sentinel?.listener.stop()
         proxy?.stop()
+        unix?.stop()
         http.stop()
     }
 

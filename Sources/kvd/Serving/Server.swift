@@ -234,6 +234,7 @@ final class Server: @unchecked Sendable {
         let line =
             "kvd ready id=\(id) client=\(ports.client.address) peer=\(peer)"
             + " http=\(ports.http.address)" + (ports.proxy.map { " proxy=\($0.address)" } ?? "")
+            + (ports.unix.map { " unix=\($0.address.path)" } ?? "")
             + "\n"
         clients?.whenServing { Console.write(line, to: .standardOutput) }
     }

@@ -81,6 +81,7 @@ enum ClientCommands {
             ("R", tracking?.isRedirectBroken == true),
             ("B", tracking?.settings.mode == .broadcast),
             ("c", connection.isClosing),
+            ("U", connection.info.socket.localAddress.hasSuffix(":0")),
             ("r", connection.consistency != .linearizable),
             ("e", connection.info.isNoEvict),
             ("T", connection.info.isNoTouch),
