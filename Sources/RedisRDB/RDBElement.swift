@@ -13,10 +13,17 @@ package enum RDBElement: Equatable, Sendable {
     case stream(RDBStreamElement)
     /// The text of a RedisJSON document. It has not been checked.
     case document([UInt8])
+    case filter(RDBFilterPart)
     /// Why the value cannot be decoded, as a clause such as "its type is array". The caller may read on to skip the value.
     case unsupported(String)
     /// The decoder did a bounded amount of work and has no element yet.
     case progress
+}
+
+/// One part of a Bloom filter: the bits of each layer, and then a header that fits them and has no problem.
+package enum RDBFilterPart: Equatable, Sendable {
+    case bits([UInt8])
+    case header(BloomHeader)
 }
 
 /// One part of a stream. The cases are in the order in which they are stored.

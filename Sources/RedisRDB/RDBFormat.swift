@@ -79,6 +79,9 @@ struct RDBModuleID: Equatable {
     /// `ReJSON-RL` with the encoding of RedisJSON 2.0 to 2.8 and Redis 8.0, which is the document's text.
     static var json: RDBModuleID { RDBModuleID(rawValue: 0x45E2_5238_DF91_2C03) }
 
+    /// `MBbloom--` with the encoding of RedisBloom 2.2 to 8.
+    static var bloom: RDBModuleID { RDBModuleID(rawValue: 0x3016_E5A2_89BE_F804) }
+
     var encoding: Int { Int(rawValue & 1023) }
 
     var name: String {

@@ -10,7 +10,7 @@ struct CommandChecks {
         let groups: [() async throws -> Void] = [
             keys, expiry, strings, bitmaps, hyperLogLogs, hashes, lists, blockingPops, sets,
             sortedSets, sortedSetCombinations, streams, consumerGroups, geo, json, search, scripts,
-            scans,
+            scans, bloomFilters,
         ]
         for group in groups {
             try await kv.flushdb()

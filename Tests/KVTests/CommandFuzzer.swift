@@ -32,6 +32,9 @@ struct CommandFuzzer {
             lines.append(
                 #"JSON.SET json\#(key) $ {"a":1.5,"b":[\#(items.joined(separator: ","))],"c":{"a":"x"}}"#
             )
+            lines.append(
+                "BF.INSERT bf\(key) CAPACITY \(2 + 5000 * key) ITEMS \(names.joined(separator: " "))"
+            )
             lines.append("HPEXPIRE hash\(key) \(500 + 2000 * key) FIELDS 1 1")
             lines += [
                 "XGROUP CREATE stream\(key) a 0",
@@ -123,11 +126,12 @@ struct CommandFuzzer {
         if name == name.uppercased() { return name }
         switch name {
         case "key", "source", "destination", "new-key":
-            let types = ["string", "list", "set", "hash", "sorted-set", "stream", "json"]
+            let types = ["string", "list", "set", "hash", "sorted-set", "stream", "json", "bf"]
             let type = types.contains(group.rawValue) && !chance(15) ? group.rawValue : pick(types)
             return type + pick(["0", "1", "2"])
         case "group", "consumer", "function", "library", "channel": return pick(["a", "a", "b"])
         case "key-count", "field-count": if !chance(10) { return pick(["1", "2"]) }
+        case "error-rate": if !chance(5) { return pick(["0.2", "0.01", "1e-300"]) }
         case "script": return pick(Self.scripts)
         case "path": if !chance(20) { return pick(Self.paths) }
         case "json": if !chance(5) { return pick(Self.documents) }

@@ -5,7 +5,7 @@
 /// A word in braces stands for one argument, or for some arguments for each element of the data.
 enum CommandScenarios {
     static let all: [String] = [
-        strings, keys, hashes, lists, sets, sortedSets, places, streams, documents, others,
+        strings, keys, hashes, lists, sets, sortedSets, places, streams, documents, filters, others,
     ].flatMap { $0.split { $0 == "|" || $0 == "\n" }.map(String.init) }
 
     private static let strings = """
@@ -105,6 +105,13 @@ enum CommandScenarios {
         JSON.GET doc INDENT x $.list[?(@.n>1&&@.name=~'x*9$')].n $.map|JSON.MGET doc doc {missing} $..n|JSON.TYPE doc $..*
         JSON.OBJLEN doc .map|JSON.OBJKEYS doc $.map|JSON.RESP doc|JSON.DEBUG MEMORY doc $.list[*]
         DUMP doc|RESTORE doc 0 {dump} REPLACE
+        """
+
+    private static let filters = """
+        BF.RESERVE new 0.01 1000000000|BF.ADD filter new|BF.ADD new {last}|BF.MADD filter {numbers}|BF.MADD new {names}
+        BF.INSERT new CAPACITY 2 NONSCALING ITEMS {names}|BF.EXISTS filter {last}|BF.MEXISTS filter {names}|BF.CARD filter
+        BF.INFO filter|BF.DEBUG filter|BF.SCANDUMP filter 1|BF.LOADCHUNK filter 20001 {last}|DUMP filter
+        RESTORE filter 0 {dump} REPLACE
         """
 
     private static let others = """

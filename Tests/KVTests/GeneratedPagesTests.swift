@@ -95,7 +95,7 @@ import Testing
     private static let sections: [(title: String, group: CommandSpec.Group)] = [
         ("Strings, bitmaps and HyperLogLogs", .string), ("Keys", .generic), ("Hashes", .hash),
         ("Lists", .list), ("Sets", .set), ("Sorted sets and geospatial indexes", .sortedSet),
-        ("Streams", .stream), ("JSON", .json), ("Pub/Sub", .pubsub),
+        ("Streams", .stream), ("JSON", .json), ("Bloom filters", .bloom), ("Pub/Sub", .pubsub),
         ("Transactions", .transactions),
         ("Scripts and functions", .scripting), ("Connection", .connection), ("Server", .server),
         ("Cluster", .cluster),

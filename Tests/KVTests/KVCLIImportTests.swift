@@ -110,7 +110,7 @@ import Testing
         #expect(lines.last == "INCRBY \"n\" in database 0: \(reason) (byte 21 of a.aof)")
     }
 
-    @Test(arguments: ["ACL DELUSER ann", "KV.MEMBER REMOVE 1", "CONFIG SET a b", "BF.ADD k 1"])
+    @Test(arguments: ["ACL DELUSER ann", "KV.MEMBER REMOVE 1", "CONFIG SET a b", "CF.ADD k 1"])
     func `an AOF can only run data commands`(command: String) throws {
         let lines = try read(aof(command))
         #expect(lines.count == 1 && lines.allSatisfy { !$0.hasPrefix("0 ") })

@@ -26,8 +26,9 @@ final class ScenarioBench {
 
     /// The database that keeps the data. Scenarios get copies.
     private static let original: UInt8 = 15
-    private static let keys = "str num hll list set half hash wide timed zset geo stream doc".split(
-        separator: " ")
+    private static let keys = "str num hll list set half hash wide timed zset geo stream doc filter"
+        .split(
+            separator: " ")
     private static let oddNames = ["CH", "NX", "INCR", "", "LEFT", "STREAMS", "COUNT", "*", "-1"]
 
     init(_ size: Size, stepsAtOnce: Int, on bench: StoreBench = StoreBench()) throws {
@@ -92,6 +93,7 @@ final class ScenarioBench {
             case "timed": ["HSET timed {filler}", "HSETEX timed EX 99 FIELDS {n} {doubles}"]
             case "zset": ["ZADD zset {scored}"]
             case "doc": ["JSON.SET doc $ {document}"]
+            case "filter": ["BF.INSERT filter CAPACITY 20000 ITEMS {names}"]
             case "geo": ["GEOADD geo {places}", "GEOADD geo 2 2 {last}"]
             default:
                 (1...size.count).map { "XADD stream \($0) field {last}" } + [

@@ -426,6 +426,22 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Conflict"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/key/bloom:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    post:
+      operationId: addItem
+      summary: Add an item to a Bloom filter.
+      parameters:
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/key/stream:
     parameters:
       - $ref: "#/components/parameters/key"
@@ -1002,7 +1018,7 @@ components:
             required: [key, type, size, memoryBytes, ttl]
             properties:
               key: {$ref: "#/components/schemas/Bytes"}
-              type: {enum: [string, hash, list, set, zset, stream, ReJSON-RL, null]}
+              type: {enum: [string, hash, list, set, zset, stream, ReJSON-RL, MBbloom--, null]}
               size: {type: [integer, "null"], description: "The number of elements, or the bytes of a string or a document."}
               memoryBytes: {type: [integer, "null"], description: The estimate of MEMORY USAGE.}
               ttl: {$ref: "#/components/schemas/TTL"}
@@ -1013,7 +1029,7 @@ components:
       required: [key, type, size, memoryBytes, ttl, revision, next, warnings]
       properties:
         key: {$ref: "#/components/schemas/Bytes"}
-        type: {enum: [string, hash, list, set, zset, stream, ReJSON-RL]}
+        type: {enum: [string, hash, list, set, zset, stream, ReJSON-RL, MBbloom--]}
         size: {type: integer, description: "The number of elements, or the bytes of a string or a document."}
         memoryBytes: {type: [integer, "null"], description: The estimate of MEMORY USAGE.}
         ttl: {$ref: "#/components/schemas/TTL"}
@@ -1043,6 +1059,12 @@ components:
                 properties:
                   member: {$ref: "#/components/schemas/Bytes"}
                   score: {type: string, description: "A number, `inf` or `-inf`. Only in a sorted set."}
+              - title: Property of a Bloom filter
+                type: object
+                required: [property, number]
+                properties:
+                  property: {type: string}
+                  number: {type: [integer, "null"]}
               - title: Stream entry
                 type: object
                 required: [id, fields]

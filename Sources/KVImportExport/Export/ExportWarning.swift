@@ -2,7 +2,7 @@
 
 import SwiftRaftRDB
 
-/// Finds the JSON documents and stream entries of an exported file that not every server can read.
+/// Finds the JSON documents, Bloom filters and stream entries of an exported file that not every server can read.
 ///
 /// A listpack element ends with its own length, seven bits per byte. For a length that fills those bytes exactly, some
 /// servers expect one more byte than Redis 8.8 does, so no encoding suits them all.
@@ -10,6 +10,7 @@ struct ExportWarning {
     private var count: Int = 0
     private var first: String?
     private var hasDocuments: Bool = false
+    private var hasFilters: Bool = false
 
     /// Without the element's header of 5 bytes. All servers agree on 2⁷ − 1, and 2²⁸ − 1 is above kvd's limits.
     private static let disputedLengths: [Int] = [1 << 14 - 1 - 5, 1 << 21 - 1 - 5]
@@ -28,6 +29,7 @@ struct ExportWarning {
         while let record = try? decoder.next() {
             if case .key(let key, let database, _, _) = record { owner = (key, database) }
             if case .element(.document) = record { hasDocuments = true }
+            if case .element(.filter) = record { hasFilters = true }
             guard case .element(.stream(.entry(let id, let fields))) = record,
                 let field = fields.first(where: { Self.disputedLengths.contains($0.count) })
             else { continue }
@@ -43,9 +45,14 @@ struct ExportWarning {
 
     /// nil if there is nothing to warn about.
     var text: String? {
-        guard hasDocuments else { return streamText }
-        return "Warning: the file has JSON documents, so only a server with RedisJSON can load it."
-            + (streamText.map { " " + $0 } ?? "")
+        let modules: [String] = [
+            (hasDocuments, "JSON documents", "RedisJSON"),
+            (hasFilters, "Bloom filters", "RedisBloom"),
+        ].filter(\.0).map {
+            "Warning: the file has \($1), so only a server with \($2) can load it."
+        }
+        let warnings: [String] = modules + (streamText.map { [$0] } ?? [])
+        return warnings.isEmpty ? nil : warnings.joined(separator: " ")
     }
 
     private var streamText: String? {

@@ -44,7 +44,8 @@ struct CommandDescription: Sendable {
             spec.reportedFlags.map(Self.words)
             ?? (subcommands.isEmpty ? spec.flags.words.map(\.description) : [])
         self.init(
-            name, arity: spec.arity, flags: flags + (spec.group == .json ? ["module"] : []),
+            name, arity: spec.arity,
+            flags: flags + ([.json, .bloom].contains(spec.group) ? ["module"] : []),
             spec.categories, spec.tips,
             subcommands.isEmpty ? spec.keySpecs : [], subcommands)
     }

@@ -10,7 +10,9 @@ struct ModuleList {
 
     /// - Parameter supports: Whether a machine version is active.
     init(supports: (MachineVersion) -> Bool) {
-        modules = supports(StoreFeature.json.version) ? [("ReJSON", 20800), ("search", 21005)] : []
+        modules =
+            (supports(StoreFeature.json.version) ? [("ReJSON", 20800), ("search", 21005)] : [])
+            + (supports(StoreFeature.bloomFilters.version) ? [("bf", 20800)] : [])
     }
 
     var infoLines: [(name: String, value: String)] {

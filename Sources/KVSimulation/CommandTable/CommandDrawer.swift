@@ -132,7 +132,8 @@ struct CommandDrawer {
             return key(for: id)
         case "group", "consumer", "producer", "alias": return random.one(of: ["a", "a", "a", "b"])
         case "field" where random.isOne(in: 2): return random.one(of: ["n", "tag", "text"])
-        case "field", "member", "pivot": return SampleData.name(&random)
+        case "field", "member", "pivot", "item": return SampleData.name(&random)
+        case "error-rate": return random.one(of: ["0.2", "0.01", "1e-9"])
         case "value", "element", "message": return SampleData.value(&random)
         case "key-count": return name
         case "numids", "field-count": return random.one(of: ["1", "1", "2"])

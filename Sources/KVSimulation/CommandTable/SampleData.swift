@@ -5,7 +5,7 @@ internal import Raft
 /// Values and collections from tiny to large. Their elements come from small sets, so that commands find them.
 enum SampleData {
     static let kinds: [String] = [
-        "string", "hyperloglog", "list", "set", "hash", "sorted-set", "geo", "stream", "json",
+        "string", "hyperloglog", "list", "set", "hash", "sorted-set", "geo", "stream", "json", "bf",
     ]
     static let colors: [String] = ["red", "green", "blue"]
     static let paths: [String] =
@@ -65,6 +65,9 @@ enum SampleData {
         switch kind {
         case "string": return [["SET", key, number + padding(bytes)]]
         case "hyperloglog": return [["PFADD", key] + numbers.map { number + "\($0)" }]
+        case "bf":
+            let capacity: String = "\(size == .small ? random.one(of: [1, 100]) : bytes + 1)"
+            return [["BF.INSERT", key, "CAPACITY", capacity, "ITEMS"] + numbers.map { "\($0)" }]
         case "list":
             return [
                 ["RPUSH", key] + numbers.map { $0 % 10 == 8 ? "\($0 % 3)" : names[$0] } + ["0"]

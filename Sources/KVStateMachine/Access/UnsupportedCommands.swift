@@ -5,7 +5,7 @@
 /// An ACL rule may name them, so that rules written for Redis load unchanged. Such a rule is stored like any other, and has no
 /// effect until kvd gains the command. A name that no server knows is still refused, because it is probably a typo.
 enum UnsupportedCommands {
-    /// - Parameter subject: A rule in lower case without its sign: `debug`, `client|kill` or `@bloom`.
+    /// - Parameter subject: A rule in lower case without its sign: `debug`, `client|kill` or `@cuckoo`.
     static func contains(_ subject: some StringProtocol) -> Bool {
         let name = String(subject)
         if let dot = name.firstIndex(of: "."), !name.contains("|") {
@@ -26,7 +26,7 @@ enum UnsupportedCommands {
         vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \
         arlastitems arlen armget armset arnext arop arring arscan arseek arset \
-        @array @timeseries @bloom @cuckoo @cms @topk @tdigest
+        @array @timeseries @cuckoo @cms @topk @tdigest
         """)
 
     private static let subcommands = [

@@ -33,12 +33,13 @@ package struct CommandCategories: OptionSet, Sendable {
     static let scripting = CommandCategories(place: 20)
     static let json: CommandCategories = CommandCategories(place: 21)
     static let search: CommandCategories = CommandCategories(place: 22)
+    static let bloom: CommandCategories = CommandCategories(place: 23)
 
     /// As Redis calls and lists them, in the order of their places.
     package static let names = [
         "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap",
         "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous",
-        "connection", "transaction", "scripting", "json", "search",
+        "connection", "transaction", "scripting", "json", "search", "bloom",
     ]
 
     /// - Returns: nil if there is none of that name.

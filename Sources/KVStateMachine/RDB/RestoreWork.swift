@@ -23,7 +23,9 @@ final class RestoreWork: LongWork {
     {
         let limits: RDBLimits = RDBLimits(
             stringBytes: KVStore.maximumValueBytes, packedBytes: KVStore.maximumValueBytes,
-            entryFields: KVStore.maximumUnslicedArguments / 2, allowsDocuments: semantics.has(.json)
+            entryFields: KVStore.maximumUnslicedArguments / 2,
+            allowsDocuments: semantics.has(.json),
+            filterBytes: semantics.has(.bloomFilters) ? 2 * KVStore.maximumValueBytes : 0
         )
         self.key = key
         self.deadline = deadline
@@ -84,7 +86,7 @@ final class RestoreWork: LongWork {
         case .progress: break
         case .unsupported(let reason): throw KVError("ERR Bad data format: \(reason)")
         case .string(let bytes): string = bytes
-        case .listItem, .setMember, .scoredMember, .field, .stream, .document:
+        case .listItem, .setMember, .scoredMember, .field, .stream, .document, .filter:
             for descriptor in DataType.descriptors where restorer == nil {
                 restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
             }
@@ -123,11 +125,11 @@ extension RDBElement {
     fileprivate var byteCount: Int {
         switch self {
         case .string(let bytes), .listItem(let bytes), .setMember(let bytes),
-            .scoredMember(let bytes, _), .document(let bytes):
+            .scoredMember(let bytes, _), .document(let bytes), .filter(.bits(let bytes)):
             bytes.count
         case .field(let name, let value, _): name.count + value.count
         case .stream(.entry(_, let fields)): fields.reduce(0) { $0 + $1.count }
-        case .stream, .unsupported, .progress: 0
+        case .stream, .filter, .unsupported, .progress: 0
         }
     }
 
@@ -138,7 +140,7 @@ extension RDBElement {
     /// The cost of adding the element to a tree, without its bytes.
     fileprivate var steps: Int {
         switch self {
-        case .string, .listItem, .setMember, .document, .unsupported, .progress: 1
+        case .string, .listItem, .setMember, .document, .filter, .unsupported, .progress: 1
         case .scoredMember, .field: 2
         case .stream(.entry): 1 + stringCount / 8
         case .stream: 8

@@ -8,7 +8,7 @@ package struct DataType: Hashable, Sendable {
 
     /// All types. To add one, append its descriptor.
     static let descriptors: [TypeDescriptor] = [
-        .string, .hash, .list, .set, .sortedSet, .stream, .json,
+        .string, .hash, .list, .set, .sortedSet, .stream, .json, .bloom,
     ]
 
     /// For a tree that belongs to another one, and that finds a value by its name.

@@ -93,6 +93,7 @@ package enum StoreFeature: Sendable {
     case release4Search
     /// The JSON paths and replies that release 0.4.0 adds or corrects.
     case release4JSON
+    case bloomFilters
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
@@ -124,7 +125,7 @@ package enum StoreFeature: Sendable {
         case .forwardedShardMessages, .shardedGuarantees,
             .scriptRollback, .scriptSettings, .pipelineLocks, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
-            .shardedDatabases, .release4Search, .release4JSON,
+            .shardedDatabases, .release4Search, .release4JSON, .bloomFilters,
             .remoteCalls:
             16
         }

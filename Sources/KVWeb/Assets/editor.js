@@ -191,7 +191,7 @@ export class Editor extends EventTarget {
 
   /** A truncated name could be that of another element, so it gets no buttons. */
   #buttons(element) {
-    if (!isNamed(element)) return []
+    if (this.#type.isOpaque || !isNamed(element)) return []
     const edit = button('Edit', () => this.#act(async () => { await this.#edit(element); this.#form.focus() }))
     return [...this.#type.isAppendOnly ? [] : [edit], button('Remove', () => this.#act(() => this.#remove(element)))]
   }

@@ -90,6 +90,15 @@ export const TYPES = {
     locate: () => ({}),
     write: ({value}) => ['PUT /v1/key/json', {}, value],
   },
+  'MBbloom--': {
+    name: 'Bloom filter', unit: ['item'], path: '/v1/key/bloom',
+    // A filter cannot list or remove its items, so the rows are its properties.
+    isAppendOnly: true, isOpaque: true,
+    columns: ['Property', 'Value'],
+    cells: element => [element.property, element.number === null ? 'none' : number(element.number)],
+    inputs: [{name: 'value', label: 'Item', rows: 0}],
+    write: ({value}) => ['POST /v1/key/bloom', {}, value],
+  },
 }
 
 /** `3 fields`, `1 entry`. */

@@ -57,6 +57,7 @@ struct KeyInspection: WebOperation {
         return switch type {
         case .string: [StoreCommand("GETRANGE", key, 0, longestString - 1)]
         case .json: [StoreCommand("JSON.GET", key)]
+        case .bloom: [StoreCommand("BF.INFO", key)]
         case .hash: [StoreCommand("HSCAN", key, offset, "COUNT", limit)]
         case .set: [StoreCommand("SSCAN", key, offset, "COUNT", limit)]
         case .list: [StoreCommand("LRANGE", key, offset, last)]
@@ -110,6 +111,8 @@ struct KeyInspection: WebOperation {
             for (name, _) in fields { command.append(name.string?.bytes ?? []) }
             round = .fieldTTLs(fields)
             return .send([command])
+        case .bloom:
+            return respond(elements: page.pairs.map { ["property": $0.json, "number": $1.json] })
         case .set: return respond(elements: page[1].elements.map { ["member": $0.json] })
         case .list:
             return respond(

@@ -17,7 +17,7 @@ struct KeyRequest {
         "": [.get, .head, .delete], "/ttl": [.put, .delete], "/string": [.get, .head, .put],
         "/hash": [.get, .head, .put, .delete], "/list": [.get, .head, .post, .put, .delete],
         "/set": [.put, .delete], "/zset": [.put, .delete], "/stream": [.post, .delete],
-        "/group": [.put, .delete], "/json": [.get, .head, .put, .delete],
+        "/bloom": [.post], "/group": [.put, .delete], "/json": [.get, .head, .put, .delete],
     ]
 
     /// - Parameter part: The path after `/v1/key`.
@@ -98,6 +98,7 @@ struct KeyRequest {
             command.append(try query.required("score"), try query.required("member"))
             return KeyEdit(command: command, reply: isNew ? .added : .ignored)
         case "/stream": return try entryWrite()
+        case "/bloom": return KeyEdit(command: StoreCommand("BF.ADD", key), takesValue: true)
         case "/json":
             return KeyEdit(
                 command: StoreCommand("JSON.SET", key, try jsonPath() ?? Array("$".utf8)),

@@ -4,6 +4,7 @@
 enum KeyType: String {
     case string, hash, list, set, zset, stream
     case json = "ReJSON-RL"
+    case bloom = "MBbloom--"
 
     /// Returns nil if the reply names no type, as for a missing key.
     init?(_ reply: StoreReply) { self.init(rawValue: reply.text ?? "") }
@@ -17,6 +18,7 @@ enum KeyType: String {
         case .set: StoreCommand("SCARD", key)
         case .zset: StoreCommand("ZCARD", key)
         case .stream: StoreCommand("XLEN", key)
+        case .bloom: StoreCommand("BF.CARD", key)
         case .json: StoreCommand("JSON.DEBUG", "MEMORY", key)
         }
     }

@@ -29,9 +29,14 @@ package struct RDBLimits: Sendable {
     package let entryFields: Int
     /// If false, a JSON document is reported like the value of any other module.
     package let allowsDocuments: Bool
+    /// The size of a Bloom filter. If it is 0, a filter is reported like the value of any other module.
+    package let filterBytes: Int
 
-    package init(stringBytes: Int, packedBytes: Int, entryFields: Int, allowsDocuments: Bool = true)
-    {
+    package init(
+        stringBytes: Int, packedBytes: Int, entryFields: Int, allowsDocuments: Bool = true,
+        filterBytes: Int = 0
+    ) {
+        self.filterBytes = filterBytes
         self.allowsDocuments = allowsDocuments
         self.stringBytes = stringBytes
         self.packedBytes = packedBytes

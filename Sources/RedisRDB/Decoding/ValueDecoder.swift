@@ -9,6 +9,7 @@ struct ValueDecoder {
     private var node: PackedElements?
     private var earliestExpiry: Int64 = 0
     private var stream: StreamDecoder
+    private var filter: BloomDecoder?
 
     /// - Parameter code: The value's type byte.
     init(code: UInt8, dialect: RDBDialect) throws(RDBError) {
@@ -33,6 +34,7 @@ struct ValueDecoder {
     private mutating func nextElement(from input: inout RDBInput) throws(RDBError) -> RDBElement? {
         if let first = try node?.next() { return try packedElement(startingWith: first) }
         node = nil
+        if let part = try filter?.next(from: &input) { return part }
         guard let left = remaining else { return try readHeader(from: &input) }
         guard left > 0 else { return nil }
         remaining = left - 1
@@ -78,7 +80,7 @@ struct ValueDecoder {
         case .list, .set, .sortedSet, .sortedSet2, .hash, .hashWithExpiries, .hashWithExpiries2,
             .listQuicklist, .listQuicklist2:
             remaining = try input.count()
-        case .module: return try Self.moduleValue(from: &input)
+        case .module: return try moduleValue(from: &input)
         case .earlyModule:
             let name: String = try input.moduleName()
             throw RDBError(
@@ -99,8 +101,12 @@ struct ValueDecoder {
     }
 
     /// Reads the start of a module's value. The rest, at least its end marker, is skipped afterwards.
-    private static func moduleValue(from input: inout RDBInput) throws(RDBError) -> RDBElement {
+    private mutating func moduleValue(from input: inout RDBInput) throws(RDBError) -> RDBElement {
         let id: RDBModuleID = RDBModuleID(rawValue: try input.number())
+        if input.limits.filterBytes > 0, id.name == RDBModuleID.bloom.name, 2...4 ~= id.encoding {
+            filter = try BloomDecoder(from: &input, encoding: id.encoding)
+            return .progress
+        }
         guard input.limits.allowsDocuments, id.name == RDBModuleID.json.name else {
             return .unsupported("its type is the module type \(id.name)")
         }

@@ -96,6 +96,42 @@ package struct RDBOutput {
         write(number: 0)
     }
 
+    /// Writes the start of a value of RedisBloom. Each layer follows, with all of its bits.
+    package mutating func beginFilter(_ header: BloomHeader, of key: RDBKey?) {
+        beginValue(.module, of: key)
+        write(number: RDBModuleID.bloom.rawValue)
+        write(
+            tagged: header.itemCount, UInt64(header.layers.count), UInt64(header.options.rawValue),
+            UInt64(header.expansion))
+    }
+
+    package mutating func beginLayer(_ layer: BloomHeader.Layer) {
+        for (number, fraction) in [
+            (layer.capacity, layer.errorRate), (layer.hashCount, layer.bitsPerItem),
+        ] {
+            write(tagged: number)
+            write(number: 4)
+            write(score: fraction)
+        }
+        write(tagged: layer.bitCount, layer.shift)
+        write(number: 5)
+        write(count: layer.byteCount)
+    }
+
+    package mutating func write(bits: ArraySlice<UInt8>) { bytes += bits }
+
+    package mutating func endLayer(_ layer: BloomHeader.Layer, isLast: Bool) {
+        write(tagged: layer.itemCount)
+        if isLast { write(number: 0) }
+    }
+
+    private mutating func write(tagged numbers: UInt64...) {
+        for number in numbers {
+            write(number: 2)
+            write(number: number)
+        }
+    }
+
     // MARK: Numbers and strings
 
     /// Writes a number in as few bytes as it needs.

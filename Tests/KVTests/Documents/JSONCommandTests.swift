@@ -18,6 +18,7 @@ extension StoreBench {
         case .ok: "OK"
         case .null: "nil"
         case .integer(let number): "\(number)"
+        case .boolean(let isTrue): isTrue ? "1" : "0"
         case .double(let number): "\(number)"
         case .bytes(let text), .marked(let text, _): String(decoding: text, as: UTF8.self)
         case .error(let error): "-" + error.message

@@ -17,7 +17,7 @@ final class CommandTranslator {
         "FLUSHALL", "SWAPDB", "PUBLISH", "SPUBLISH", "SCRIPT", "FUNCTION",
     ]
     private static let dataGroups: Set<CommandSpec.Group> = [
-        .string, .generic, .list, .set, .hash, .sortedSet, .stream, .json, .scripting,
+        .string, .generic, .list, .set, .hash, .sortedSet, .stream, .json, .bloom, .scripting,
     ]
 
     init(database: Int = 0) {
@@ -57,6 +57,11 @@ final class CommandTranslator {
         if name == "RESTORE" || name == "RESTORE-ASKING" { return try restore(command, into: sink) }
         if name == "FUNCTION", command.count > 2, ["LOAD", "RESTORE"].contains(command[1].keyword) {
             return try loadLibraries(command, into: sink)
+        }
+        if name == "BF.ADD", command.count == 3 {
+            // Redis also passes on the items that a full filter has refused. For BF.MADD, that is no error.
+            count -= 1
+            return try translate(["BF.MADD".word] + command.dropFirst(), into: sink)
         }
         let isTrim: Bool = name == "XADD" || name == "XTRIM"
         guard let words = isTrim ? Self.exactStreamCommand(command) : command else { return }

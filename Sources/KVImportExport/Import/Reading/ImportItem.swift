@@ -15,7 +15,8 @@ enum ImportItem: Equatable {
     /// The largest command that leaves space for the rest of its transaction.
     static let maximumCommandBytes: Int = KVStore.maximumCommandBytes - (1 << 20)
     static let limits: RDBLimits = RDBLimits(
-        stringBytes: KVStore.maximumValueBytes, packedBytes: 256 << 20, entryFields: 500_000)
+        stringBytes: KVStore.maximumValueBytes, packedBytes: 256 << 20, entryFields: 500_000,
+        filterBytes: BloomHeader.maximumBytes)
 
     /// Returns the command that loads a script or function library, unless the code is too long for kvd.
     static func load(_ code: [UInt8], isLibrary: Bool) -> ImportItem {

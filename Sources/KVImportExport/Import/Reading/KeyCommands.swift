@@ -6,6 +6,7 @@ import SwiftRaftRDB
 struct KeyCommands {
     private var output: KeyOutput
     private var stream: StreamCommands
+    private var filter: FilterCommands = FilterCommands()
     /// The command that elements are being collected for, and its arguments so far.
     private var name: String = ""
     private var arguments: [[UInt8]] = []
@@ -34,6 +35,7 @@ struct KeyCommands {
             try collect("HSET", field, value)
         case .stream(let part): try stream.add(part, to: &output)
         case .document(let text): try output.emit("JSON.SET", ["$".word, text])
+        case .filter(let part): try filter.add(part, to: &output)
         case .unsupported(let reason): output.skip(reason)
         case .progress: break
         }

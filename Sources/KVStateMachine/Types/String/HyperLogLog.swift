@@ -127,21 +127,7 @@ struct HyperLogLog {
         }
     }
 
-    /// MurmurHash64A, with the seed that Redis takes.
-    private static func hash(of bytes: ByteView) -> UInt64 {
-        let factor: UInt64 = 0xC6A4_A793_5BD1_E995
-        var hash = 0xADC8_3B19 ^ UInt64(bytes.count) &* factor
-        for at in stride(from: 0, to: bytes.count, by: 8) {
-            var word = bytes.paddedWord(at: at)
-            if at + 8 <= bytes.count {
-                word = word &* factor
-                word = (word ^ word >> 47) &* factor
-            }
-            hash = (hash ^ word) &* factor
-        }
-        hash = (hash ^ hash >> 47) &* factor
-        return hash ^ hash >> 47
-    }
+    private static func hash(of bytes: ByteView) -> UInt64 { bytes.murmurHash(seed: 0xADC8_3B19) }
 
     /// How many different elements it has seen, within 0.8 % as a rule (Ertl, arXiv:1702.01284).
     var estimate: Int64 {
