@@ -4,7 +4,7 @@ internal import KVStateMachine
 
 /// What a rejoin does with a change of the old primary. The raw values appear in reports.
 package enum Decision: String, CaseIterable {
-    case merge, equal, saved, conflict, prefix, removal
+    case merge, equal, saved, conflict, unverified, prefix, removal
     case tooLarge = "too-large"
     case differs
 
@@ -14,6 +14,7 @@ package enum Decision: String, CaseIterable {
         case .equal: "the same on both clusters"
         case .saved: "not merged: no --merge, or a user, function or index"
         case .conflict: "not merged: the new primary has changed a key of the unit"
+        case .unverified: "not merged: the new primary may have set and deleted a key of the unit"
         case .prefix: "not merged: a key of the unit is outside --prefix"
         case .removal: "not merged: would carry over a flush, expiry or eviction"
         case .tooLarge: "not merged: the unit does not fit into one transaction"
@@ -80,6 +81,7 @@ struct MergePlanner {
         guard try keys.allSatisfy(isUntouched) || options.prefersNewest && isNewer(keys) else {
             return .conflict
         }
+        if keys.contains(where: mayHaveBeenDeleted) { return .unverified }
         guard
             options.prefixes.isEmpty
                 || keys.allSatisfy({ key in options.prefixes.contains { key.name.starts(with: $0) }
@@ -117,6 +119,12 @@ struct MergePlanner {
                 == 0
         else { return false }
         return try StoredValue.areEqual(base.value(of: key), divergence.new.value(of: key))
+    }
+
+    /// Without the new primary's whole log, a key that it lacks has left no trace of its writes.
+    private func mayHaveBeenDeleted(_ key: StoredKey) -> Bool {
+        divergence.base != nil && divergence.new.revision(of: key) == 0
+            && divergence.old.revision(of: key) != 0
     }
 
     /// True if the old primary has written each key later, and the merge would not split a unit of the new primary.

@@ -110,7 +110,7 @@ package enum Rejoin {
                 "The old primary's changes cannot be told apart, because \($0). The report lists every difference between the clusters."
             },
             divergence.base.map { _ in
-                "The new primary's log is incomplete. Its keys were compared with the last shipped state, and it wins all conflicts."
+                "The new primary's log is incomplete. Its keys were compared with the last shipped state, and it wins all conflicts. Keys that it lacks are not merged, because it may have deleted them: they are in changes.rdb."
             },
             divergence.isOldSettled
                 ? nil

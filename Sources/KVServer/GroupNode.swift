@@ -52,6 +52,8 @@ package protocol GroupNode: AnyObject {
     func submit(_ step: StandbyStep, after stepCount: UInt64)
     func ship(
         _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void)
+    func holdLog(_ hold: LogHold)
+    func releaseLog(heldBy name: String)
 
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int,
@@ -105,6 +107,8 @@ extension GroupNode {
     // A node without log shipping.
     package var standby: StandbyState { StandbyState() }
     package func submit(_ step: StandbyStep, after stepCount: UInt64) {}
+    package func holdLog(_ hold: LogHold) {}
+    package func releaseLog(heldBy name: String) {}
     package func ship(
         _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void
     ) {

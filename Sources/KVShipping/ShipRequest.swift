@@ -22,7 +22,8 @@ package enum ShipRequest: Codable, Equatable, Sendable {
     /// - Parameters:
     ///   - cluster: Another cluster refuses the request.
     ///   - node: The node whose replica is to answer; nil for any.
-    case read(cluster: String, group: GroupNumber, node: MemberID?, GroupRead)
+    ///   - hold: What the receiver will need later. Release 0.3.0 neither sends nor reads it.
+    case read(cluster: String, group: GroupNumber, node: MemberID?, GroupRead, hold: LogHold? = nil)
     /// Tells an old primary that its standby has taken over. It succeeds once that cluster has recorded it, and its groups have stopped.
     /// A primary of the same or a later epoch succeeds too, so only a description confirms a stop.
     case promoted(PromotionNotice)
@@ -106,9 +107,14 @@ package struct Fork: Codable, Equatable, Sendable {
     package let sourceIndex: LogIndex?
     /// An entry of the group's own log at which it had exactly that state.
     package let ownIndex: LogIndex
+    /// After a forced promotion, the cluster that may have writes to merge. Release 0.3.0 does not record it.
+    package let formerPrimary: String?
 
-    package init(epoch: UInt64, sourceIndex: LogIndex?, ownIndex: LogIndex) {
+    package init(
+        epoch: UInt64, sourceIndex: LogIndex?, ownIndex: LogIndex, formerPrimary: String? = nil
+    ) {
         (self.epoch, self.sourceIndex, self.ownIndex) = (epoch, sourceIndex, ownIndex)
+        self.formerPrimary = formerPrimary
     }
 }
 
@@ -165,6 +171,19 @@ package struct GroupLayout: Codable, Equatable, Sendable {
     package init(_ map: ClusterMap?) {
         (isSharded, lastGroup) = (map != nil, map?.lastGroup ?? 0)
         groups = [.directory] + (map?.groups.map(\.id).filter { map?.canRemove($0) != true } ?? [])
+    }
+}
+
+extension LogHold {
+    package static var archiveName: String { "archive" }
+
+    package static func archive(after index: LogIndex) -> LogHold {
+        LogHold(archiveName, after: index)
+    }
+
+    /// For a standby or a former primary. A merge begins with the last state that both clusters have had.
+    package static func cluster(_ id: String, after index: LogIndex) -> LogHold {
+        LogHold(id, after: index, needsState: true)
     }
 }
 

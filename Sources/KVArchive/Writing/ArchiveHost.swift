@@ -96,6 +96,15 @@ struct GroupSource: Sendable {
             .time
     }
 
+    /// Lets the replicas delete the entries before the archive's last, which the next writer compares with its log.
+    func releaseLog(before index: LogIndex) {
+        _ = try? host.ask(
+            .read(
+                cluster: history.cluster, group: group, node: host.node,
+                .entries(after: LogIndex(1 << 60), offset: 0, count: 1, heartbeat: nil),
+                hold: .archive(after: max(index, LogIndex(1)).previous)))
+    }
+
     /// - Returns: nil if the committed log ends before the index.
     func entry(at index: LogIndex) throws -> LogEntry? {
         guard index > .zero else { throw ArchiveError.gone }

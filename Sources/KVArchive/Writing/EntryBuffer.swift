@@ -55,7 +55,7 @@ struct EntryBuffer {
                 guard !shipped.endsHistory else { return end = .history }
                 entries.append(TimedEntry(shipped, advancing: &time))
                 byteCount += shipped.entry.bytes.count
-                guard !Self.isStamp(shipped) else { continue }
+                guard !EntryOrder(shipped, after: time).isOnlyStamps else { continue }
                 lastChange = shipped.entry.index
                 noteChange(time)
             }
@@ -70,20 +70,4 @@ struct EntryBuffer {
         byteCount -= taken.reduce(0) { $0 + $1.shipped.entry.bytes.count }
         return taken
     }
-
-    private static func isStamp(_ shipped: ShippedEntry) -> Bool {
-        guard shipped.entry.kind == .commands, shipped.skipDecision == nil else { return false }
-        var stampCount: UInt32 = 0
-        shipped.forEachCommand { _, bytes in
-            var reader: ByteReader = bytes
-            if (try? reader.read(UInt16.self)) == stampNumber { stampCount += 1 }
-        }
-        return stampCount > 0 && stampCount == shipped.entry.commandCount
-    }
-
-    /// The first two bytes of an encoded stamp.
-    private static let stampNumber: UInt16 = {
-        var reader: ByteReader = ByteReader(OrderStamp.command(0, isHeartbeat: false).encoded)
-        return (try? reader.read()) ?? 0
-    }()
 }

@@ -164,6 +164,7 @@ final class LogArchiver {
         }
         ownership.trust(tail)
         pacer.noteArchived(tail.end.time)
+        source.releaseLog(before: tail.end.index)
         return Progress(tail: tail, next: tail.successor, buffer: EntryBuffer(after: tail.end))
     }
 
@@ -268,6 +269,7 @@ final class LogArchiver {
             progress?.tail = segment
             progress?.next = segment.successor
             lastWrite = SystemClock.monotonicMilliseconds
+            source.releaseLog(before: segment.end.index)
         } catch ObjectStoreError.exists {
             progress = nil
         }

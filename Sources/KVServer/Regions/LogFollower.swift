@@ -12,6 +12,7 @@ final class LogFollower {
 
     private let group: GroupNumber
     private let member: MemberState
+    private unowned let calls: GroupCalls
     private let client: SourceClient
     /// The order, and the time in milliseconds after which it is no longer acted on.
     private var current: (order: StandbyOrder, until: UInt64)?
@@ -32,7 +33,7 @@ final class LogFollower {
     private static var pollMilliseconds: UInt64 { 25 }
 
     init(_ group: GroupNumber, _ member: MemberState, _ calls: GroupCalls) {
-        (self.group, self.member) = (group, member)
+        (self.group, self.member, self.calls) = (group, member, calls)
         steps = StepWriter(member)
         client = SourceClient(member, calls, channel: group)
     }
@@ -77,6 +78,7 @@ final class LogFollower {
             case .follow:
                 note.isInstalled ? pending.last(before: order.cut) == nil : state.position == nil
             }
+        progress.wantedCut = pending.lastWriteTime.map { $0 + 1 } ?? 0
         progress.doneCut = isDone ? order.cut : nil
         progress.replicatedTime = max(replicatedTime, member.node.inspect { $0.orderTime })
         (progress.sourceIndex, progress.copiedBytes) = (
@@ -100,7 +102,9 @@ final class LogFollower {
             (pending, basis) = (PendingOrder(), (note.generation, note.isInstalled))
         }
         pending.update(state, after: note.isInstalled ? member.node.inspect { $0.orderTime } : 0)
-        if let known = tail, note.isInstalled, state.appliedIndex ?? .zero >= known.index {
+        if let known = tail, note.isInstalled, state.position?.index ?? .zero >= known.index,
+            pending.hasOnlyStamps(through: known.index)
+        {
             (replicatedTime, tail) = (known.time, nil)
         }
         return (state, note)
@@ -122,7 +126,11 @@ final class LogFollower {
         if fetched?.read != next { fetched = nil }
         if !steps.isBusy { step(order, state, note) }
         guard fetched == nil, let next, mayFetch(order, state) else { return }
-        fetch(next, on: state.position == nil ? note.download?.node : nil, for: order)
+        // Until the copy is installed, the state is that of another history.
+        let needed: LogIndex? = note.isInstalled ? state.appliedIndex : note.download?.index
+        fetch(
+            next, on: state.position == nil ? note.download?.node : nil, holding: needed, for: order
+        )
         nextAdvance = client.isReady ? .max : client.readyAt
     }
 
@@ -132,7 +140,9 @@ final class LogFollower {
             step = .promote(.encoding(promotion))
             fork = Fork(
                 epoch: promotion.epoch, sourceIndex: state.appliedIndex,
-                ownIndex: member.appliedIndex)
+                ownIndex: member.appliedIndex,
+                formerPrimary: promotion.isForced && state.appliedIndex != nil
+                    ? order.source.cluster : nil)
         }
         steps.submit(step) { note in
             note = GroupNote(
@@ -150,7 +160,7 @@ final class LogFollower {
         }
         if let position = state.position {
             return .entries(
-                after: position.index, offset: position.offset, count: count, heartbeat: 20)
+                after: position.index, offset: position.offset, count: count, heartbeat: nil)
         }
         guard !note.isInstalled else { return nil }
         if let download = note.download {
@@ -219,10 +229,26 @@ final class LogFollower {
         return failure == nil
     }
 
-    private func fetch(_ read: GroupRead, on node: MemberID?, for order: StandbyOrder) {
+    /// Asks for a stamp only if a write in some group waits for this one. Each stamp costs entries in both clusters.
+    private func stamping(_ read: GroupRead, for order: StandbyOrder) -> GroupRead {
+        guard case .entries(let index, let offset, let count, _) = read else { return read }
+        let wanted: Int64 = max(order.wantedCut ?? .max, pending.lastWriteTime.map { $0 + 1 } ?? 0)
+        return .entries(
+            after: index, offset: offset, count: count,
+            heartbeat: pending.frontier < wanted ? 20 : member.options.region.idleStampInterval)
+    }
+
+    private func fetch(
+        _ read: GroupRead, on node: MemberID?, holding index: LogIndex?, for order: StandbyOrder
+    ) {
         guard let cluster = order.source.cluster else { return }
         let start: UInt64 = member.now
-        client.send(.read(cluster: cluster, group: group, node: node, read), to: order.source) {
+        // Each data group has a cluster id of its own, but the source knows this cluster by the directory's.
+        let own: ClusterID? = group == .directory ? member.status?.cluster : calls.table?.cluster
+        let request: ShipRequest = .read(
+            cluster: cluster, group: group, node: node, stamping(read, for: order),
+            hold: own.flatMap { id in index.map { .cluster("\(id)", after: $0) } })
+        client.send(request, to: order.source) {
             try? GroupShipment($0)
         } completion: { [weak self] result in
             guard let self else { return }

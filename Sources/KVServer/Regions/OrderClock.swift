@@ -41,6 +41,8 @@ struct BatchStamper {
     private(set) var clock: OrderClock?
     /// True if clients' commands are stamped too, and not only the steps of moves and transactions.
     private(set) var stampsAll: Bool = false
+    /// True if the log is kept for a receiver, which may be away and ask for no stamps.
+    var isLogHeld: Bool = false
     /// The highest stamp that is applied, and the highest in the current batch.
     private var applied: Int64 = 0
     private var batched: Int64 = 0
@@ -48,7 +50,7 @@ struct BatchStamper {
     @inline(__always)
     mutating func observe(_ store: borrowing KVStore, on clock: OrderClock) {
         if self.clock == nil { self.clock = clock }
-        (applied, stampsAll) = (store.orderStamp, store.isShipped)
+        (applied, stampsAll) = (store.orderStamp, isLogHeld || store.isShipped)
         clock.observe(store.orderTime)
     }
 

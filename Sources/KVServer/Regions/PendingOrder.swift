@@ -25,6 +25,14 @@ struct PendingOrder {
         entries.elements.prefix { $0.time < cut }.last?.index
     }
 
+    /// The order time of the last entry that has more than stamps; nil if there is none.
+    var lastWriteTime: Int64? { entries.elements.last { !$0.isOnlyStamps }?.time }
+
+    /// Whether all entries up to an index have only stamps.
+    func hasOnlyStamps(through index: LogIndex) -> Bool {
+        entries.elements.prefix { $0.index <= index }.allSatisfy(\.isOnlyStamps)
+    }
+
     /// The first entry after which a cut may need more groups.
     var nextPlan: EntryOrder? { entries.elements.first(where: \.mayAddGroups) }
 }

@@ -123,7 +123,8 @@ final class RegionCoordinator {
             StandbyOrder(
                 generation: record.generation, task: $0,
                 cut: $0 == .copy ? planner.copyCut : record.cut,
-                source: record.hold == nil ? record.peer : RegionRecord.Peer())
+                source: record.hold == nil ? record.peer : RegionRecord.Peer(),
+                wantedCut: $0 == .follow ? planner.wantedCut : nil)
         }
     }
 
@@ -272,9 +273,11 @@ final class RegionCoordinator {
                 copiedBytes: $0.progress?.copiedBytes ?? 0)
         }
         if planner.record.hasLag {
-            let cut: Int64 = planner.record.cut == .max ? 0 : planner.record.cut
+            // A group's new leader does not know how far its predecessor had come.
+            let isSame: Bool = self.status?.record.generation == planner.record.generation
             status.replicatedTime = max(
-                cut, progress[.directory]?.replicatedTime ?? member.node.inspect { $0.orderTime })
+                planner.replicatedTime, member.node.inspect { $0.orderTime },
+                isSame && !planner.record.isFirstCut ? self.status?.replicatedTime ?? 0 : 0)
         }
         if planner.record.redirectsClients {
             status.clients = monitor.clients(of: planner.record.peer)

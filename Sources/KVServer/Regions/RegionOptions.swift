@@ -30,6 +30,10 @@ package struct RegionOptions: Sendable {
     package var primaryAddresses: [String] = []
     /// False if the cluster was created without that option.
     package var mayBecomeStandby: Bool = true
+    /// True if the node writes to an archive while it leads, so that it has to keep the log for that.
+    package var hasArchive: Bool = false
+    /// How often an idle sharded group logs a stamp for its standby, in milliseconds. It is below a minute for `KVStore.isShipped`.
+    package var idleStampInterval: Int64 = 30_000
     /// The most bytes of one shipment.
     package var shipmentBytes: Int = 4 << 20
     /// How much a group fetches ahead of the cut. It may hold 16 times as much to reach the next cut.

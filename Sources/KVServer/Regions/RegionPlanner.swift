@@ -74,6 +74,19 @@ struct RegionPlanner {
             && groups.contains { $0.progress?.isInstalled != true }
     }
 
+    /// The cut that would apply all staged writes; nil if a group does not tell.
+    var wantedCut: Int64? {
+        let cuts: [Int64] = answers.compactMap(\.wantedCut)
+        return cuts.count == answers.count && !record.isFirstCut ? cuts.max() : nil
+    }
+
+    /// The data has all of the source's writes before this time. While the source is idle, it moves on without the cut.
+    var replicatedTime: Int64 {
+        max(
+            record.cut == .max ? 0 : record.cut,
+            groups.map { $0.progress?.replicatedTime ?? 0 }.min() ?? 0)
+    }
+
     var mustStartOver: Bool { answers.contains(where: \.mustStartOver) }
 
     /// True if the standby has applied everything that its source has ever executed.

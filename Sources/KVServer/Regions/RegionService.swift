@@ -22,6 +22,7 @@ final class RegionService {
     private unowned let service: GroupService
     private unowned let services: any NodeServices
     private let member: MemberState
+    private let router: ShipmentRouter
     private let coordinator: RegionCoordinator
     private let redirector: ClientRedirector
     let checker: NodeChecker
@@ -40,6 +41,7 @@ final class RegionService {
         (self.backEnd, self.service, self.services, member) = (
             backEnd, service, services, backEnd.member
         )
+        router = ShipmentRouter(member, service.calls)
         coordinator = RegionCoordinator(
             member, service.calls, service.follower, replicaCount: options.replicaCount)
         (redirector, checker) = (ClientRedirector(backEnd), NodeChecker(member, service.calls))
@@ -111,7 +113,7 @@ final class RegionService {
             }
         case .promoted(let notice):
             askLeader(.promoted(notice)) { answer($0 == .ok ? .bytes([]) : $0 ?? Self.unanswered) }
-        case .read(let cluster, let group, let node, let read):
+        case .read(let cluster, let group, let node, let read, let hold):
             guard cluster == member.clusterName else {
                 return answer(
                     .error(
@@ -119,15 +121,7 @@ final class RegionService {
                             "ERR the address leads to cluster \(member.clusterName), which is not the expected primary"
                         )))
             }
-            let chosen: MemberID? =
-                node ?? (group == .directory ? nil : service.calls.table?[group]?.leader)
-                ?? service.calls.node(of: group)
-            guard let chosen,
-                member.status?.configuration?.members.contains(where: { $0.id == chosen }) == true
-            else {
-                return refuse(group, answer)
-            }
-            service.calls.ask(.ship(read), of: group, on: chosen) { [weak self] reply in
+            router.read(read, of: group, on: node, reporting: hold) { [weak self] reply in
                 if let reply { answer(reply) } else { self?.refuse(group, answer) }
             }
         }

@@ -66,7 +66,7 @@ final class ShipmentSource {
         let now: Int64 = switchboard.clock.time
         if let heartbeat, now > 0, !member.isStandby, writes.stamper.clock != nil,
             now - member.node.inspect({ $0.orderStamp }) > max(10, heartbeat)
-                || member.now > lastHeartbeat + 10_000
+                || member.now > lastHeartbeat + UInt64(member.options.region.idleStampInterval)
         {
             lastHeartbeat = member.now
             return writes.append(unstamped: OrderStamp.command(now, isHeartbeat: true)) {

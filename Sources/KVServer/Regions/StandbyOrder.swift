@@ -47,6 +47,9 @@ struct StandbyOrder: Codable, Equatable, Sendable {
     let task: Task
     let cut: Int64
     let source: RegionRecord.Peer
+    /// The group needs an entry from this order time on, so that the writes of all groups can be applied. Without it, as from
+    /// release 0.3.0, the group always asks for stamps.
+    var wantedCut: Int64?
 }
 
 /// A group's answer to a ``StandbyOrder``.
@@ -59,6 +62,8 @@ struct StandbyProgress: Codable, Equatable, Sendable {
     var copyTime: Int64?
     /// The group has staged all entries before this order time. It is `.max` after the source's last entry.
     var frontier: Int64 = 0
+    /// The cut that would apply all writes that the group has staged. Release 0.3.0 does not send it.
+    var wantedCut: Int64?
     /// The state has all of the source's writes before this time.
     var replicatedTime: Int64 = 0
     var sourceIndex: UInt64 = 0

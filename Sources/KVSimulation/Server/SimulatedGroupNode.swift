@@ -103,6 +103,10 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
         node.submit(step, after: stepCount)
     }
 
+    func holdLog(_ hold: LogHold) { node.holdLog(hold) }
+
+    func releaseLog(heldBy name: String) { node.releaseLog(heldBy: name) }
+
     func ship(
         _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void
     ) { node.ship(request, completion: announcing(completion)) }

@@ -41,10 +41,13 @@ package struct EntryOrder: Sendable {
     package private(set) var time: Int64
     /// True if the entry may create groups.
     package private(set) var mayAddGroups: Bool = false
+    /// True if the entry has stamps and nothing else, so that no client waits for it to arrive.
+    package private(set) var isOnlyStamps: Bool = false
 
     /// - Parameter previous: The order time of the entry before, or ``KVStore/orderTime``.
     package init(_ shipped: ShippedEntry, after previous: Int64) {
         (index, time) = (shipped.entry.index, max(previous, shipped.entry.time.milliseconds))
+        var stampCount: UInt32 = 0
         shipped.forEachCommand { _, bytes in
             var reader: ByteReader = bytes
             let number: UInt16? = try? reader.read()
@@ -52,6 +55,7 @@ package struct EntryOrder: Sendable {
                 let argument = try? reader.readCounted()
             else { return }
             if number == OrderStamp.number {
+                stampCount += 1
                 var stamp: ByteReader = ByteReader(argument)
                 time = max(time, (try? stamp.read()) ?? 0)
             } else if let change = try? argument.decoded() as DirectoryChange {
@@ -59,5 +63,6 @@ package struct EntryOrder: Sendable {
                 if case .repair = change { mayAddGroups = true }
             }
         }
+        isOnlyStamps = stampCount > 0 && stampCount == shipped.entry.commandCount
     }
 }

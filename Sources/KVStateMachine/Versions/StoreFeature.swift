@@ -73,6 +73,8 @@ package enum StoreFeature: Sendable {
     case scriptSettings
     /// Large values stay in their groups during reads and transactions across groups.
     case remoteCalls
+    /// Replicas tell each other how much of their log an archive, a standby or a merge needs.
+    case logHolds
     /// Scan cursors stay below 2^53.
     case shortCursors
     /// Locks that keep the order of a pipeline across groups.
@@ -126,7 +128,7 @@ package enum StoreFeature: Sendable {
             .scriptRollback, .scriptSettings, .pipelineLocks, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters,
-            .remoteCalls:
+            .remoteCalls, .logHolds:
             16
         }
     }

@@ -19,6 +19,7 @@ extension MemberReport {
         if let sharding { GroupMetrics(sharding: sharding).write(to: &writer) }
         writeTransport(to: &writer)
         DiskMetrics(replicas: statuses.map(\.disk)).write(to: &writer)
+        RetentionMetrics(replicas: statuses).write(to: &writer)
         writeTLS(to: &writer)
         writeProcess(to: &writer)
         return writer.text

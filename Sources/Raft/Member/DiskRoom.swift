@@ -46,13 +46,19 @@ struct DiskRoom: Sendable {
     }
 
     /// Notes that there is no room for something.
-    /// - Parameter isMakingRoom: Whether some is being made; ``madeRoom(at:)`` follows.
-    mutating func lacks(_ need: Need, isMakingRoom: Bool, at now: MonotonicTime) {
-        let isCertain = !isMakingRoom || lacks.contains { $0.need == need && $0.isCertain }
+    /// - Parameters:
+    ///   - isMakingRoom: Whether some is being made; ``madeRoom(at:)`` follows.
+    ///   - mayPass: Whether others are about to make some. The next attempt then waits for them.
+    mutating func lacks(
+        _ need: Need, isMakingRoom: Bool, mayPass: Bool = false, at now: MonotonicTime
+    ) {
+        let isCertain =
+            !isMakingRoom && !mayPass || lacks.contains { $0.need == need && $0.isCertain }
         found(need)
         lacks.append(
             Lack(
-                need: need, attempt: isMakingRoom ? .awaitsRoom : .due(now + Self.pause),
+                need: need,
+                attempt: isMakingRoom && !mayPass ? .awaitsRoom : .due(now + Self.pause),
                 isCertain: isCertain))
     }
 

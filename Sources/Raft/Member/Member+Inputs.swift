@@ -32,6 +32,7 @@ extension Member {
         if case .foundSnapshot(let index, let file) = done {
             return found(snapshot: index, without: file)
         }
+        if case .retentionReviewed(let report) = done { return take(report, at: now) }
         if case .postponed(let job) = done {
             return damage.postponed = (job, now.monotonic + .milliseconds(20))
         }
@@ -52,8 +53,9 @@ extension Member {
             hasRoom(for: .spare)
             actions.append(.tell(.diskTrouble("\(error)")))
             actions.append(.write(.spare(.failed)))
+        case .removedSegments: retention.requestReview(at: now.monotonic)
         // A client's business, and none of the member's.
-        case .removedSegments, .snapshotLent, .cameToRest, .foundSnapshot, .postponed: break
+        case .snapshotLent, .cameToRest, .foundSnapshot, .postponed, .retentionReviewed: break
         case .entriesLent(let message, let peer):
             replica?.snapshots.lending.end()
             if let message { replica?.send(.logRepair(message), to: peer, at: now) }
@@ -74,12 +76,13 @@ extension Member {
             if replica?.isCopy(snapshot) == true { return beginAnew() }
             if let state { actions.append(.rest(on: state)) }
             replica?.snapshotFinished(snapshot, at: now)
+            retention.requestReview(at: now.monotonic)
             noteForReplacement(finished: snapshot, at: now.monotonic)
             actions.append(.tell(.snapshotTaken(through: snapshot.last.index, snapshot.byteCount)))
         case .snapshotFailed(let error):
             replica?.giveUpSnapshot()
             replica?.retryCopy(at: now)
-            if error.reason == .noSpace { _ = replica?.makeRoom(at: now) }
+            if error.reason == .noSpace { _ = makeRoom(at: now) }
             actions.append(.tell(.diskTrouble("cannot take a snapshot: \(error)")))
         case .stateNotEncoded(let failure):
             replica?.giveUpSnapshot()
@@ -90,7 +93,7 @@ extension Member {
         case .snapshotReceived(let count): replica?.snapshotReceived(count, at: now)
         case .snapshotNotReceived(let error):
             replica?.snapshotNotReceived(at: now)
-            if error.reason == .noSpace { _ = replica?.makeRoom(at: now) }
+            if error.reason == .noSpace { _ = makeRoom(at: now) }
             actions.append(.tell(.diskTrouble("cannot receive a snapshot: \(error)")))
         case .keptOnly(let snapshot, let error):
             if let error { actions.append(.tell(.diskTrouble("\(error)"))) }
@@ -196,9 +199,6 @@ extension Member {
             return
         }
         actions.append(.begin(recovered.origin, recovered.state?.restored))
-        if recovered.firstSegment > 1 {
-            actions.append(.read(.removeSegments(before: recovered.firstSegment)))
-        }
         replica = Replica(
             founding.identity, options: configuration.options, recovered: recovered,
             abilities: abilities, isCommand: isCommand, inspector: inspector, crashes: crashes,
@@ -214,6 +214,12 @@ extension Member {
             actions.append(.tell(.diskAnswers(after: silence)))
         }
         replica?.disks.isFull = room.isFull
+        if recovered.hasHolds || retention.isActive {
+            reviewRetention(firstSegment: recovered.firstSegment)
+        }
+        if recovered.firstSegment > 1 {
+            actions.append(.read(.removeSegments(before: recovered.firstSegment)))
+        }
         replica?.disks.logBudget.segmentBytes = logOptions.segmentBytes
         if !room.isFull { replica?.snapshots.local.noteFreeSpace(recovered.freeBytes) }
         damage.begin(logEnd: recovered.lastIndex)

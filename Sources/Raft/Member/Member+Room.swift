@@ -7,8 +7,22 @@ extension Member {
     /// Something found no room.
     mutating func lacksRoom(for need: DiskRoom.Need, at now: Moment) {
         replica?.snapshots.local.noteFreeSpace(0)
-        let isMakingRoom = takesPart && replica?.makeRoom(at: now) ?? false
-        changeRoom { $0.lacks(need, isMakingRoom: isMakingRoom, at: now.monotonic) }
+        note(lackOf: need, isMakingRoom: makeRoom(at: now), at: now)
+    }
+
+    /// Gives up the retained log, and what else a full disk can do without.
+    /// - Returns: See ``Replica/makeRoom(at:)``.
+    mutating func makeRoom(at now: Moment) -> Bool {
+        retention.requestReview(freeingSpace: true, at: now.monotonic)
+        return takesPart && replica?.makeRoom(at: now) ?? false
+    }
+
+    private mutating func note(lackOf need: DiskRoom.Need, isMakingRoom: Bool, at now: Moment) {
+        // The nodes on this disk give up their retained logs before the next attempt.
+        let mayPass: Bool = !room.isLacking(need) && configuration.logRetentionBudget.usedBytes > 0
+        changeRoom {
+            $0.lacks(need, isMakingRoom: isMakingRoom, mayPass: mayPass, at: now.monotonic)
+        }
     }
 
     /// Something found room.
@@ -31,8 +45,8 @@ extension Member {
     }
 
     private mutating func lacksReserve(at now: Moment) {
-        if takesPart { _ = replica?.makeRoom(at: now) }
-        changeRoom { $0.lacks(.reserve, isMakingRoom: false, at: now.monotonic) }
+        _ = makeRoom(at: now)
+        note(lackOf: .reserve, isMakingRoom: false, at: now)
     }
 
     private mutating func changeRoom(_ change: (inout DiskRoom) -> Void) {
@@ -43,10 +57,13 @@ extension Member {
         actions.append(.tell(room.isFull ? .diskFull : .diskHasRoom))
     }
 
+    /// With less free space than this beside the reserve for a snapshot, the disk is about to be full.
+    var scarceBytes: Int { 8 * logOptions.segmentBytes }
+
     /// Says so in time when there is not much room left.
     mutating func warnIfScarce(_ freeBytes: Int?) {
         guard let freeBytes, let reserve = replica?.snapshots.reserve else { return }
-        let isScarce = freeBytes < reserve + 8 * logOptions.segmentBytes
+        let isScarce = freeBytes < reserve + scarceBytes
         if isScarce, !room.isScarce { actions.append(.tell(.diskFillsUp(freeBytes))) }
         room.isScarce = isScarce
     }

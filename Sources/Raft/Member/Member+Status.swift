@@ -39,6 +39,7 @@ extension Member {
             health: replica?.health.summary ?? GroupHealth(),
             agreedClockOffset: core.flatMap {
                 replica?.timekeeper.agreedOffset($0, configuration.options, at: now)
-            }, usesLeases: usesLeases, holdsLease: core?.leaseEnd(at: now.monotonic) != nil)
+            }, usesLeases: usesLeases, holdsLease: core?.leaseEnd(at: now.monotonic) != nil,
+            retention: retention.status)
     }
 }

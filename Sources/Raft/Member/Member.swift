@@ -112,6 +112,7 @@ package struct Member: Sendable {
     var rebuildLimit: RebuildLimit = RebuildLimit()
     var damage: DamageState = DamageState()
     var scrub: Scrub
+    var retention: RetentionSchedule = RetentionSchedule()
 
     /// A member whose process begins.
     /// - Parameters:
@@ -153,6 +154,7 @@ extension Member {
             if let departure, now.monotonic >= departure { stop(at: now) }
             if !room.lacksNothing { lookForRoom(at: now) }
             if takesPart { maintainFiles(at: now) }
+            if let due = retention.deadline, now.monotonic >= due, takesPart { reviewRetention() }
             if let silence = disk.takeSilence(at: now.monotonic) {
                 actions.append(.tell(.diskSilent(silence)))
                 replica?.disks.isStalled = true
@@ -186,6 +188,7 @@ extension Member {
             if case .serving = phase, let departure { deadline = min(deadline, departure) }
             if !room.lacksNothing, let next = room.nextAttempt { deadline = min(deadline, next) }
             if let next = fileDeadline { deadline = min(deadline, next) }
+            if let next = retention.deadline { deadline = min(deadline, next) }
             return deadline
         case .recovering: return room.nextAttempt
         case .loading, .closing, .ended: return nil

@@ -203,13 +203,14 @@ extension Member {
             if let message { tell(peer, .logRepair(message), at: now) }
         case .snapshotNotReceived(let error):
             mend { $0.receiver.reset() }
+            if error.reason == .noSpace { actions.append(.read(.removeRetained)) }
             actions.append(.tell(.diskTrouble("cannot receive a snapshot: \(error)")))
         case .snapshotAdopted(_, let error):
             guard let error else { return recover(mending.founding) }
             mend { $0.receiver.reset() }
             actions.append(.tell(.diskTrouble("\(error)")))
         case .read, .preparedPartOfSegment, .preparedSegment, .failedToPrepareSegment,
-            .removedSegments, .cameToRest, .snapshotAppended,
+            .removedSegments, .retentionReviewed, .cameToRest, .snapshotAppended,
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotRead, .snapshotLent,
             .snapshotDamaged,
             .snapshotCorrupt, .keptOnly, .digested, .scrubbed, .foundSnapshot, .postponed,

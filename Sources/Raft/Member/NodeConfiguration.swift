@@ -53,6 +53,8 @@ public struct NodeConfiguration: Sendable {
     public var scrubInterval: Interval? = .seconds(7 * 86_400)
     /// How fast a background scrub reads. The default is 8 MiB per second for each configuration.
     public var scrubRate: ScrubRate = ScrubRate(bytesPerSecond: 8 << 20)
+    /// The disk space for the entries and snapshots that ``RaftNode/holdLog(_:)`` keeps.
+    public var logRetentionBudget: LogRetentionBudget = LogRetentionBudget()
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes
     /// What was wrong with the arguments of an initializer that cannot throw.

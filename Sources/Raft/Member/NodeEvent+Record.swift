@@ -14,6 +14,9 @@ extension NodeEvent {
     /// How the text of ``diskTrouble(_:)`` starts if the cause is the state machine.
     package static let stateNotEncoded: String = "the state cannot be encoded"
 
+    /// How it starts if it names a ``LogHold`` that has lost entries, or its state.
+    package static let heldEntriesDeleted: String = "deleted entries that were held for "
+    package static let heldStateDeleted: String = "deleted the state that was held for "
     /// How it starts if it reports the number of repaired values.
     package static let valuesRepaired: String = "repaired damaged values: "
     /// The whole text, once a snapshot has made damaged files unnecessary.
@@ -71,6 +74,14 @@ extension NodeEvent {
             LogRecord(
                 "cannot repair a damaged value yet; commands that need it fail on this member",
                 ["value": String(text.dropFirst(Self.valueLost.count))])
+        case .diskTrouble(let text) where text.hasPrefix(Self.heldEntriesDeleted):
+            LogRecord(
+                "gave up retained log for lack of space; its receiver may have to start over",
+                ["receiver": String(text.dropFirst(Self.heldEntriesDeleted.count))])
+        case .diskTrouble(let text) where text.hasPrefix(Self.heldStateDeleted):
+            LogRecord(
+                "gave up retained log for lack of space; the state at its receiver's position cannot be rebuilt",
+                ["receiver": String(text.dropFirst(Self.heldStateDeleted.count))])
         case .diskTrouble(Self.filesReplaced): LogRecord(Self.filesReplaced)
         case .diskTrouble(let problem):
             LogRecord("disk error; check this member's disk", ["error": problem])

@@ -93,4 +93,6 @@ public struct NodeStatus: Sendable, Hashable {
     public var usesLeases: Bool = false
     /// Whether this member leads and currently holds a lease.
     public var holdsLease: Bool = false
+    /// The holds on this member's log, and what it keeps for them.
+    public var retention: LogRetentionStatus = LogRetentionStatus()
 }

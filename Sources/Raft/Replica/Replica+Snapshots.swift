@@ -130,6 +130,11 @@ extension Replica {
             case .term(let term) = core.log.term(at: cut.last)
         else { return }
         step(.compacted(LogEnd(term: term, index: cut.last)), at: now)
+        if shipper.isRetaining {
+            output.readerJobs.append(
+                .retainSegments(
+                    RetainedSegment.all(before: cut.segment, in: log.map, shipper.decisions)))
+        }
         shipper.decisions.remove(through: cut.last)
         output.readerJobs.append(log.removeSegments(before: cut.segment))
     }

@@ -43,9 +43,13 @@ final class DiskWorkers {
             copyGuard: copyGuard, pools: pools, report: report)
     }
 
-    func startReader(as identity: Identity, report: @escaping @Sendable (LogReader.Done) -> Void) {
+    func startReader(
+        as identity: Identity, retention: LogRetentionBudget,
+        report: @escaping @Sendable (LogReader.Done) -> Void
+    ) {
         let logReader: LogReader = LogReader(
-            fileSystem: fileSystem, identity: identity, options: logOptions, values: valueDirectory)
+            fileSystem: fileSystem, identity: identity, options: logOptions, values: valueDirectory,
+            retention: retention)
         reader = ReaderLane(logReader, pools: pools, report: report)
     }
 

@@ -71,6 +71,7 @@ extension NodeLane where Machine: ~Copyable {
         case .snapshot: member.replica?.wantSnapshot()
         case .scrub: member.requestScrub()
         case .ship(let request, let completion): ship(request, completion, at: now)
+        case .hold(let change): member.changeHold(change, at: now)
         case .step(let step, let count):
             if member.takesPart, lifecycle.isLoaded {
                 let state: StandbyState = standby
@@ -117,7 +118,7 @@ extension NodeLane where Machine: ~Copyable {
             early.withdraw(call)
             return take(request, at: now)
         case .read(.stale, _, _), .status, .watch, .unwatch, .recordCommands, .snapshot, .scrub,
-            .readSnapshot, .ship, .step, .transfer, .skipCommand,
+            .readSnapshot, .ship, .hold, .step, .transfer, .skipCommand,
             .changeMembers:
             return take(request, at: now)
         }

@@ -24,7 +24,9 @@ extension NodeLane where Machine: ~Copyable {
         case .write(let job): submit(job)
         case .read(let job): submit(job)
         case .openReader(let identity):
-            disk.startReader(as: identity) { self.report(.reader($0)) }
+            disk.startReader(as: identity, retention: member.configuration.logRetentionBudget) {
+                self.report(.reader($0))
+            }
         case .begin(let origin, let state):
             if let cluster = member.replica?.identity.cluster {
                 member.replica?.health.lostEntry = lostEntryMarker.index(in: cluster)

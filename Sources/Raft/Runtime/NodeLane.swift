@@ -37,6 +37,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case scrub
         case readSnapshot(SnapshotRead)
         case ship(ShippingRequest, @Sendable (ShippingWork.Answer) -> Void)
+        case hold(LogHoldChange)
         case step(StandbyStep, after: UInt64)
         case transfer(MemberID?, TransferCompletion)
         case changeMembers([MembershipChange], after: LogIndex?, MembershipCompletion)
@@ -168,7 +169,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case .operate(_, _, let completion): completion(.failure(.rejected(rejection)))
         case .read(_, _, let reader): reader.failure(error)
         // All that had begun has been told.
-        case .withdrawProposal, .withdrawRead, .snapshot, .scrub, .unwatch, .recordCommands, .step:
+        case .withdrawProposal, .withdrawRead, .snapshot, .scrub, .unwatch, .recordCommands, .step,
+            .hold:
             break
         case .ship(_, let completion): completion(.failure(.unavailable))
         case .watch(let watcher): watcher.onStop()

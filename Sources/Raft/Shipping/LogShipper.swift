@@ -4,6 +4,8 @@
 struct LogShipper: Sendable {
     /// All decisions in the log on disk, including those that have been applied.
     var decisions: SkipDecisions
+    /// True while the member has ``LogHold``s, so that compacted entries may still be on its disk.
+    var isRetaining: Bool = false
     /// The lowest positions that were asked for in the current period and in the one before.
     private var positions: (current: LogIndex?, earlier: LogIndex?)
     private var periodEnd: MonotonicTime = .zero
@@ -31,14 +33,25 @@ struct LogShipper: Sendable {
         -> ShippingWork
     {
         let applied: LogIndex = replica.applyQueue.applied
-        guard index >= replica.core.log.base.index else { return .done(.failure(.compacted)) }
-        guard index < applied else { return .done(.success(Shipment(index: applied, bytes: []))) }
+        let isCompacted: Bool = index < replica.core.log.base.index
+        guard !isCompacted || isRetaining else { return .done(.failure(.compacted)) }
+        guard index < applied || isCompacted else {
+            return .done(.success(Shipment(index: applied, bytes: [])))
+        }
         let skipped: [CommandPosition] =
             decisions.all.filter { $0.index <= applied }.map(\.command)
             + replica.containment.gate.skipped
         let range: ShipmentRange = ShipmentRange(
             offset: max(0, offset), count: max(0, min(count, Self.maximumBytes)),
             skipped: Set(skipped).sorted())
+        guard !isCompacted else {
+            return .read(.shipping(.retainedEntries(after: index, range))) { result in
+                guard let result else { return .failure(.unavailable) }
+                return result.isEmpty
+                    ? .failure(.compacted)
+                    : .success(Shipment(index: applied, bytes: Array(result.dropFirst())))
+            }
+        }
         let first: LogIndex = replica.log.window.first
         guard index.next < first else {
             let bytes: [UInt8] = range.encode(replica.log.window.entries(index.next..<applied.next))
@@ -53,17 +66,17 @@ struct LogShipper: Sendable {
         }
     }
 
-    /// - Parameter initial: The snapshot at index zero, if the log still begins there.
+    /// - Parameter initial: The snapshot at index zero, if the log may still begin there.
     static func snapshot(notAfter wanted: LogIndex, base: LogIndex, initial: [UInt8]?)
         -> ShippingWork
     {
-        .read(.shipping(.listSnapshots)) { list in
-            guard let list else { return .failure(.unavailable) }
-            var (reader, usable): (ByteReader, [LogIndex]) = (ByteReader(list), [])
+        .read(.shipping(.listSnapshots(base: base))) { list in
+            var (reader, usable): (ByteReader, [LogIndex]) = (ByteReader(list ?? []), [])
+            guard let first = try? reader.read(UInt64.self) else { return .failure(.unavailable) }
             while let number = try? reader.read(UInt64.self) {
-                if number >= max(1, base.rawValue) { usable.append(LogIndex(number)) }
+                if number >= max(1, first) { usable.append(LogIndex(number)) }
             }
-            if initial != nil { usable.append(.zero) }
+            if initial != nil, first == 0 { usable.append(.zero) }
             guard let index = usable.first(where: { $0 <= wanted }) ?? usable.last else {
                 return .failure(.unavailable)
             }
@@ -88,8 +101,10 @@ extension Member {
             }
                 ?? .done(.failure(.unavailable))
         case .snapshot(let index):
+            let mayHaveStart: Bool =
+                base == .zero || retention.isActive && retention.status.deletedIndex == .zero
             let state: [UInt8]? =
-                base == .zero && founding.origin.last == .zero ? initialState(founding.origin) : nil
+                mayHaveStart && founding.origin.last == .zero ? initialState(founding.origin) : nil
             let initial: [UInt8]? = state.map { state in
                 var writer: ByteWriter = ByteWriter(
                     Snapshot.head(founding.origin, of: founding.identity) + state)

@@ -43,7 +43,7 @@ package enum ShippingWork: Sendable {
 package struct ShipmentRange: Sendable {
     let offset: Int
     let count: Int
-    let skipped: [CommandPosition]
+    var skipped: [CommandPosition]
 
     func encode(_ entries: some Sequence<LogEntry>) -> [UInt8] {
         var (bytes, passed): ([UInt8], Int) = ([], offset)
@@ -66,22 +66,33 @@ package struct ShipmentRange: Sendable {
 /// The work of the reader thread for log shipping.
 package enum ShippingJob: Sendable {
     case entries(LogReadJob, ShipmentRange)
-    case listSnapshots
+    /// The result is empty if the entries are gone, and otherwise a zero byte and the stream.
+    case retainedEntries(after: LogIndex, ShipmentRange)
+    /// The result is the entry after which the member has all others, and then the snapshots, the newest first.
+    case listSnapshots(base: LogIndex)
     /// Writes the snapshot whose parts are in the log.
     case install(CompletedCopy, Origin, LogMap)
 
-    func run(on snapshots: inout SnapshotStore) -> LogReader.Done {
+    func run(on snapshots: inout SnapshotStore, _ retained: RetainedLog) -> LogReader.Done {
         switch self {
         case .entries(let job, let range):
             let entries: [LogEntry]? = try? WriteAheadLog.read(
                 job, in: snapshots.fileSystem, identity: snapshots.identity)
             return .snapshotLent(entries.map { range.encode($0) })
-        case .listSnapshots:
-            guard let indexes = try? SnapshotStore.indexes(in: snapshots.fileSystem) else {
+        case .retainedEntries(let index, let range):
+            do throws(RaftError) {
+                return .snapshotLent(
+                    try retained.stream(after: index, range).map { [0] + $0 } ?? [])
+            } catch {
                 return .snapshotLent(nil)
             }
+        case .listSnapshots(let base):
+            guard let indexes = try? SnapshotStore.indexes(in: snapshots.fileSystem),
+                let older = try? RetentionFiles.snapshots(in: snapshots.fileSystem)
+            else { return .snapshotLent(nil) }
             var writer: ByteWriter = ByteWriter()
-            for index in indexes { writer.write(index.rawValue) }
+            writer.write(retained.firstIndex(leadingTo: base).rawValue)
+            for index in (indexes + older).sorted(by: >) { writer.write(index.rawValue) }
             return .snapshotLent(writer.bytes)
         case .install(let copy, let origin, let map):
             defer { snapshots.abandon() }

@@ -12,6 +12,9 @@ package struct LogMap: Sendable, Equatable {
     /// Creates the map of an empty log.
     package init() {}
 
+    /// Creates a map from the placements of another.
+    init(_ placements: [LogPlacement]) { self.placements = placements }
+
     /// Takes in where a batch stands.
     ///
     /// Placements come in the order of the batches; one that truncates removes what it voids.

@@ -12,6 +12,11 @@ package struct LogReader: Sendable {
         case prepareSegment(Range<Int>, reserve: Int, isForBulk: Bool)
         /// Remove segments before this one: nobody needs what they hold.
         case removeSegments(before: UInt64)
+        /// Keep those of the compacted segments that a ``LogHold`` needs. Their removal follows.
+        case retainSegments([RetainedSegment])
+        indirect case reviewRetention(RetentionReview)
+        /// Free the space of the retained files, for a member that has no replica.
+        case removeRetained
         /// Say when all is done that was asked for before.
         case comeToRest
         /// Work out what tells the state after an entry from others.
@@ -67,6 +72,7 @@ package struct LogReader: Sendable {
         /// Not fatal: without a spare the log makes its next segment itself.
         case failedToPrepareSegment(FileError)
         case removedSegments
+        indirect case retentionReviewed(RetentionReport)
         case cameToRest
         case digested(StateMark)
         case snapshotAppended
@@ -107,6 +113,7 @@ package struct LogReader: Sendable {
     private let options: WriteAheadLog.Options
     private var snapshots: SnapshotStore
     private var scrub: ScrubReader
+    private var retained: RetainedLog
     private let values: ValueDirectory
     /// How often in a row the read of a backup has been postponed.
     private var postponedCount: Int = 0
@@ -114,7 +121,7 @@ package struct LogReader: Sendable {
     /// Touches nothing yet.
     package init(
         fileSystem: any FileSystem, identity: Identity, options: WriteAheadLog.Options,
-        values: ValueDirectory? = nil
+        values: ValueDirectory? = nil, retention: LogRetentionBudget = LogRetentionBudget()
     ) {
         self.fileSystem = fileSystem
         self.identity = identity
@@ -123,6 +130,7 @@ package struct LogReader: Sendable {
         self.values = directory
         snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: directory)
         scrub = ScrubReader(fileSystem: fileSystem, identity: identity, values: directory)
+        retained = RetainedLog(in: fileSystem, of: identity, directory, retention)
     }
 
     /// Does a job.
@@ -150,6 +158,16 @@ package struct LogReader: Sendable {
             // What is left over is removed at the next start.
             try? removeSegments(before: first)
             return .removedSegments
+        case .retainSegments(let segments):
+            retained.retain(segments)
+            return nil
+        case .reviewRetention(let review):
+            defer { snapshots.isHeld = retained.holdsSnapshots }
+            return .retentionReviewed(retained.review(review))
+        case .removeRetained:
+            RetentionFiles.removeData(in: fileSystem)
+            ValueCollector(fileSystem: fileSystem, values: values).run()
+            return nil
         case .comeToRest:
             scrub.close()
             return .cameToRest
@@ -187,7 +205,7 @@ package struct LogReader: Sendable {
             if bytes == nil, snapshots.awaitsRepair { return nil }
             return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
         case .difference(let job): return job.run(on: &snapshots)
-        case .shipping(let job): return job.run(on: &snapshots)
+        case .shipping(let job): return job.run(on: &snapshots, retained)
         case .close(let index):
             snapshots.close(index)
             return nil

@@ -72,10 +72,11 @@ extension LogRecovery {
         return (writer.bytes, last)
     }
 
-    private func removeLeftovers() throws(FileError) {
+    private mutating func removeLeftovers() throws(FileError) {
         let leftovers = [Storage.nextPath, Storage.sparePath]
         for name in try fileSystem.list(Storage.logDirectory) {
             let path = "\(Storage.logDirectory)/\(name)"
+            if path == RetentionFiles.holdsPath { hasHolds = true }
             if leftovers.contains(path) { try fileSystem.remove(path) }
         }
     }

@@ -272,6 +272,7 @@ package struct LogWriter: Sendable {
             if error.code == .noSpace {
                 // For the next try; the newest snapshot has just been read and is whole.
                 SnapshotStore.removeUnfinished(in: fileSystem)
+                RetentionFiles.removeData(in: fileSystem)
                 if let newest = saved?.snapshot.last.index {
                     try? SnapshotStore.removeAll(before: newest, in: fileSystem)
                 }

@@ -39,6 +39,8 @@ package struct RecoveredLog: Sendable {
     var repairSources: [Peer] = []
     /// The free disk space after the recovery; 0 if it is unknown.
     var freeBytes: Int = 0
+    /// Whether the directory has a ``HoldsFile``.
+    var hasHolds: Bool = false
 
     /// Whether the log goes on where the state ends that the member begins with.
     ///

@@ -34,13 +34,14 @@ struct SegmentReader {
     ///   - isSalvaging: Whether what cannot be read is to pass for damaged.
     ///   - acceptsLegacy: Whether the segment may have format 1.
     ///   - known: A header to use instead of the stored one.
+    ///   - otherPath: The file, if it does not have the usual name.
     /// - Throws: `.logDamaged`, `.foreignCluster`, `.invalidConfiguration` or `.inputOutput`.
     init?(
         segment number: UInt64, in fileSystem: any FileSystem, identity: Identity,
         salvaging isSalvaging: Bool = false, acceptingLegacy acceptsLegacy: Bool = false,
-        assuming known: SegmentHeader? = nil
+        assuming known: SegmentHeader? = nil, at otherPath: String? = nil
     ) throws(RaftError) {
-        let path = Storage.segmentPath(number)
+        let path = otherPath ?? Storage.segmentPath(number)
         let file: FileHandle
         do throws(FileError) {
             file = try fileSystem.open(path, .read)

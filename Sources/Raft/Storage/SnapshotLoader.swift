@@ -41,6 +41,7 @@ struct SnapshotLoader {
                 if let failure = saved.failure { throw failure }
                 if case .failure(let error) = restored, error.code == .noSpace {
                     // For the next attempt. This snapshot has just been verified.
+                    RetentionFiles.removeData(in: fileSystem)
                     try? SnapshotStore.removeAll(before: index, in: fileSystem)
                     throw error
                 }

@@ -41,7 +41,8 @@ struct SnapshotLoans: Sendable {
 
     private mutating func place(lending index: LogIndex) throws(FileError) -> Int {
         if let place = lent.firstIndex(where: { $0.index == index }) { return place }
-        let file = try fileSystem.open(SnapshotStore.path(index), .read)
+        let file = try fileSystem.open(
+            RetentionFiles.path(ofSnapshot: index, in: fileSystem), .read)
         if lent.count == Self.mostLent { fileSystem.close(lent.removeFirst().file) }
         lent.append(Lent(index: index, file: file))
         return lent.count - 1

@@ -18,6 +18,8 @@ struct SnapshotStore: Sendable {
 
     let fileSystem: any FileSystem
     let identity: Identity
+    /// True if a replaced snapshot is left to the ``RetainedLog``.
+    var isHeld: Bool = false
     private var writing: Writing?
     private let values: ValueDirectory
     private var loans: SnapshotLoans
@@ -228,7 +230,7 @@ extension SnapshotStore {
                 last: body.last, byteCount: encoder.contentBytes, checksum: index.checksum)
             snapshot.manifestBytes = body.length + Snapshot.trailerLength
             if (try? collector.isPreviousCostly()) == true {
-                snapshot.isKeptAlone = (try? keepOnly(snapshot)) != nil
+                snapshot.isKeptAlone = (try? keepOnly(snapshot, isHeld: isHeld)) != nil
             }
         }
         collector.run()
@@ -259,7 +261,7 @@ extension SnapshotStore {
         try fileSystem.syncDirectory(Self.directory)
         try fileSystem.syncDirectory("")
         for old in try Self.indexes(in: fileSystem).dropFirst(Self.kept) {
-            try fileSystem.remove(Self.path(old))
+            try RetentionFiles.retire(snapshot: old, isHeld: isHeld, in: fileSystem)
         }
     }
 
@@ -275,14 +277,14 @@ extension SnapshotStore {
 
     /// Throws away what comes before the newest, once that is known to be whole.
     /// - Throws: `.logDamaged` if it is not, `.inputOutput`.
-    func keepOnly(_ newest: Snapshot) throws(RaftError) {
+    func keepOnly(_ newest: Snapshot, isHeld: Bool = false) throws(RaftError) {
         if newest.manifestBytes == nil {
             try verifyChecksum(of: newest)
         } else {
             try verify(newest)
         }
         try reporting { () throws(FileError) in
-            try Self.removeAll(before: newest.last.index, in: fileSystem)
+            try Self.removeAll(before: newest.last.index, isHeld: isHeld, in: fileSystem)
         }
         collector.run()
     }
@@ -302,10 +304,10 @@ extension SnapshotStore {
 
     /// Throws away what comes before a snapshot that has proved whole.
     static func removeAll(
-        before newest: LogIndex, in fileSystem: any FileSystem
+        before newest: LogIndex, isHeld: Bool = false, in fileSystem: any FileSystem
     ) throws(FileError) {
         for index in try indexes(in: fileSystem) where index < newest {
-            try fileSystem.remove(path(index))
+            try RetentionFiles.retire(snapshot: index, isHeld: isHeld, in: fileSystem)
         }
     }
 

@@ -7,6 +7,7 @@
 /// identity                    who the member is and how its group began, see ``Founding``
 /// members                     whom to ask when the log is damaged, see ``KnownMembers``
 /// wal/0000000000000001.log    the log's segments, see ``WriteAheadLog``
+/// wal/holds, wal/….kept       see ``RetentionFiles``
 /// snapshots/…                 see ``SnapshotStore``
 /// values/…                    see ``ValueDirectory``
 /// crashes                     where the member has died, see ``CrashFile``

@@ -21,24 +21,33 @@ extension WriteAheadLog {
             var reader = try SegmentReader.open(
                 position.segment, in: fileSystem, identity: identity)
             defer { reader.close() }
-            reader.chunkLength = min(max(job.maximumBytes, 64 << 10), 1 << 20)
             let limit = next?.previous.position.offset ?? reader.size
-            while !reading.isComplete, position.offset < limit {
-                guard let found = try reader.batch(at: position.offset) else {
-                    throw .damage(
-                        reader.path, at: position.offset,
-                        "there is no valid batch where entry \(reading.next) should be")
-                }
-                try reading.take(found, from: reader)
-                position = LogPosition(segment: position.segment, offset: found.end)
-            }
+            let end: Int = try reading.take(from: &reader, at: position.offset, before: limit)
             guard !reading.isComplete else { break }
             guard let next else {
                 throw .damage(
-                    reader.path, at: position.offset,
+                    reader.path, at: end,
                     "the log ends there without entry \(reading.next), which had been synced")
             }
             position = next.life.start.position
+        }
+        return reading.entries
+    }
+
+    /// As ``read(_:in:identity:)``, for entries that are all in one segment with another name.
+    static func read(
+        _ job: LogReadJob, fromSegmentAt path: String, in fileSystem: any FileSystem,
+        identity: Identity
+    ) throws(RaftError) -> [LogEntry] {
+        guard
+            var reader = try SegmentReader(
+                segment: job.position.segment, in: fileSystem, identity: identity, at: path)
+        else { throw .damage(path, at: 0, "it is missing") }
+        defer { reader.close() }
+        var reading: LogReading = LogReading(job: job, group: identity.group)
+        _ = try reading.take(from: &reader, at: job.position.offset, before: reader.size)
+        guard reading.isComplete else {
+            throw .damage(path, at: reader.size, "it ends without entry \(reading.next)")
         }
         return reading.entries
     }
@@ -70,7 +79,25 @@ private struct LogReading {
 
     var isComplete: Bool { isFull || next > job.through }
 
-    mutating func take(
+    /// - Returns: The offset after the last batch that was read.
+    mutating func take(from reader: inout SegmentReader, at start: Int, before limit: Int)
+        throws(RaftError) -> Int
+    {
+        reader.chunkLength = min(max(job.maximumBytes, 64 << 10), 1 << 20)
+        var offset: Int = start
+        while !isComplete, offset < limit {
+            guard let found = try reader.batch(at: offset) else {
+                throw .damage(
+                    reader.path, at: offset, "there is no valid batch where entry \(next) should be"
+                )
+            }
+            try take(found, from: reader)
+            offset = found.end
+        }
+        return offset
+    }
+
+    private mutating func take(
         _ found: SegmentReader.Batch, from reader: SegmentReader
     ) throws(RaftError) {
         if let from = found.header.truncateFrom { truncate(from: from) }

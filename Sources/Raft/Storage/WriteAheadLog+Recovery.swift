@@ -80,6 +80,7 @@ struct LogRecovery {
     var fragments: [LogFragment] = []
     /// Whether segments may have format 1; only for a scan whose entries are not used.
     var acceptsLegacy = false
+    var hasHolds: Bool = false
 
     init(
         fileSystem: any FileSystem, identity: Identity, origin: Origin,
@@ -262,6 +263,7 @@ struct LogRecovery {
             configurations: replay.configurations,
             commit: replay.state.commit, boot: boot, time: time,
             byteCount: replay.byteCount, tail: tail, map: replay.map, firstSegment: firstSegment,
-            damage: damage?.map(\.message) ?? [], decisions: replay.decisions, fragments: fragments)
+            damage: damage?.map(\.message) ?? [], decisions: replay.decisions, fragments: fragments,
+            hasHolds: hasHolds)
     }
 }

@@ -48,7 +48,8 @@ struct LogAtlas {
         }
         let names = disk.settledNames(in: "wal")
         let last = names.last { $0.hasSuffix(".log") }
-        for name in names {
+        // Retained files are in use, but no part of the log.
+        for name in names where ![".kept", ".index", "holds"].contains(where: name.hasSuffix) {
             let path = "wal/\(name)"
             guard let file = disk.durableFile(path), !file.durable.isEmpty else { continue }
             // Where something is on its way to the medium, nobody knows yet what will count.

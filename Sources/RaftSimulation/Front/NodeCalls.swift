@@ -24,6 +24,7 @@ enum AdminCall {
     case scrub
     case advanceClock(ClusterTime)
     case ship(ShippingRequest, (ShippingWork.Answer) -> Void)
+    case hold(LogHoldChange)
     case step(StandbyStep, after: UInt64)
     case readSnapshot(LogReader.SnapshotJob, ([UInt8]?) -> Void)
     case transfer(MemberID?, (Result<MemberID, TransferError>) -> Void)

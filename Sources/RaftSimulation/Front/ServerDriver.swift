@@ -34,6 +34,7 @@ final class ServerDriver: GroupPart {
             case .read(let job, let finish):
                 take(.readSnapshot(job) { completion(finish($0)) }, of: member, moment)
             }
+        case .hold(let change): member.process.changeHold(change, at: moment)
         case .step(let step, let count):
             guard member.takesPart else { return }
             member.replica?.append(

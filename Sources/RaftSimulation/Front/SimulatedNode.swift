@@ -94,6 +94,12 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         calls.queued.append(.admin(.step(step, after: stepCount)))
     }
 
+    package func holdLog(_ hold: LogHold) { calls.queued.append(.admin(.hold(.advance(hold)))) }
+
+    package func releaseLog(heldBy name: String) {
+        calls.queued.append(.admin(.hold(.release(name))))
+    }
+
     package func ship(
         _ request: ShippingRequest, completion: @escaping (ShippingWork.Answer) -> Void
     ) { calls.queued.append(.admin(.ship(request, completion))) }

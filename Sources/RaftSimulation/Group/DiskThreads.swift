@@ -165,7 +165,7 @@ final class DiskThreads: GroupPart {
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotLent, .snapshotDamaged,
             .snapshotReceived,
             .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed, .scrubbed,
-            .postponed, .difference, .entriesLent:
+            .postponed, .difference, .entriesLent, .retentionReviewed:
             break
         }
     }

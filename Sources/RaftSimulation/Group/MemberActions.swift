@@ -56,7 +56,8 @@ final class MemberActions: GroupPart {
         case .openReader(let identity):
             member.reader = LogReader(
                 fileSystem: member.disk, identity: identity, options: group.logOptions,
-                values: member.values.directory)
+                values: member.values.directory,
+                retention: member.process.configuration.logRetentionBudget)
         case .begin(let origin, let state): begin(member, origin, state)
         case .discardState:
             member.applying.removeAll()
@@ -138,6 +139,10 @@ final class MemberActions: GroupPart {
                 found: "on member \(member.id), \(problem)", expected: "a snapshot")
         case .diskTrouble(let text) where text.hasPrefix(NodeEvent.valuesRepaired):
             mark(.valueRepairedInPlace)
+        case .diskTrouble(let text)
+        where text.hasPrefix(NodeEvent.heldEntriesDeleted)
+            || text.hasPrefix(NodeEvent.heldStateDeleted):
+            break
         case .diskTrouble(let text):
             member.hadDiskTrouble = true
             guard text.contains(".values is damaged at byte ") else { break }

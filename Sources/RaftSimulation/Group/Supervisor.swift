@@ -32,6 +32,11 @@ final class Supervisor: GroupPart {
         var secrets = random.split("secret")
         var configuration: NodeConfiguration = member.process.configuration
         configuration.scrubRate = ScrubRate(bytesPerSecond: 1 << 20)
+        var budgets: SplitMix64 = random.split("retention")
+        configuration.logRetentionBudget = LogRetentionBudget(
+            maximumBytes: budgets.below(3) == 0
+                ? budgets.below(8 * configuration.segmentBytes) : nil
+        )
         if group.isHosted {
             configuration.initialMembers =
                 member.disk.visibleImage(Backup.path) == nil ? [] : group.peers

@@ -128,6 +128,9 @@ extension SimulationRecorder {
         case .prepareSegment: begin(member, isRead: true, "prepare a segment", now)
         case .removeSegments(let first):
             begin(member, isRead: true, "remove segments before \(first)", now)
+        case .retainSegments: begin(member, isRead: true, "retain compacted segments", now)
+        case .reviewRetention, .removeRetained:
+            begin(member, isRead: true, "trim the retained log", now)
         case .saveCommand(_, let position):
             begin(member, isRead: true, "save command \(position)", now)
         case .lendEntries: begin(member, isRead: true, "read entries for a repair", now)

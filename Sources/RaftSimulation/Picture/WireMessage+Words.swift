@@ -111,7 +111,7 @@ extension LogReader.SnapshotJob {
         case .adopt(let snapshot): "adopt the snapshot after \(snapshot.last.words)"
         case .verify(let snapshot): "verify the snapshot after \(snapshot.last.words)"
         case .find(let search): "find a snapshot without value file \(search.file)"
-        case .shipping(.entries): "read entries for a shipment"
+        case .shipping(.entries), .shipping(.retainedEntries): "read entries for a shipment"
         case .shipping(.listSnapshots): "list the snapshots"
         case .shipping(.install): "write the snapshot of a copy"
         case .difference(.sign(_, let first)): "compute a signature from block \(first)"

@@ -5,6 +5,7 @@ internal import Raft
 /// Shows the snapshot and manifest checkers what the reader threads do.
 final class SnapshotChecks: GroupPart {
     lazy var manifests: ManifestChecker = ManifestChecker(docket: docket)
+    lazy var retention: RetentionDrill = RetentionDrill(group)
 
     /// Checks a job that a replica has put into its output.
     func checkRules(submitting job: LogReader.Job, _ member: SimulatedMember) {

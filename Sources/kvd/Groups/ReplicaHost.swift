@@ -13,8 +13,9 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     let storedReplicas: [ReplicaName]
     private var options: ServerOptions
     private let budget: MemoryBudget?
-    /// All replicas of the node share it.
+    /// All replicas of the node share these.
     let scrubRate: ScrubRate
+    let retention: LogRetentionBudget
     private let directories: ReplicaDirectories<GroupsFolder>
     private let restored: RestoredSnapshots
     private let repairs: RepairFiles
@@ -45,6 +46,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         self.options = options
         self.budget = budget
         scrubRate = ScrubRate(bytesPerSecond: options.scrub.bytesPerSecond)
+        retention = LogRetentionBudget(maximumBytes: options.retainedLogBytes)
         self.loop = loop
         logger = log
         process = ReplicaWiring.Process(
@@ -186,6 +188,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         var configuration: NodeConfiguration = options.nodeConfiguration(
             member: launch.name.member, budget: budget)
         configuration.scrubRate = scrubRate
+        configuration.logRetentionBudget = retention
         // Groups that corrected their time one by one would expire each other's keys.
         configuration.options.correctsClock = false
         // A node has many of them.

@@ -199,6 +199,9 @@ enum Help {
                                       (default: 1gi, or less on small members).
 
         Other options:
+          --max-retained-log BYTES    Limit the log that is kept for an archive, a
+                                      standby or a merge (default and at most: half of
+                                      the free disk space).
           --scrub-interval DURATION   Verify and repair all files this often; off does
                                       so only for kvcli check disk (default: 7d).
           --scrub-rate BYTES          Bytes per second that this reads (default: 8mb).

@@ -52,6 +52,8 @@ struct ServerOptions: Equatable {
     var snapshotLogBytes: Int?
     var scrub: ScrubOptions
     var unixSocket: UnixSocketOptions = UnixSocketOptions()
+    /// nil if only the free space limits the retained log.
+    var retainedLogBytes: Int?
     var standby: StandbyOptions
     var archive: ArchiveOptions?
     /// nil unless it was given: the library treats a limit that is set as a hard one.
@@ -77,7 +79,7 @@ struct ServerOptions: Equatable {
             "cluster-secret-file", "other-cluster-secret-file", "password-file", "join-user",
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
             "io-threads", "log-level", "max-memory-policy", "evict-at-key-limit", "client-scope",
-            "log-format",
+            "log-format", "max-retained-log",
         ] + TLSSettings.names + ConfiguredParameters.names
 
     /// Reads and checks everything that was given.
@@ -175,6 +177,7 @@ struct ServerOptions: Equatable {
         }
         clientMemory = try Self.clientMemory(settings["client-memory"], under: residentMemory)
         snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40)
+        retainedLogBytes = try settings["max-retained-log"]?.bytes(in: 0...1 << 50)
         archive = try ArchiveOptions(settings)
         warnings += ArchiveOptions.warnings(settings)
         scrub = try ScrubOptions(settings)

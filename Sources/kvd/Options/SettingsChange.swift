@@ -58,6 +58,7 @@ struct SettingsChange {
         wait("snapshot-log", \.snapshotLogBytes)
         wait("standby-of", \.standby)
         wait("archive", \.archive)
+        wait("max-retained-log", \.retainedLogBytes)
         wait("scrub-interval", \.scrub.interval)
         wait("scrub-rate", \.scrub.bytesPerSecond)
         wait("evict-at-key-limit", \.residentMemory?.evictsKeys)

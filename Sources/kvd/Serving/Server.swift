@@ -140,6 +140,7 @@ final class Server: @unchecked Sendable {
             replicas = try ReplicaHost(
                 options, budget: budget, transport: transport, loop: loop, log: log)
             configuration.scrubRate = replicas.scrubRate
+            configuration.logRetentionBudget = replicas.retention
             configuration.options.correctsClock = replicas.replicaCount == 0
             budget?.openFileLimit = DescriptorBudget(options, replicaCount: 0).valueFiles
             node = try RaftNode(

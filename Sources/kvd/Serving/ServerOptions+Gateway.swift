@@ -46,6 +46,7 @@ extension ServerOptions {
         gateway.process.services = .system
         gateway.process.residentBytes = { ProcessMemory.residentBytes }
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
+        gateway.region.hasArchive = archive != nil
         gateway.region.links = RegionConnections(standby)
         gateway.region.primaryAddresses = standby.primary
         (gateway.region.hasTLS, gateway.region.hasProxyPort) = (tls != nil, ports.proxy != nil)

@@ -88,6 +88,10 @@ final class TimedNode: GroupNode, @unchecked Sendable {
         node.submit(step, after: stepCount)
     }
 
+    func holdLog(_ hold: LogHold) { node.holdLog(hold) }
+
+    func releaseLog(heldBy name: String) { node.releaseLog(heldBy: name) }
+
     func ship(
         _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void
     ) {

@@ -87,9 +87,10 @@ def retention() -> None:
 
 
 def long_outage() -> None:
-    """The archive starts over and reports the gap, also if the writer was restarted."""
+    """Beyond its budget, the archive starts over and reports the gap, also after a restart."""
+    settings = {"snapshot_log": "1mb", "max_retained_log": "4mb"}
     for groups, restarts in ((2, False), (1, True)):
-        with Archive() as archive, archive.cluster(1, groups, snapshot_log="1mb") as cluster:
+        with Archive() as archive, archive.cluster(1, groups, **settings) as cluster:
             before, early = fill(cluster.start(), "before"), archive.catch_up(cluster)
             away = archive.root.rename(archive.folder / "away")
             archive.root.touch()
@@ -188,7 +189,7 @@ def copied_directories() -> None:
     with (
         Archive() as archive,
         archive.cluster(1, groups) as original,
-        archive.cluster(snapshot_log="1mb") as copy,
+        archive.cluster(snapshot_log="1mb", max_retained_log=0) as copy,
     ):
         archive.catch_up(original.start())
         original.end()

@@ -225,20 +225,20 @@ def open_transactions(groups: int) -> None:
 
 
 def compacted_logs(groups: int) -> None:
-    with small_pair(groups, snapshot_log="1mb") as (old, new):
+    with small_pair(groups, snapshot_log="1mb", max_retained_log="2mb") as (old, new):
         send(old, "MSET same 0 gone 0 free 0 {filler}both 0")
         split(old, new)
-        send(new, "SET {filler}both 0; SET theirs 1")
-        send(old, "DEL gone; SET free 1; SET {filler}both 1")
+        send(new, "SET {filler}both 0; SET theirs 1; SET {filler}revoked 0; DEL {filler}revoked")
+        send(old, "DEL gone; SET free 1; SET {filler}both 1; SET {filler}revoked 1")
         compact(new)
         report = Report(old, new, "--dry-run", "--merge", "--prefer", "newest")
         expect("log is incomplete" in report.output, report.output)
-        report.expect(merge="gone free", conflict="{filler}both")
+        report.expect(merge="gone free", conflict="{filler}both", unverified="{filler}revoked")
         compact(old)
         report = Report(old, new, "--merge", code=1)
         expect("cannot merge" in report.output and "compacted" in report.output, report.output)
         expect_equal(old.region()["state"], "superseded", "after a refused merge")
-        Report(old, new).expect(differs="gone free {filler}both theirs", merge="")
+        Report(old, new).expect(differs="gone free {filler}both {filler}revoked theirs", merge="")
         expect_values(new, gone="0", free="0")
 
 

@@ -122,7 +122,7 @@ def silent_primary(groups: int) -> None:
 
 
 def long_outage(groups: int) -> None:
-    with pair(groups, snapshot_log="1mb") as (primary, standby):
+    with pair(groups, snapshot_log="1mb", max_retained_log="8mb") as (primary, standby):
         primary.call("SET", "old", 1)
         standby.expect_copy_of(primary)
         standby.end()

@@ -71,6 +71,7 @@ struct TestGroup: Sendable {
     private let patience: Interval?
     /// After so many bytes of log a member takes a snapshot; nil for the library's default.
     var snapshotLogBytes: Int?
+    var retentionBudget: LogRetentionBudget?
     /// A member that, once it leads, does not step down for hearing nobody.
     private var steadfast: MemberID?
 
@@ -130,6 +131,7 @@ struct TestGroup: Sendable {
             configuration.options.snapshotLogBytes = snapshotLogBytes
             configuration.options.windowBytes = snapshotLogBytes
         }
+        if let retentionBudget { configuration.logRetentionBudget = retentionBudget }
         if let patience {
             configuration.options.leaderWait = patience
             configuration.options.proposalTimeout = patience

@@ -3,6 +3,7 @@
 internal import KVShipping
 internal import KVStateMachine
 internal import RESP
+internal import Raft
 
 /// Validates `KV.REGION` and `KV.SHIP`.
 enum RegionCommands {
@@ -74,6 +75,7 @@ enum RegionCommands {
     }
 
     private static func isValid(_ request: ShipRequest) -> Bool {
+        if case .read(_, _, _, _, let hold?) = request { return isClusterID(hold.name) }
         guard case .promoted(let notice) = request else { return true }
         return isClusterID(notice.primary.cluster) && notice.primary.epoch < Promotion.maximumEpoch
             && notice.addresses.count <= maximumAddresses

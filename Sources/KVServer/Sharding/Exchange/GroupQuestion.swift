@@ -42,6 +42,9 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case transactions
     /// The answer is a ``GroupShipment``.
     indirect case ship(GroupRead)
+    /// What a receiver has reported, and what another replica holds. They need ``StoreFeature/logHolds``, and have no answer.
+    indirect case position(LogHold)
+    case holds([LogHold])
     /// For a leader. The answer is a ``StandbyProgress``.
     indirect case standby(StandbyOrder)
     /// For the directory's leader. Without a change, the answer is a ``RegionStatus``.

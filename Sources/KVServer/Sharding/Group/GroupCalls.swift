@@ -80,6 +80,12 @@ final class GroupCalls {
         }
     }
 
+    /// Sends one replica a message that has no answer, and may be lost.
+    func tell(_ question: GroupQuestion, to group: GroupNumber, on node: MemberID) {
+        // An unsharded node transmits only while a call is pending.
+        ask(question, of: group, on: node, timeout: 100) { _ in }
+    }
+
     func askState(
         of group: GroupNumber, on node: MemberID, completion: @escaping (ReplicaState?) -> Void
     ) {

@@ -63,6 +63,8 @@ final class GroupResponder {
             answer(.bytes(.encoding(service.resolver.statistics)))
         case .ship(let read):
             if backEnd.hasCaughtUp { shipments.answer(read, answer) } else { answer(nil) }
+        case .position(let hold): backEnd.service?.retainer.report(hold)
+        case .holds(let holds): backEnd.service?.retainer.learn(holds)
         case .clients(let question):
             if group == .directory {
                 backEnd.admin.survey.answer(question, answer)

@@ -17,6 +17,7 @@ final class GroupService {
     private let mover: SlotMover
     let resolver: TransactionResolver
     let follower: LogFollower
+    let retainer: LogRetainer
     private var steward: GroupSteward
     private var gate: ReplyGate
     private let memory: ReplicaMemory
@@ -53,6 +54,7 @@ final class GroupService {
         mover = SlotMover(group, backEnd, calls)
         resolver = TransactionResolver(backEnd, calls)
         follower = LogFollower(group, backEnd.member, calls)
+        retainer = LogRetainer(group, backEnd.member, calls, switchboard, follower.steps)
         backEnd.locks.lastChain = seed
         steward = GroupSteward(group, backEnd, calls, switchboard)
         report = GroupReport(group: group)
@@ -349,6 +351,8 @@ final class GroupService {
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
         backEnd.member.regions?.observe()
+        retainer.observe(status, hasCaughtUp: backEnd.hasCaughtUp)
+        backEnd.writes.stamper.isLogHeld = !status.retention.activeHolds.isEmpty
         defer { if backEnd.saves.isWaiting { nextCheck = min(nextCheck, backEnd.member.now + 50) } }
         guard let table = calls.table else { return }
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }

@@ -24,7 +24,10 @@ struct MapCoordinator {
     /// How long the first plan waits for all nodes to report their zones.
     private static var zoneTimeout: UInt64 { 3000 }
     /// Watchers, and the receivers of the log if there are any, read the last changes of a group within this time.
-    private var removalDelay: UInt64 { member.node.inspect { $0.isShipped } ? 10_000 : 1000 }
+    private var removalDelay: UInt64 {
+        let isHeld: Bool = member.status?.retention.activeHolds.isEmpty == false
+        return isHeld || member.node.inspect({ $0.isShipped }) ? 10_000 : 1000
+    }
 
     init(
         _ member: MemberState, _ calls: GroupCalls, _ changes: RecentChanges, _ health: NodeHealth,

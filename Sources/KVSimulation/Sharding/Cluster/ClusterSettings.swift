@@ -73,6 +73,8 @@ struct ClusterSettings {
         options.machineVersion = StoreFeature.sharding.version
         options.moves = moves
         options.region = region
+        // The last stamp of a log is applied only when another follows, and the final checks wait for that.
+        options.region.idleStampInterval = 3000
         options.dataset = dataset
         if slowsReads {
             options.longReads.shorten(&random)

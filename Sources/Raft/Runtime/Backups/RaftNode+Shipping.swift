@@ -26,6 +26,17 @@ extension RaftNode where Machine: ~Copyable {
         return try result.get()
     }
 
+    /// Keeps the entries that a receiver needs on this member's disk, within ``NodeConfiguration/logRetentionBudget``.
+    ///
+    /// A hold survives restarts, but is not replicated: call this on every member. Call it again as the receiver advances.
+    /// A hold never moves back. ``NodeStatus/retention`` shows it once it has taken effect.
+    /// - Parameter hold: The receiver's name and position.
+    public func holdLog(_ hold: LogHold) { lane.request(.hold(.advance(hold))) }
+
+    /// Ends a hold on this member, and deletes what only that hold has needed.
+    /// - Parameter name: The ``LogHold/name``.
+    public func releaseLog(heldBy name: String) { lane.request(.hold(.release(name))) }
+
     /// This member's record of following another cluster. Read it only on the event loop.
     public var standby: StandbyState {
         precondition(lane.loop.isCurrent, "the standby state was read outside the event loop")

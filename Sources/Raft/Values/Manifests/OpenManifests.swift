@@ -35,7 +35,9 @@ struct OpenManifests: Sendable {
         if let position = open.firstIndex(where: { $0.index == index }) {
             if open[position].hasClient { hasClient = true }
             manifest = open.remove(at: position).manifest
-        } else if let opened = try Manifest(SnapshotStore.path(index), in: fileSystem, values) {
+        } else if let opened = try Manifest(
+            RetentionFiles.path(ofSnapshot: index, in: fileSystem), in: fileSystem, values)
+        {
             manifest = opened
         } else {
             return nil

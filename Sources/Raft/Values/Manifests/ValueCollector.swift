@@ -26,6 +26,11 @@ struct ValueCollector {
                 try checkHoldsItsValues(path)
             }
         }
+        // A retained snapshot that cannot be read is useless, and must not keep the member from freeing space.
+        for path in try RetentionFiles.snapshots(in: fileSystem).map(RetentionFiles.snapshotPath) {
+            let files: [Manifest.File]? = try? Manifest(path, in: fileSystem, values)?.files
+            named.formUnion(files?.map(\.number) ?? [])
+        }
         return named
     }
 

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Asks the reader thread to delete what no hold needs, and what exceeds the budget.
+package struct RetentionReview: Sendable {
+    var changes: [LogHoldChange] = []
+    /// The last entry before the log that the member itself uses.
+    let base: LogIndex
+    /// The free space that the member needs for itself.
+    let reserveBytes: Int
+    /// True if something has failed for lack of space.
+    var mustFreeSpace: Bool = false
+    /// The first segment of the log, if that has just been recovered.
+    var firstSegment: UInt64?
+}
+
+package struct RetentionReport: Sendable {
+    var status: LogRetentionStatus = LogRetentionStatus()
+    /// The holds that have lost entries, and those that have lost only their state.
+    var lostEntries: [String] = []
+    var lostStates: [String] = []
+    /// True if the review has to be repeated because of a disk error.
+    var isIncomplete: Bool = false
+}
+
+/// Owns the segments and snapshots that a member keeps for ``LogHold``s, on the reader thread.
+///
+/// They are not part of the Raft log any more, so they cost a start nothing, and their damage harms no member.
+struct RetainedLog: Sendable {
+    private let fileSystem: any FileSystem
+    private let identity: Identity
+    private let share: LogRetentionBudget.Share
+    private var state: HoldsFile = HoldsFile()
+    /// What the file has.
+    private var stored: HoldsFile = HoldsFile()
+    /// The oldest is first. There is a gap where the member has installed a snapshot.
+    private var segments: [RetainedSegment] = []
+    private var snapshots: RetainedSnapshots
+    private var isLoaded: Bool = false
+    private var report: RetentionReport = RetentionReport()
+
+    /// It bounds the memory, and the files that are read after a start.
+    private static var maximumSegments: Int { 16_384 }
+
+    init(
+        in fileSystem: any FileSystem, of identity: Identity, _ values: ValueDirectory,
+        _ budget: LogRetentionBudget
+    ) {
+        (self.fileSystem, self.identity, share) = (fileSystem, identity, budget.makeShare())
+        snapshots = RetainedSnapshots(in: fileSystem, values)
+    }
+
+    var holdsSnapshots: Bool { state.active.contains(where: \.needsState) }
+
+    private var byteCount: Int { segments.reduce(snapshots.byteCount) { $0 + $1.byteCount } }
+
+    // MARK: Keeping and deleting
+
+    /// Takes the needed ones of the segments that are about to be deleted.
+    mutating func retain(_ compacted: [RetainedSegment]) {
+        try? snapshots.refresh()
+        for var segment in compacted {
+            do throws(FileError) {
+                guard segment.last > firstNeeded else {
+                    state.deletedIndex = max(state.deletedIndex, segment.last)
+                    continue
+                }
+                let path: String = Storage.segmentPath(segment.number)
+                segment.byteCount = try RetentionFiles.size(of: path, in: fileSystem)
+                try segment.writeIndex(in: fileSystem)
+                try fileSystem.syncDirectory(Storage.logDirectory)
+                try fileSystem.rename(path, to: RetentionFiles.segmentPath(segment.number))
+                segment.placements = []
+                segments.removeAll { $0.number == segment.number }
+                segments.append(segment)
+            } catch {
+                RetainedSegment.remove(segment.number, in: fileSystem)
+                giveUp(through: segment.last)
+            }
+        }
+    }
+
+    mutating func review(_ review: RetentionReview) -> RetentionReport {
+        if review.firstSegment != nil { isLoaded = false }
+        do throws(FileError) {
+            if !isLoaded { try load(review) }
+            if state.holds.isEmpty { state.deletedIndex = max(state.deletedIndex, review.base) }
+            for change in review.changes { change.apply(to: &state.holds) }
+            try snapshots.refresh()
+        } catch {
+            report.isIncomplete = true
+        }
+        if isLoaded { trim(review) }
+        (report.status.holds, report.status.deletedIndex) = (state.holds, state.deletedIndex)
+        report.status.byteCount = byteCount
+        report.status.lossCount += report.lostEntries.count + report.lostStates.count
+        return exchange(&report, with: RetentionReport(status: report.status))
+    }
+
+    private mutating func trim(_ review: RetentionReview) {
+        removeUnneeded()
+        share.set(byteCount: byteCount, reserveBytes: review.reserveBytes)
+        let limit: (own: Int, all: Int) = share.limit(freeBytes: fileSystem.space()?.freeBytes)
+        let allowed: Int = review.mustFreeSpace ? 0 : limit.own
+        while byteCount > allowed || segments.count > Self.maximumSegments, giveUpOne() {
+            removeUnneeded()
+        }
+        share.set(byteCount: byteCount, reserveBytes: review.reserveBytes)
+        report.status.budgetBytes = state.holds.isEmpty ? 0 : limit.all
+        guard
+            state.deletedIndex != stored.deletedIndex
+                || state.holds.map(\.name) != stored.holds.map(\.name)
+        else { return }
+        if (try? state.store(in: fileSystem)) != nil {
+            stored = state
+        } else {
+            report.isIncomplete = true
+        }
+    }
+
+    /// The entry after which a hold needs the log. Zero also stands for the initial state, which has no file.
+    private func start(of hold: LogHold) -> LogIndex {
+        guard hold.needsState else { return hold.index }
+        return snapshots.newest(in: state.deletedIndex...hold.index)
+            ?? (state.deletedIndex == .zero ? .zero : hold.index)
+    }
+
+    /// The entry after which any hold needs the log.
+    private var firstNeeded: LogIndex { state.active.map(start).min() ?? LogIndex(.max) }
+
+    private mutating func removeUnneeded() {
+        let first: LogIndex = firstNeeded
+        let unneeded: [RetainedSegment] = Array(segments.prefix { $0.last <= first })
+        segments.removeFirst(unneeded.count)
+        for segment in unneeded {
+            RetainedSegment.remove(segment.number, in: fileSystem)
+            state.deletedIndex = max(state.deletedIndex, segment.last)
+        }
+        // The next snapshot stays too. Otherwise a receiver that always lags could never let go of the earlier one.
+        let wanted: [LogIndex?] = state.active.filter(\.needsState).flatMap { hold in
+            [start(of: hold), snapshots.all.first { $0.index > hold.index }?.index]
+        }
+        snapshots.remove { !wanted.contains($0) }
+    }
+
+    /// Snapshots go before entries, because a receiver cannot go on without those.
+    /// - Returns: False if nothing is left.
+    private mutating func giveUpOne() -> Bool {
+        let holds: [LogHold] = state.active.filter(\.needsState)
+        let (starts, retained): ([LogIndex], [LogIndex]) = (
+            holds.map(start), snapshots.all.map(\.index)
+        )
+        if let index = retained.first(where: { !starts.contains($0) }) ?? retained.first {
+            report.lostStates += zip(holds, starts).filter { $1 == index }.map(\.0.name)
+            snapshots.remove { $0 == index }
+            return true
+        }
+        guard !segments.isEmpty else { return false }
+        let oldest: RetainedSegment = segments.removeFirst()
+        RetainedSegment.remove(oldest.number, in: fileSystem)
+        giveUp(through: oldest.last)
+        return true
+    }
+
+    private mutating func giveUp(through last: LogIndex) {
+        for hold in state.active where start(of: hold) < last {
+            report.lostStates.removeAll { $0 == hold.name }
+            if hold.index < last {
+                report.lostEntries.append(hold.name)
+            } else {
+                report.lostStates.append(hold.name)
+            }
+        }
+        state.deletedIndex = max(state.deletedIndex, last)
+    }
+
+    private mutating func load(_ review: RetentionReview) throws(FileError) {
+        if state.holds.isEmpty {
+            stored = try HoldsFile.read(from: fileSystem) ?? HoldsFile()
+            state = stored
+        }
+        let names: [String] = try fileSystem.list(Storage.logDirectory)
+        let live: Set<UInt64> = Set(RetentionFiles.numbers(among: names, of: Storage.segmentPath))
+        let kept: [UInt64] = RetentionFiles.numbers(among: names, of: RetentionFiles.segmentPath)
+        let indexed: [UInt64] = RetentionFiles.numbers(among: names, of: RetentionFiles.indexPath)
+        var found: [RetainedSegment] = []
+        for number in Set(kept + indexed).sorted() {
+            let path: String = RetentionFiles.segmentPath(number)
+            // A power failure can undo the renaming.
+            let isInUse: Bool = live.contains(number) && number >= review.firstSegment ?? 0
+            guard !isInUse, var segment = try RetainedSegment.readIndex(of: number, in: fileSystem)
+            else {
+                RetainedSegment.remove(number, in: fileSystem)
+                continue
+            }
+            if live.contains(number) {
+                try fileSystem.rename(Storage.segmentPath(number), to: path)
+            }
+            do throws(FileError) {
+                segment.byteCount = try RetentionFiles.size(of: path, in: fileSystem)
+                segment.placements = []
+                found.append(segment)
+            } catch {
+                guard error.reason == .notFound else { throw error }
+                RetainedSegment.remove(number, in: fileSystem)
+                giveUp(through: segment.last)
+            }
+        }
+        (segments, isLoaded) = (found, true)
+    }
+
+    // MARK: Reading
+
+    /// The earliest entry after which the retained segments continue without a gap up to `base`.
+    func firstIndex(leadingTo base: LogIndex) -> LogIndex {
+        segments.reversed().reduce(base) { $1.last >= $0 ? min($0, $1.base) : $0 }
+    }
+
+    /// A part of the stream of shipped entries; nil if the member does not have the entry after `index`.
+    /// - Throws: If the disk has failed a read.
+    func stream(after index: LogIndex, _ range: ShipmentRange) throws(RaftError) -> [UInt8]? {
+        guard let segment = segments.last(where: { $0.base <= index && index < $0.last }) else {
+            return nil
+        }
+        var range: ShipmentRange = range
+        range.skipped = Set(range.skipped + segments.flatMap(\.decisions).map(\.command)).sorted()
+        do throws(RaftError) {
+            return range.encode(
+                try segment.entries(
+                    after: index, maximumBytes: range.count, in: fileSystem, of: identity))
+        } catch {
+            guard error.code == .logDamaged else { throw error }
+            return nil
+        }
+    }
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// The disk space that one or more nodes may use together for their ``LogHold``s.
+///
+/// It is half of the space that would be free without the retained files, less what the nodes need for themselves.
+/// Give the nodes on one disk the same object. This class is thread-safe.
+public final class LogRetentionBudget: Sendable {
+    /// The upper limit in bytes, or `nil` if only the free space limits the budget.
+    public let maximumBytes: Int?
+    private let users: Locked<(lastID: Int, all: [Usage])> = Locked((0, []))
+
+    private struct Usage: Sendable {
+        let id: Int
+        let byteCount: Int
+        let reserveBytes: Int
+    }
+
+    /// Creates a budget.
+    /// - Parameter maximumBytes: An upper limit. Without one, a file system that does not report its free space gets 1 GiB.
+    public init(maximumBytes: Int? = nil) { self.maximumBytes = maximumBytes.map { max(0, $0) } }
+
+    var usedBytes: Int { users.withLock { $0.all.reduce(0) { $0 + $1.byteCount } } }
+
+    func makeShare() -> Share {
+        let id: Int = users.withLock { users in
+            users.lastID += 1
+            return users.lastID
+        }
+        return Share(id, of: self)
+    }
+
+    /// One node's part of the budget.
+    final class Share: Sendable {
+        private let id: Int
+        private let budget: LogRetentionBudget
+
+        fileprivate init(_ id: Int, of budget: LogRetentionBudget) {
+            (self.id, self.budget) = (id, budget)
+        }
+
+        deinit { budget.users.withLock { $0.all.removeAll { $0.id == id } } }
+
+        func set(byteCount: Int, reserveBytes: Int) {
+            budget.users.withLock { users in
+                users.all.removeAll { $0.id == id }
+                users.all.append(Usage(id: id, byteCount: byteCount, reserveBytes: reserveBytes))
+            }
+        }
+
+        /// A node may use what the others leave, and always an equal part. So the largest users give way first.
+        func limit(freeBytes: Int?) -> (own: Int, all: Int) {
+            let all: [Usage] = budget.users.withLock { $0.all }
+            let others: [Int] = all.filter { $0.id != id && $0.byteCount > 0 }.map(\.byteCount)
+            let (used, reserve): (Int, Int) = (
+                all.reduce(0) { $0 + $1.byteCount }, all.map(\.reserveBytes).max() ?? 0
+            )
+            let available: Int? = freeBytes.map { max(0, min($0, .max / 2) + used - reserve) / 2 }
+            let limit: Int = [available, budget.maximumBytes].compactMap(\.self).min() ?? 1 << 30
+            return (max(limit - others.reduce(0, +), limit / (others.count + 1)), limit)
+        }
+    }
+}
