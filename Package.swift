@@ -173,7 +173,8 @@ let package = Package(
         .target(
             name: "KVRejoin",
             dependencies: [
-                "KVCLISupport", "KVShipping", "KVStateMachine", "RESP", "Raft", "SwiftRaftPlatform",
+                "KVBackup", "KVCLISupport", "KVShipping", "KVStateMachine", "RESP", "Raft",
+                "SwiftRaftPlatform",
                 "SwiftRaftRDB", "SwiftRaftSlots",
             ],
             swiftSettings: common),

@@ -19,7 +19,12 @@ package final class ServerLink {
     /// A failure that another connection may not have.
     package struct Broken: Error {
         package let reason: String
-        package init(reason: String) { self.reason = reason }
+        /// True if the reason is the server's own error reply.
+        let isRefusal: Bool
+
+        package init(reason: String, isRefusal: Bool = false) {
+            (self.reason, self.isRefusal) = (reason, isRefusal)
+        }
     }
 
     package var received: [UInt8] = []
@@ -34,9 +39,8 @@ package final class ServerLink {
         self.timeout = timeout
         socket = try Self.connect(server)
         guard let password = server.password else { return }
-        let reply = try call(["AUTH".word, server.user.word, password])
+        let reply = try call(["AUTH".word, server.user.word, password]).unlessTemporaryError()
         guard case .error(let text) = reply else { return }
-        if reply.isPassingError { throw Broken(reason: text) }
         throw Complaint("\(server.place) rejected the user or password: \(text)", .failure)
     }
 
@@ -152,12 +156,7 @@ extension Value {
     package var errorText: String? { if case .error(let text) = self { text } else { nil } }
 
     /// Whether it is an error that asking again may get past.
-    package var isPassingError: Bool {
-        guard let text = errorText, !text.hasPrefix("INDOUBT the session") else { return false }
-        return ["CLUSTERDOWN", "INDOUBT", "LOADING", "BUSY ", "NOMASTERLINK", "TRYAGAIN"].contains {
-            text.hasPrefix($0)
-        }
-    }
+    package var isPassingError: Bool { errorText.map(TemporaryErrors.allowsRetry) ?? false }
 
     /// The `name:value` lines of an `INFO` reply.
     package var infoFields: [String: String] {

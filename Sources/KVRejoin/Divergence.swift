@@ -70,7 +70,7 @@ struct Divergence {
         _ side: Rejoin.Side, at forks: [GroupNumber: LogIndex], _ scratch: Folder,
         _ memoryBytes: Int
     ) throws -> ReplayedCluster {
-        let downloader: GroupDownloader = GroupDownloader(
+        let downloader: HistoryDownloader = HistoryDownloader(
             link: side.link, cluster: side.description.cluster, scratch: scratch)
         // All downloads come first, so that they are close in time.
         let downloads: [GroupDownload] = try

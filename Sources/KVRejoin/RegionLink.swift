@@ -5,9 +5,8 @@ package import KVShipping
 package import KVStateMachine
 package import RESP
 internal import Raft
-internal import SwiftRaftPlatform
 
-/// A blocking connection to one cluster, which moves on to the next node after a failure.
+/// The commands with which kvcli inspects a cluster, changes its role and reads its log.
 package final class RegionLink {
     /// The node no longer has the log or the snapshot that is needed.
     struct Gone: Error, CustomStringConvertible {
@@ -16,42 +15,36 @@ package final class RegionLink {
 
     private let name: String
     private let timeout: Duration
-    /// The first is in use.
-    private var servers: [ServerLink.Server]
-    private var link: ServerLink?
+    private let servers: [ServerLink.Server]
+    private let link: ClusterLink
 
     /// - Parameter name: What messages call the cluster, such as "the primary".
     package init(_ name: String, _ servers: [ServerLink.Server], timeout: Duration) {
         (self.name, self.servers, self.timeout) = (name, servers, timeout)
+        link = ClusterLink(servers, timeout: timeout)
     }
 
     /// Sends a command that is safe to repeat.
     @discardableResult
     package func call(_ command: [[UInt8]]) throws -> Value {
-        let end: ContinuousClock.Instant = .now + timeout
-        var attempts: Int = 0
-        while let server = servers.first {
-            let failure: Complaint
-            do {
-                let current: ServerLink = try link ?? ServerLink(server, timeout: timeout)
-                link = current
-                let reply: Value = try current.call(command)
-                guard let text = reply.errorText else { return reply }
-                if text.hasPrefix("GONE ") { throw Gone() }
-                let message: String =
-                    "\(name) at \(server.place) has refused \(command[0].text): \(text)"
-                guard reply.isPassingError else { throw Complaint(message, .failure) }
-                failure = Complaint(message, .noLeader)
-            } catch let error as ServerLink.Broken {
-                failure = Complaint(
-                    "cannot reach \(name) at \(server.place): \(error.reason)", .cannotConnect)
-            }
-            (link, attempts) = (nil, attempts + 1)
-            servers.append(servers.removeFirst())
-            guard .now < end || attempts < servers.count else { throw failure }
-            Thread.pause(milliseconds: 50)
+        func refusal(_ text: String, at address: String, _ code: ExitCode) -> Complaint {
+            Complaint("\(name) at \(address) has refused \(command[0].text): \(text)", code)
         }
-        throw Complaint("the address of \(name) is unknown: add --primary HOST:PORT,...", .failure)
+        guard !servers.isEmpty else {
+            throw Complaint(
+                "the address of \(name) is unknown: add --primary HOST:PORT,...", .failure)
+        }
+        do {
+            let reply: Value = try link.call(command, retryingFor: timeout)
+            guard let text = reply.errorText else { return reply }
+            if text.hasPrefix("GONE ") { throw Gone() }
+            throw refusal(text, at: link.addresses[0], .failure)
+        } catch let failure as ClusterLink.Failure {
+            throw failure.isRefusal
+                ? refusal(failure.reason, at: failure.address, .noLeader)
+                : Complaint(
+                    "cannot reach \(name) at \(failure.address): \(failure.reason)", .cannotConnect)
+        }
     }
 
     @discardableResult
@@ -67,8 +60,10 @@ package final class RegionLink {
     package func describe(expecting cluster: String?) throws -> ClusterDescription {
         while true {
             let found: ClusterDescription = try describe()
-            guard let cluster, found.cluster != cluster, servers.count > 1 else { return found }
-            (link, servers) = (nil, Array(servers.dropFirst()))
+            guard let cluster, found.cluster != cluster, link.addresses.count > 1 else {
+                return found
+            }
+            link.use(Array(link.addresses.dropFirst()))
         }
     }
 
@@ -111,6 +106,8 @@ package final class RegionLink {
     /// Opens another connection, for commands that must not be repeated.
     func connect() throws -> ServerLink {
         try call(["PING".word])
-        return try ServerLink(servers[0], timeout: max(timeout, .seconds(60)))
+        let server: ServerLink.Server =
+            servers.first { $0.place == link.addresses[0] } ?? servers[0]
+        return try ServerLink(server, timeout: max(timeout, .seconds(60)))
     }
 }

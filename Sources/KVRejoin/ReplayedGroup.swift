@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVBackup
 internal import KVCLISupport
 internal import KVStateMachine
 internal import Raft
-internal import SwiftRaftPlatform
 
-/// Rebuilds the store of one group from its download.
+/// Replays the download of one group, and records its changes in a journal.
 final class ReplayedGroup {
     let download: GroupDownload
     /// Receives the changes of the entries that are applied from now on.
@@ -17,7 +17,7 @@ final class ReplayedGroup {
     }
 
     private let folder: Folder
-    private var state: ShippedState<KVStore>
+    private let state: StoreReplay
     private var decoder: ShipmentDecoder
     private var decoded: ArraySlice<ShippedEntry> = []
     private var logOffset: Int = 0
@@ -26,9 +26,7 @@ final class ReplayedGroup {
         self.download = download
         folder = try Folder(in: download.folder.path, prefix: "state")
         decoder = ShipmentDecoder(after: download.start)
-        state = try ShippedState(
-            snapshot: "../snapshot", in: POSIXFileSystem(directory: folder.path), environment: (),
-            memoryBudget: MemoryBudget(bytes: memoryBytes))
+        state = try StoreReplay(snapshot: "snapshot", beside: folder.path, memoryBytes: memoryBytes)
     }
 
     func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value { state.inspect(body) }
@@ -48,32 +46,15 @@ final class ReplayedGroup {
     }
 
     /// Applies a command that is not in the log. The replay cannot go on afterwards.
-    func execute(_ command: KVCommand) throws {
-        var (body, record): (ByteWriter, ByteWriter) = (ByteWriter(), ByteWriter())
-        command.write(to: &body)
-        // A `CommandRecord` has a stream, which no member uses here, a sequence number and the command.
-        record.write(UInt64.max)
-        record.write(state.index.next.rawValue)
-        record.write(counted: body.bytes)
-        try applyOwnEntry(.commands, [record.bytes[...]])
-    }
+    func execute(_ command: KVCommand) throws { try apply(state.ownEntry(command)) }
 
     /// Lets the store drop the cold values that reads have loaded. The replay cannot go on afterwards.
-    func releaseValues() throws { try applyOwnEntry(.tick, []) }
+    func releaseValues() throws { try apply(state.ownEntry(nil)) }
 
     /// - Returns: The folder with the file `backup`.
     func writeBackup() throws -> Folder {
-        try state.writeBackup(in: POSIXFileSystem(directory: folder.path))
+        _ = try state.writeBackup()
         return folder
-    }
-
-    private func applyOwnEntry(_ kind: LogEntry.Kind, _ records: [ArraySlice<UInt8>]) throws {
-        let term: Term = max(Term(1), inspect { $0.commandTerm } ?? .zero)
-        try apply(
-            ShippedEntry(
-                LogEntry(
-                    kind: kind, group: .first, term: term, index: state.index.next,
-                    time: state.time, commandCount: UInt32(records.count), commands: records)))
     }
 
     /// Those of the databases 1 to 15 that the group has; nil unless it is sharded.

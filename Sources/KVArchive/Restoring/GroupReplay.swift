@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVBackup
 import KVStateMachine
 import Raft
 import SwiftRaftObjectStore
@@ -64,12 +65,9 @@ struct GroupReplay {
     {
         let work: ScratchDirectory = try ScratchDirectory(saved.path("replay"))
         defer { work.remove() }
-        let (files, began): (POSIXFileSystem, Int64) = (
-            POSIXFileSystem(directory: work.path), SystemClock.monotonicMilliseconds
-        )
-        var state: ShippedState<KVStore> = try ShippedState(
-            snapshot: "../" + checkpoint.name, in: files, environment: (),
-            memoryBudget: MemoryBudget(bytes: memoryBytes))
+        let began: Int64 = SystemClock.monotonicMilliseconds
+        let state: StoreReplay = try StoreReplay(
+            snapshot: checkpoint.name, beside: work.path, memoryBytes: memoryBytes)
         let first: LogIndex = state.index
         var time: Int64 = max(checkpoint.time, state.inspect { $0.orderTime })
         guard first == .zero || time < cut.time, stop.map({ first < $0.index }) ?? true else {
@@ -97,16 +95,16 @@ struct GroupReplay {
             if read.segment.end.time >= cut.time || isComplete(at: state.index) { break }
             (number, previous) = (number + 1, read.segment)
         }
-        guard state.lateSkips.isEmpty else { return .unusable }
+        guard !state.hasLateSkips else { return .unusable }
         if let failure, state.index == first { throw failure }
-        try state.writeBackup(in: files)
+        let backup: String = try state.writeBackup()
         // A state with a part of an entry is of no use for another point.
         guard state.index != stop?.index else {
-            try Files.rename(work.path + "/backup", to: saved.path("group"))
+            try Files.rename(backup, to: saved.path("group"))
             return .done(saved.path("group"))
         }
         let next: SavedProgress.Checkpoint = try saved.save(
-            work.path + "/backup", sequence: number, time: time)
+            backup, sequence: number, time: time)
         if let failure { throw failure }
         return isPaused ? .paused(next) : .done(saved.path(next.name))
     }

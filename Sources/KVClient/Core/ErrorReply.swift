@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import RESP
+
 /// The text of an error reply, with what it means if it is the server's own.
 struct ErrorReply {
     let text: String
@@ -12,10 +14,7 @@ struct ErrorReply {
     }
 
     /// Whether the server refused the command for a reason that may pass.
-    var isTemporaryRefusal: Bool {
-        ["CLUSTERDOWN", "BUSY", "LOADING", "TRYAGAIN", "MASTERDOWN"].contains(code)
-            || text.hasPrefix("ERR max number of clients")
-    }
+    var isTemporaryRefusal: Bool { TemporaryErrors.isRefusal(text) }
 
     /// Whether the server sends this to a connection that it does not accept, and then closes it.
     var rejectsConnection: Bool {

@@ -17,22 +17,26 @@ final class ImportTarget {
     private(set) var databases: Range<Int> = ImportItem.databases
     private let report: any ImportReport
     private let timeout: Duration
-    private var members: [ServerLink.Server]
-    private var link: ServerLink?
+    /// The credentials for all members.
+    private let login: ServerLink.Server
+    private lazy var cluster: ClusterLink = ClusterLink([]) { [unowned self] in try connect(to: $0)
+    }
     private var session = (id: "", number: 0, used: ContinuousClock.now)
     private var batch: ImportBatch = ImportBatch()
     private var size: BatchSize = BatchSize()
 
-    /// - Parameter endpoints: At least one. The other members are reached with the first one's credentials.
+    /// - Parameter endpoints: At least one. All members are reached with the first one's credentials.
     init(_ endpoints: [ServerLink.Server], timeout: Duration, _ report: any ImportReport) throws {
-        (members, self.timeout, self.report) = (endpoints, timeout, report)
-        let all = try exchange(["KV.MEMBER".word, "LIST".word].request, 1, within: timeout)[0]
-        for row in all.elements ?? [] {
-            var member: ServerLink.Server = endpoints[0]
-            member.place = ReplyFields(row).text("client")
-            if member.place.isEmpty || endpoints.map(\.place).contains(member.place) { continue }
-            members.append(member)
+        (login, self.timeout, self.report) = (endpoints[0], timeout, report)
+        cluster.use(endpoints.map(\.place))
+        cluster.whileWaiting = { [unowned self] in
+            report.progress("Waiting for kvd")
+            whileWaiting()
         }
+        let all = try exchange(["KV.MEMBER".word, "LIST".word].request, 1, within: timeout)[0]
+        let others: [String] = (all.elements ?? []).map { ReplyFields($0).text("client") }
+        cluster.use(
+            cluster.addresses + others.filter { !$0.isEmpty && !cluster.addresses.contains($0) })
         isSharded = try exchange(["KV.FORWARD".word].request, 1, within: timeout)[0].integer == 1
         if isSharded, try ask([["SELECT", "1"], ["SELECT", "0"]])[0].errorText != nil {
             databases = 0..<1
@@ -144,7 +148,7 @@ final class ImportTarget {
         let request = ["SELECT".word, database.word].request + commands.flatMap(\.request)
         let replies = try exchange(request, 1 + commands.count)
         guard let text = replies.compactMap(\.errorText).first else { return Array(replies[1...]) }
-        throw ImportError.targetRefused(address: members[0].place, reply: text)
+        throw ImportError.targetRefused(address: cluster.addresses[0], reply: text)
     }
 
     /// Runs commands that change nothing. The replies may be errors.
@@ -156,9 +160,11 @@ final class ImportTarget {
     func askEachMember(_ commands: [[String]]) throws -> [[Value]] {
         let own: [Value] = try ask(commands)
         return [own]
-            + members.dropFirst().compactMap { member in
+            + cluster.addresses.dropFirst().compactMap { address in
                 whileWaiting()
-                guard let link = try? ServerLink(member, timeout: .seconds(1)) else { return nil }
+                guard let link = try? ServerLink(server(at: address), timeout: .seconds(1)) else {
+                    return nil
+                }
                 return try? commands.map { try link.call($0.map(\.word)) }
             }
     }
@@ -171,14 +177,20 @@ final class ImportTarget {
                 throw ServerLink.Broken(reason: text)
             }
             let reply: Value = try link.call(command)
-            if try link.call(["DISCARD".word]).errorText != nil { self.link = nil }
+            if try link.call(["DISCARD".word]).errorText != nil { cluster.disconnect() }
             return [reply]
         }[0]
         return reply.errorText.flatMap { $0.hasPrefix("NOPERM") ? $0 : nil }
     }
 
-    private func connect() throws -> ServerLink {
-        let link: ServerLink = try ServerLink(members[0], timeout: timeout)
+    private func server(at address: String) -> ServerLink.Server {
+        var server: ServerLink.Server = login
+        server.place = address
+        return server
+    }
+
+    private func connect(to address: String) throws -> ServerLink {
+        let link: ServerLink = try ServerLink(server(at: address), timeout: timeout)
         guard try !isSharded || link.call(["KV.FORWARD".word]).integer == 1 else {
             throw ServerLink.Broken(reason: "the node does not forward commands yet")
         }
@@ -197,25 +209,12 @@ final class ImportTarget {
     private func retrying(within limit: Duration? = nil, _ attempt: (ServerLink) throws -> [Value])
         throws -> [Value]
     {
-        let end = ContinuousClock.now + (limit ?? max(timeout, .seconds(120)))
-        while true {
-            do {
-                let link = try link ?? connect()
-                self.link = link
-                let replies: [Value] = try attempt(link)
-                guard let error = replies.first(where: \.isPassingError) else { return replies }
-                throw ServerLink.Broken(reason: error.text ?? "")
-            } catch let error as ServerLink.Broken {
-                link = nil
-                guard .now < end else {
-                    throw ImportError.targetUnreachable(
-                        address: members[0].place, reason: error.reason)
-                }
-                members.append(members.removeFirst())
-                report.progress("Waiting for kvd")
-                whileWaiting()
-                ServerLink.pause()
+        do {
+            return try cluster.retrying(for: limit ?? max(timeout, .seconds(120))) { link in
+                try attempt(link).map { try $0.unlessTemporaryError() }
             }
+        } catch let failure as ClusterLink.Failure {
+            throw ImportError.targetUnreachable(address: failure.address, reason: failure.reason)
         }
     }
 }

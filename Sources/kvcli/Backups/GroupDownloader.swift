@@ -10,7 +10,7 @@ import SwiftRaftPlatform
 /// Downloads the snapshots of all groups of a sharded cluster, one after another, into one backup file.
 struct GroupDownloader {
     private let arguments: Arguments
-    private let directory: DirectoryLink
+    private let directory: BackupDirectory
     private let destination: SnapshotDestination
 
     /// The ending of the temporary file for one group's snapshot, after the backup's name.
@@ -28,7 +28,7 @@ struct GroupDownloader {
     )
         throws(Complaint) -> ShardedBackup
     {
-        let directory: DirectoryLink = try DirectoryLink(arguments, first: endpoint)
+        let directory: BackupDirectory = try BackupDirectory(arguments, first: endpoint)
         defer { directory.resumeMoves() }
         do {
             if arguments.consistency != .stale { try directory.pauseMoves() }
@@ -99,33 +99,23 @@ struct GroupDownloader {
 
     /// Tries the nodes in turn, each at least twice, for as long as the timeout.
     private func download(_ group: GroupNumber, from addresses: [String]) throws -> GroupSnapshot {
-        let end: ContinuousClock.Instant = .now + arguments.timeout
-        var (failure, rounds): (String, Int) = ("", 0)
-        while rounds < 2 || .now < end {
-            for address in addresses {
-                do { return try download(group, from: address) } catch let error
-                    as ServerLink.Broken
-                {
-                    // That a replica has no leader says more than that another node is down.
-                    if !failure.contains("CLUSTERDOWN") { failure = "\(address): \(error.reason)" }
-                }
-                directory.renewPause()
+        let nodes: ClusterLink = ClusterLink(addresses, connect: directory.connectForSnapshots)
+        do {
+            return try nodes.retrying(for: arguments.timeout, rounds: 2) {
+                try download(group, from: $0)
             }
-            rounds += 1
-            ServerLink.pause()
+        } catch let failure as ClusterLink.Failure {
+            let advice: String =
+                arguments.consistency == .stale
+                ? "If the group has lost its majority for good, use kvd recover"
+                : "To copy one replica's data, which may be out of date, add --consistency stale"
+            throw Complaint(
+                "cannot get a snapshot of group \(group) (\(failure.address): \(failure.reason)). \(advice)",
+                .noLeader)
         }
-        let advice: String =
-            arguments.consistency == .stale
-            ? "If the group has lost its majority for good, use kvd recover"
-            : "To copy one replica's data, which may be out of date, add --consistency stale"
-        throw Complaint(
-            "cannot get a snapshot of group \(group) (\(failure)). \(advice)", .noLeader)
     }
 
-    private func download(_ group: GroupNumber, from address: String) throws -> GroupSnapshot {
-        let link: ServerLink = try ServerLink(
-            directory.server(at: address), timeout: arguments.timeout, silence: .seconds(600))
-        link.whileWaiting = directory.renewPause
+    private func download(_ group: GroupNumber, from link: ServerLink) throws -> GroupSnapshot {
         if arguments.consistency == .stale { _ = try link.call(["READONLY".word]).checked() }
         _ = try link.call(["KV.GROUP".word, "SELECT".word, group.word]).checked()
         let index: Int64 = try link.call(["KV.SNAPSHOT".word, "SAVE".word]).checked().integer ?? 0
@@ -139,7 +129,11 @@ struct GroupDownloader {
         // The writer removes its partial file. The snapshot keeps it open.
         let file: BackupWriter = try BackupWriter(file: path)
         defer { withExtendedLifetime(file) {} }
-        try copy(index, from: link, to: file)
+        try SnapshotDownload.copy(partBytes: Self.partBytes, partsAtOnce: Self.partsAtOnce) {
+            try read(index, at: $0, from: link)
+        } to: {
+            try file.append($0)
+        }
         guard let snapshot = try GroupSnapshot(file: path + ".part"), snapshot.group == group else {
             throw ServerLink.Broken(
                 reason: "the replica has not caught up, or kvcli is too old to read its snapshot")
@@ -147,24 +141,20 @@ struct GroupDownloader {
         return snapshot
     }
 
-    private func copy(_ index: Int64, from link: ServerLink, to file: BackupWriter) throws {
-        var offset: Int = 0
-        while true {
-            try link.send(
-                (0..<Self.partsAtOnce).flatMap { part in
-                    [
-                        "KV.SNAPSHOT".word, "READ".word, index.word,
-                        (offset + part * Self.partBytes).word, Self.partBytes.word,
-                    ].request
-                })
-            for reply in try link.replies(Self.partsAtOnce) {
-                guard case .bulk(let part) = try reply.checked() else {
-                    throw ServerLink.Broken(reason: "unexpected reply to KV.SNAPSHOT READ")
-                }
-                try file.append(part)
-                offset += part.count
-                if part.count < Self.partBytes { return }
+    private func read(_ index: Int64, at offsets: [Int], from link: ServerLink) throws -> [[UInt8]]
+    {
+        try link.send(
+            offsets.flatMap {
+                ["KV.SNAPSHOT".word, "READ".word, index.word, $0.word, Self.partBytes.word].request
+            })
+        var parts: [[UInt8]] = []
+        for reply in try link.replies(offsets.count)
+        where parts.last?.count ?? .max >= Self.partBytes {
+            guard case .bulk(let part) = try reply.checked() else {
+                throw ServerLink.Broken(reason: "unexpected reply to KV.SNAPSHOT READ")
             }
+            parts.append(part)
         }
+        return parts
     }
 }

@@ -12,25 +12,25 @@ struct PointInTime {
         let index: Int64
     }
 
-    private let directory: DirectoryLink
+    private let directory: BackupDirectory
     private let arguments: Arguments
     /// By node id.
     private var links: [String: ServerLink] = [:]
 
     /// Connects to every node that answers.
-    init(_ directory: DirectoryLink, _ arguments: Arguments) throws {
+    init(_ directory: BackupDirectory, _ arguments: Arguments) throws {
         (self.directory, self.arguments) = (directory, arguments)
         let addresses: [String: String] = try directory.addresses()
         // The advertised addresses may not be reachable from here.
         for endpoint in directory.endpoints where !addresses.values.contains(endpoint) {
-            guard let link = connect(to: endpoint),
+            guard let link = try? directory.connectForSnapshots(to: endpoint),
                 let reply = try? link.call(["INFO".word, "raft".word]),
                 let node = reply.infoFields["raft_id"]
             else { continue }
             links[node] = link
         }
         for (node, address) in addresses where links[node] == nil {
-            links[node] = connect(to: address)
+            links[node] = try? directory.connectForSnapshots(to: address)
         }
     }
 
@@ -69,14 +69,5 @@ struct PointInTime {
             throw ServerLink.Broken(reason: "no connection to the node of a snapshot")
         }
         return Source(group: group, link: link, index: numbers[2])
-    }
-
-    /// A node that hangs is passed over quickly. One that works is silent while it writes a snapshot.
-    private func connect(to address: String) -> ServerLink? {
-        directory.renewPause()
-        let link: ServerLink? = try? ServerLink(
-            directory.server(at: address), timeout: arguments.timeout, silence: .seconds(600))
-        link?.whileWaiting = directory.renewPause
-        return link
     }
 }

@@ -60,36 +60,38 @@ final class RegionConnections: RegionLinks {
     }
 }
 
-/// One blocking connection, which moves on to the next address after a failure. It is confined to its thread.
+/// Sends `KV.SHIP` on one connection, and explains its failures in terms of the options. It is confined to its thread.
 private final class RegionConnection: @unchecked Sendable {
     private let options: StandbyOptions
-    private var current: (link: ServerLink, address: String)?
-    private var position: Int
+    private let link: ClusterLink
+    /// Where to begin among the addresses; nil after the first call.
+    private var firstPosition: Int?
 
     init(_ options: StandbyOptions, startingAt position: Int) {
-        (self.options, self.position) = (options, position)
+        (self.options, firstPosition) = (options, position)
+        link = ClusterLink([]) { try Self.connect(to: $0, options) }
     }
 
-    func skipAddress() { if current != nil { (current, position) = (nil, position + 1) } }
+    func skipAddress() { if link.connection != nil { link.moveOn() } }
 
     func call(_ request: [UInt8], at addresses: [String]) -> KVReply {
         guard !addresses.isEmpty else {
             return .error(KVError("ERR the other cluster's address is unknown: set --standby-of"))
         }
-        if let address = current?.address, !addresses.contains(address) { current = nil }
-        let address: String = current?.address ?? addresses[position % addresses.count]
+        link.use(addresses)
+        for _ in 0..<(firstPosition.take() ?? 0) % addresses.count { link.moveOn() }
+        let address: String = link.addresses[0]
         var problem: String
         do {
-            let link: ServerLink = try current?.link ?? connect(to: address)
-            current = (link, address)
-            let reply: Value = try link.call(["KV.SHIP".word, request])
+            let reply: Value = try link.attempt { try $0.call(["KV.SHIP".word, request]) }
             if case .bulk(let bytes) = reply { return .bytes(bytes) }
             let text: String = reply.errorText ?? "the reply is unexpected"
             if text.hasPrefix("BUSY ") || text.hasPrefix("GONE ") { return .error(KVError(text)) }
+            link.moveOn()
             problem = "\(address): \(explain(text))"
-        } catch let broken as ServerLink.Broken {
-            problem = "cannot reach \(address): \(broken.reason)"
-            if broken.reason.split(separator: " ").contains(where: {
+        } catch let failure as ClusterLink.Failure {
+            problem = "cannot reach \(address): \(failure.reason)"
+            if failure.reason.split(separator: " ").contains(where: {
                 $0.hasPrefix("certificate") || $0 == "protocol"
             }) {
                 problem += "; check --standby-ca-cert-file, and that this is a client port"
@@ -102,11 +104,11 @@ private final class RegionConnection: @unchecked Sendable {
         } catch {
             problem = "\(error)"
         }
-        (current, position) = (nil, position + 1)
         return .error(KVError("ERR " + problem))
     }
 
-    private func connect(to address: String) throws -> ServerLink {
+    private static func connect(to address: String, _ options: StandbyOptions) throws -> ServerLink
+    {
         let password: [UInt8]? = try options.passwordFile.map {
             SecretFile(contents: try TextFile.bytes(at: $0, limit: 64 << 10)).cleaned
         }

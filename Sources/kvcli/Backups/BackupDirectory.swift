@@ -4,13 +4,11 @@ import KVClient
 import RESP
 import SwiftRaftPlatform
 
-/// Owns the connection on which a download of all groups talks to the directory, and the pause of moves.
-final class DirectoryLink {
+/// What a download of all groups needs of the directory: the nodes' addresses, and the pause of moves.
+final class BackupDirectory {
     private let arguments: Arguments
     private let tls: TLSContext?
-    /// The first is in use.
-    private(set) var endpoints: [String]
-    private var link: ServerLink?
+    private let link: ClusterLink
     /// When the pause was last renewed; nil while moves are not paused.
     private var pausedAt: ContinuousClock.Instant?
     private var wasPausedBefore: Bool = false
@@ -22,12 +20,27 @@ final class DirectoryLink {
     init(_ arguments: Arguments, first: String) throws(Complaint) {
         self.arguments = arguments
         tls = try arguments.tlsContext()
-        endpoints = [first] + arguments.endpoints.filter { $0 != first }
+        let endpoints: [String] = [first] + arguments.endpoints.filter { $0 != first }
+        link = ClusterLink(endpoints) { [tls] address in
+            try ServerLink(
+                ServerLink.Server(
+                    place: address, tls: tls, user: arguments.user, password: arguments.password),
+                timeout: arguments.timeout)
+        }
     }
 
-    func server(at address: String) -> ServerLink.Server {
-        ServerLink.Server(
+    /// The one in use comes first.
+    var endpoints: [String] { link.addresses }
+
+    /// A node that hangs is passed over quickly. One that works is silent while it writes a snapshot.
+    func connectForSnapshots(to address: String) throws -> ServerLink {
+        renewPause()
+        let server: ServerLink.Server = ServerLink.Server(
             place: address, tls: tls, user: arguments.user, password: arguments.password)
+        let node: ServerLink = try ServerLink(
+            server, timeout: arguments.timeout, silence: .seconds(600))
+        node.whileWaiting = renewPause
+        return node
     }
 
     /// The client address of each node, by its id.
@@ -73,7 +86,7 @@ final class DirectoryLink {
     /// A pause that another process has started is left to run out.
     func resumeMoves() {
         if pausedAt.take() != nil, !wasPausedBefore {
-            _ = try? link?.call(["KV.GROUP".word, "PAUSE".word, 0.word])
+            _ = try? link.connection?.call(["KV.GROUP".word, "PAUSE".word, 0.word])
         }
     }
 
@@ -94,25 +107,14 @@ final class DirectoryLink {
     /// Tries the endpoints in turn. Every command may be sent twice.
     /// - Parameter check: Throws ``ServerLink/Broken`` to try the next endpoint.
     func send(_ command: [String], check: (Value) throws -> Value = { $0 }) throws -> Value {
-        let end: ContinuousClock.Instant = .now + arguments.timeout
-        var attempts: Int = 0
-        while true {
-            do {
-                let link: ServerLink =
-                    try link ?? ServerLink(server(at: endpoints[0]), timeout: arguments.timeout)
-                self.link = link
-                return try check(link.call(command.map(\.word)))
-            } catch let error as ServerLink.Broken {
-                link = nil
-                attempts += 1
-                guard .now < end || attempts < endpoints.count else {
-                    throw Complaint(
-                        "cannot use the directory at \(endpoints[0]): \(error.reason). If it has lost its"
-                            + " majority, or is a standby, add --consistency stale", .noLeader)
-                }
-                endpoints.append(endpoints.removeFirst())
-                ServerLink.pause()
+        do {
+            return try link.retrying(for: arguments.timeout) {
+                try check($0.call(command.map(\.word)))
             }
+        } catch let failure as ClusterLink.Failure {
+            throw Complaint(
+                "cannot use the directory at \(failure.address): \(failure.reason). If it has lost its"
+                    + " majority, or is a standby, add --consistency stale", .noLeader)
         }
     }
 }
@@ -123,7 +125,7 @@ extension Value {
     func checked() throws -> Value {
         guard let text = errorText else { return self }
         guard ["NOAUTH", "NOPERM", "WRONGPASS"].contains(where: text.hasPrefix) else {
-            throw ServerLink.Broken(reason: text)
+            throw ServerLink.Broken(reason: text, isRefusal: isPassingError)
         }
         throw Complaint(.server(message: text), endpointCount: 1)
     }

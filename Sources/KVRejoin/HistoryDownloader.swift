@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVBackup
 internal import KVCLISupport
 internal import KVShipping
 internal import KVStateMachine
@@ -15,8 +16,8 @@ struct GroupDownload {
     let end: LogIndex
 }
 
-/// Downloads the groups of one cluster.
-struct GroupDownloader {
+/// Downloads the groups of one cluster from a point in their past, with the log since then.
+struct HistoryDownloader {
     let link: RegionLink
     let cluster: String
     let scratch: Folder
@@ -64,15 +65,17 @@ struct GroupDownloader {
     {
         let file: OutputFile = try OutputFile(folder["snapshot"])
         try file.append(offer.bytes)
-        var (offset, hasMore): (Int, Bool) = (0, offer.header.index != .zero)
-        while hasMore {
-            let request: GroupRead = .snapshot(
-                offer.header.index, offset: offset, count: Self.partBytes)
-            let part: [UInt8] = try link.read(
-                request, of: group, in: cluster, on: offer.header.node
-            ).bytes
-            try file.append(part)
-            (offset, hasMore) = (offset + part.count, part.count == Self.partBytes)
+        if offer.header.index != .zero {
+            try SnapshotDownload.copy(partBytes: Self.partBytes) { offsets in
+                try offsets.map {
+                    try link.read(
+                        .snapshot(offer.header.index, offset: $0, count: Self.partBytes), of: group,
+                        in: cluster, on: offer.header.node
+                    ).bytes
+                }
+            } to: {
+                try file.append($0)
+            }
         }
         try file.commit()
     }
