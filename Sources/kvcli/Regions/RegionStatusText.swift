@@ -30,6 +30,9 @@ struct RegionStatusText {
         }
     }
 
+    /// True if the peer is one of them.
+    var awaitsPeer: Bool { formerPrimaries.contains { $0.cluster == status.text("peer_cluster") } }
+
     var formerPrimariesJSON: JSON {
         .array(
             formerPrimaries.map {

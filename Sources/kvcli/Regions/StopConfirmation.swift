@@ -4,14 +4,14 @@ import KVRejoin
 import SwiftRaftJSON
 import SwiftRaftPlatform
 
-/// The former primaries that a new primary has yet to stop, after a short wait for those that it can reach.
+/// The former primaries that a new primary has yet to stop, after a short wait for the one that it has just replaced.
 struct StopConfirmation {
     private let status: RegionStatusText
 
     init(of primary: RegionLink) throws {
         let end: ContinuousClock.Instant = .now + .seconds(2)
         var status: RegionStatusText = RegionStatusText(try primary.status())
-        while !status.formerPrimaries.isEmpty, .now < end, !Task.isCancelled {
+        while status.awaitsPeer, .now < end, !Task.isCancelled {
             Thread.pause(milliseconds: 50)
             status = RegionStatusText(try primary.status())
         }
