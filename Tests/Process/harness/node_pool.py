@@ -14,7 +14,7 @@ from script import say
 environment.require_tools("tc")
 
 #: With these, a new node needs several seconds for its replicas.
-_RATE, _VALUES, _VALUE_BYTES = "4mbit", 60, 20_000
+_RATE, _VALUES, _VALUE_BYTES = "4mbit", 250, 20_000
 #: How long each pod keeps an earlier address, by its ordinal.
 _DNS_SECONDS = (20, 0, 10)
 

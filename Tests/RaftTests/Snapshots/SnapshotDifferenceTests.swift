@@ -189,7 +189,7 @@ struct `A snapshot that is sent by difference` {
             now = now + .seconds(2)
             jobs = sender.retransmit(at: now)
         }
-        #expect(jobs.map(isDelta) == [false, false, false, false])
+        #expect(jobs.map(isDelta) == [false])
     }
 }
 

@@ -182,10 +182,10 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         let now = try #require(sender.deadline)
         _ = sender.retransmit(at: now)
         let reads = acknowledge(10, &sender, at: now)
-        #expect(reads == [10, 20, 30, 40])
+        #expect(reads == [10])
     }
 
-    @Test func `retransmission backs off to two seconds`() throws {
+    @Test func `retransmission sends one part, and backs off to two seconds`() throws {
         var sender = SnapshotSender(partBytes: 10)
         _ = sender.start(file, to: follower, at: epoch)
         var (now, waits) = (epoch, [UInt64]())
@@ -194,9 +194,50 @@ private let epoch = MonotonicTime.zero + .seconds(1)
             waits.append((deadline - now).nanoseconds / 1_000_000)
             now = deadline
             let reads = offsets(sender.retransmit(at: now))
-            #expect(reads == [0, 10, 20, 30])
+            #expect(reads == [0])
         }
         #expect(waits == [100, 200, 400, 800, 1600, 2000, 2000])
+    }
+
+    /// The link carries frames in order, and a heartbeat is answered once the parts before it have passed.
+    @Test(arguments: [(1, 50), (1, 250), (4, 50), (8, 50), (8, 12)])
+    func `transfers that share a slow link send few parts twice`(groups: Int, ticksPerPart: Int) {
+        let large = snapshot(5, bytes: 40)
+        var senders = Array(repeating: SnapshotSender(partBytes: 1), count: groups)
+        var received = Array(repeating: 0, count: groups)
+        var link: [(arrival: Int, group: Int, offset: Int?)] = []
+        var (tick, free) = (0, 0)
+        func send(_ offsets: [Int?], _ group: Int) {
+            for offset in offsets {
+                free = max(free, tick) + (offset == nil ? 0 : ticksPerPart)
+                link.append((free, group, offset))
+            }
+        }
+        for group in senders.indices {
+            send(offsets(senders[group].start(large, to: follower, at: epoch)), group)
+        }
+        while tick < 4 * 40 * groups * ticksPerPart, received.contains(where: { $0 < 40 }) {
+            tick += 1
+            let now = epoch + .milliseconds(10) * UInt64(tick)
+            while let (arrival, group, offset) = link.first, arrival <= tick {
+                link.removeFirst()
+                if offset == received[group] { received[group] += 1 }
+                if senders[group].heard(from: follower, at: now) {
+                    send(offsets(senders[group].start(large, to: follower, at: now)), group)
+                }
+                guard offset != nil,
+                    case .continues(let jobs) = senders[group].acknowledge(
+                        received[group], of: large, by: follower, at: now)
+                else { continue }
+                send(offsets(jobs), group)
+            }
+            for group in senders.indices {
+                if tick.isMultiple(of: 10) { send([nil], group) }
+                _ = senders[group].cancelSilent(at: now)
+                send(offsets(senders[group].retransmit(at: now)), group)
+            }
+        }
+        #expect(received.allSatisfy { $0 == 40 })
     }
 
     @Test func `a transfer is cancelled when its follower is silent, and only then`() {

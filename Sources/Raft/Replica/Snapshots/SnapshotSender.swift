@@ -19,10 +19,9 @@ struct SnapshotSender: Sendable {
         var acknowledged = 0
         /// The bytes that have been requested from the disk.
         var sent = 0
-        /// When the follower last made progress, or the window was last retransmitted.
+        /// When the follower last sent a receipt, or a part was last retransmitted.
         var lastActivity: MonotonicTime
-        /// Short at first, because a follower that has just started drops the first parts. It then follows the round-trip time.
-        var timeout = SnapshotSender.minimumTimeout
+        var pace: TransferPace
         /// When the follower last sent a frame of any kind.
         var lastContact: MonotonicTime
         /// What the follower has already, if it has said so.
@@ -32,8 +31,7 @@ struct SnapshotSender: Sendable {
 
         /// The follower may be silent for longer once it has much of the file: it may be verifying it, at 20 MB/s.
         var contactDeadline: MonotonicTime {
-            lastContact + SnapshotSender.maximumTimeout
-                + Interval(nanoseconds: 50 * UInt64(acknowledged))
+            lastContact + pace.silenceLimit + Interval(nanoseconds: 50 * UInt64(acknowledged))
         }
     }
 
@@ -44,11 +42,11 @@ struct SnapshotSender: Sendable {
     private var waiting: [MemberID] = []
     /// The followers whose transfers were cancelled because they were silent.
     private var silent: [MemberID] = []
+    /// For followers that were silent and have returned since their last complete transfer. Never iterated.
+    private var slowPaces: [MemberID: TransferPace] = [:]
     /// The last snapshot that each follower has acknowledged in full. Never iterated.
     private var delivered: [MemberID: Snapshot] = [:]
 
-    private static let minimumTimeout = Interval.milliseconds(100)
-    private static let maximumTimeout = Interval.seconds(2)
     static let windowParts = 4
 
     init(partBytes: Int) { self.partBytes = partBytes }
@@ -61,7 +59,7 @@ struct SnapshotSender: Sendable {
 
     /// When ``retransmit(at:)`` next has something to do.
     var deadline: MonotonicTime? {
-        transfers.isEmpty ? nil : transfers.map { $0.lastActivity + $0.timeout }.min()
+        transfers.isEmpty ? nil : transfers.map { $0.lastActivity + $0.pace.timeout }.min()
     }
 
     /// The snapshot that a follower is being sent, if any.
@@ -83,8 +81,9 @@ struct SnapshotSender: Sendable {
         cancel(follower)
         transfers.append(
             Transfer(
-                follower: follower, snapshot: snapshot, lastActivity: now, lastContact: now,
-                signature: signature))
+                follower: follower, snapshot: snapshot, lastActivity: now,
+                pace: slowPaces[follower] ?? TransferPace(), lastContact: now, signature: signature)
+        )
         let reads = fillWindow(of: transfers.count - 1)
         // The follower may have rejected this file as corrupt, or only have asked twice. Reading the file tells which,
         // and costs far less than taking a new snapshot.
@@ -100,7 +99,7 @@ struct SnapshotSender: Sendable {
         guard let index else { return .continues([]) }
         guard byteCount < snapshot.byteCount else {
             transfers.remove(at: index)
-            delivered[follower] = snapshot
+            (delivered[follower], slowPaces[follower]) = (snapshot, nil)
             return .delivered
         }
         var transfer = transfers[index]
@@ -108,11 +107,12 @@ struct SnapshotSender: Sendable {
         // or repeats its count after a retransmission.
         guard byteCount >= transfer.acknowledged || byteCount == 0 || transfer.unansweredCount > 0
         else { return .continues([]) }
-        if byteCount != transfer.acknowledged {
-            let twiceElapsed = (now - transfer.lastActivity) * 2
-            transfer.timeout = min(Self.maximumTimeout, max(Self.minimumTimeout, twiceElapsed))
-            transfer.lastActivity = now
+        // After a retransmission, it is not known which copy the receipt answers.
+        if byteCount != transfer.acknowledged, transfer.unansweredCount == 0 {
+            transfer.pace.advanced(after: now - transfer.lastActivity)
         }
+        // A repeated count shows that earlier parts are still arriving.
+        transfer.lastActivity = now
         // The follower may have started over, or have received much of the file from an earlier leader.
         if byteCount < transfer.acknowledged || byteCount > transfer.sent {
             transfer.sent = byteCount
@@ -140,12 +140,12 @@ struct SnapshotSender: Sendable {
         (transfers[index].lastActivity, transfers[index].unansweredCount) = (now, 0)
     }
 
-    /// Sends the unacknowledged parts of every transfer that has timed out again.
+    /// Has every transfer that has timed out go on from its first unacknowledged part.
     mutating func retransmit(at now: MonotonicTime) -> [LogReader.Job] {
         var reads: [LogReader.Job] = []
         for index in transfers.indices
-        where now - transfers[index].lastActivity >= transfers[index].timeout {
-            transfers[index].timeout = min(Self.maximumTimeout, transfers[index].timeout * 2)
+        where now - transfers[index].lastActivity >= transfers[index].pace.timeout {
+            transfers[index].pace.timedOut()
             transfers[index].lastActivity = now
             transfers[index].sent = transfers[index].acknowledged
             transfers[index].unansweredCount += 1
@@ -177,6 +177,7 @@ struct SnapshotSender: Sendable {
         }
         guard let index = silent.firstIndex(of: follower) else { return false }
         silent.remove(at: index)
+        slowPaces[follower] = (slowPaces[follower] ?? TransferPace()).afterSilence
         return true
     }
 
@@ -184,7 +185,7 @@ struct SnapshotSender: Sendable {
         var transfer = transfers[index]
         var reads: [LogReader.Job] = []
         while transfer.sent < transfer.snapshot.byteCount,
-            transfer.sent - transfer.acknowledged < Self.windowParts * partBytes
+            transfer.sent - transfer.acknowledged < transfer.pace.window * partBytes
         {
             let count = partSize(of: transfer.snapshot, at: transfer.sent)
             let (snapshot, start): (Snapshot, Int) = (transfer.snapshot, transfer.sent)
@@ -229,5 +230,6 @@ struct SnapshotSender: Sendable {
         transfers.removeAll()
         waiting.removeAll()
         silent.removeAll()
+        slowPaces.removeAll()
     }
 }

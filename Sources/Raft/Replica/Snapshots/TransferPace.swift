@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The window and the timeouts of a snapshot transfer.
+///
+/// On a slow link, a part that seems lost is usually still queued, and heartbeats wait behind it. Copies would lengthen that queue.
+struct TransferPace: Sendable {
+    /// How many parts may be in flight.
+    private(set) var window: Int = SnapshotSender.windowParts
+    /// Short at first, because a follower that has just started drops the first parts. It then follows the time between receipts.
+    private(set) var timeout: Interval = Self.shortest
+    /// How long the follower may be silent before the transfer is cancelled.
+    private(set) var silenceLimit: Interval = .seconds(2)
+
+    private static let shortest: Interval = .milliseconds(100)
+    private static let longest: Interval = .seconds(32)
+
+    /// A part has arrived without a retransmission.
+    mutating func advanced(after elapsed: Interval) {
+        let decayed: Interval = Interval(nanoseconds: timeout.nanoseconds / 2)
+        timeout = min(Self.longest, max(Self.shortest, elapsed * 2, decayed))
+        window = min(SnapshotSender.windowParts, window + 1)
+    }
+
+    mutating func timedOut() {
+        timeout = min(max(silenceLimit, timeout), timeout * 2)
+        window = 1
+    }
+
+    /// The pace of the next transfer to a follower that has answered after this one was cancelled.
+    var afterSilence: TransferPace {
+        var next: TransferPace = self
+        next.silenceLimit = min(Self.longest, silenceLimit * 2)
+        // A follower that has only restarted must not wait long for its first part.
+        if silenceLimit > TransferPace().silenceLimit {
+            (next.window, next.timeout) = (1, silenceLimit)
+        }
+        return next
+    }
+}
