@@ -85,6 +85,7 @@ package struct EndpointList: Sendable, Equatable {
             addresses.append(address.description)
             return nil
         }
+        guard !entry.hasPrefix("/") else { throw invalid("for a Unix socket, write unix:PATH") }
         var rest = entry
         var isTLS: Bool?
         let scheme = rest.prefix { $0 != ":" }

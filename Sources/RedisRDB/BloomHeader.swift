@@ -39,6 +39,8 @@ package struct BloomHeader: Equatable, Sendable {
     package static var fixedBytes: Int { 20 }
     package static var layerBytes: Int { 53 }
     package static var maximumBytes: Int { 4 << 30 }
+    /// Each layer has half the error rate of the one before, which reaches 0 after about 1,075.
+    private static var maximumLayers: Int { 2048 }
     /// For all layers together. It bounds the work for one item.
     package static var maximumHashes: Int { 1 << 16 }
 
@@ -56,7 +58,7 @@ package struct BloomHeader: Equatable, Sendable {
         guard bytes.count >= Self.fixedBytes else { return nil }
         let (total, count): (UInt64, UInt64) = (take(8), take(4))
         self.init(options: Options(rawValue: UInt32(take(4))), expansion: UInt32(take(4)))
-        guard count <= Self.maximumHashes,
+        guard count <= Self.maximumLayers,
             bytes.count == Self.fixedBytes + Int(count) * Self.layerBytes
         else { return nil }
         for _ in 0..<count {
@@ -104,6 +106,7 @@ package struct BloomHeader: Equatable, Sendable {
         guard options.contains(.wideHashes),
             options.isSubset(of: [.exactSize, .wideHashes, .nonScaling])
         else { return "the filter has unknown options, or the 32-bit hashes of RedisBloom 1" }
+        guard layers.count <= Self.maximumLayers else { return "the filter has too many layers" }
         guard !layers.isEmpty, layers.allSatisfy(\.isConsistent) else {
             return "the parameters of the filter contradict each other"
         }

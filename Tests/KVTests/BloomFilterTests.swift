@@ -133,6 +133,25 @@ private enum Recorded {
         #expect(kv.captured.count < 10_000)
     }
 
+    @Test(arguments: [
+        ("ERROR 1e-300 CAPACITY 20000000", 2000), ("ERROR 1e-300 CAPACITY 1", 3000),
+        ("ERROR 0.01 CAPACITY 1000000000", 150_000),
+    ])
+    func `refuse more items than one command can pay for`(options: String, count: Int) throws {
+        let items = Array(repeating: "a".bytes, count: count)
+        #expect(try send("BF.INSERT k \(options) ITEMS", items).hasPrefix("-TOOLARGE"))
+        #expect(try kv.show("EXISTS k") == "0")
+        #expect(try kv.show("BF.INSERT k \(options) ITEMS b") == "(1)")
+        #expect(try send("BF.MADD k", items).hasPrefix("-TOOLARGE"))
+        #expect(try kv.show("BF.CARD k") == "1")
+    }
+
+    @Test func `refuse more lookups than one command can pay for`() throws {
+        try kv.run("BF.RESERVE k 1e-300 1")
+        let items = Array(repeating: "a".bytes, count: 40_000)
+        #expect(try send("BF.MEXISTS k", items).hasPrefix("-TOOLARGE"))
+    }
+
     @Test func `keep every item through growth, slices and a snapshot`() throws {
         let items = (0..<1500).map { "in\($0)".bytes }
         _ = try send("BF.MADD k", items, steps: 50)

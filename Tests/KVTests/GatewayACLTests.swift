@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test func `every category has commands, and COMMAND tells them`() {
-        #expect(admin.call("ACL CAT").hasPrefix("*23|$8|keyspace|"))
+        #expect(admin.call("ACL CAT").hasPrefix("*24|$8|keyspace|"))
         #expect(admin.call("ACL CAT hash").contains("|$4|hget|"))
         #expect(!admin.call("ACL CAT dangerous").contains("kv.setuser"))
         #expect(admin.call("COMMAND INFO geoadd").contains("|+@write|+@geo|+@slow|"))

@@ -36,7 +36,6 @@ extension KVCommandExecutor {
 
     /// Returns false if an item has certainly not been added to a Bloom filter.
     /// - Throws: ``ClientError``.
-    @discardableResult
     public func bfExists(_ key: some StoredBytes, item: some Encodable & Sendable)
         async throws(ClientError) -> Bool
     {
@@ -45,7 +44,6 @@ extension KVCommandExecutor {
 
     /// Returns for each item whether it may have been added to a Bloom filter.
     /// - Throws: ``ClientError``.
-    @discardableResult
     public func bfMexists(_ key: some StoredBytes, items: [any Encodable & Sendable])
         async throws(ClientError) -> [Bool]
     {
@@ -54,7 +52,6 @@ extension KVCommandExecutor {
 
     /// Returns the number of items that were new when they were added to a Bloom filter.
     /// - Throws: ``ClientError``.
-    @discardableResult
     public func bfCard(_ key: some StoredBytes) async throws(ClientError) -> Int {
         try await execute(KV.bfCard(key))
     }

@@ -19,8 +19,11 @@ struct ExportWarning {
     /// - Parameter next: Returns the next bytes, and none at the end.
     init(reading next: @escaping () throws -> [UInt8]) throws {
         var failure: (any Error)?
+        // Filters are skipped, because decoding one holds all of its bits.
+        var limits: RDBLimits = ImportItem.limits
+        limits.filterBytes = 0
         var decoder: RDBFileDecoder = RDBFileDecoder(
-            RDBInput(limits: ImportItem.limits) {
+            RDBInput(limits: limits) {
                 do { return failure == nil ? try next() : [] } catch { failure = error }
                 return []
             })
@@ -29,7 +32,9 @@ struct ExportWarning {
         while let record = try? decoder.next() {
             if case .key(let key, let database, _, _) = record { owner = (key, database) }
             if case .element(.document) = record { hasDocuments = true }
-            if case .element(.filter) = record { hasFilters = true }
+            if case .element(.unsupported(let reason)) = record, reason.hasSuffix("MBbloom--") {
+                hasFilters = true
+            }
             guard case .element(.stream(.entry(let id, let fields))) = record,
                 let field = fields.first(where: { Self.disputedLengths.contains($0.count) })
             else { continue }

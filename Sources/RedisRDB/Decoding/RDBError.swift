@@ -30,7 +30,7 @@ package struct RDBLimits: Sendable {
     /// If false, a JSON document is reported like the value of any other module.
     package let allowsDocuments: Bool
     /// The size of a Bloom filter. If it is 0, a filter is reported like the value of any other module.
-    package let filterBytes: Int
+    package var filterBytes: Int
 
     package init(
         stringBytes: Int, packedBytes: Int, entryFields: Int, allowsDocuments: Bool = true,

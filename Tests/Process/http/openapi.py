@@ -191,7 +191,8 @@ def check_types(call, member):
     call(member, f"GET {document}", 404)
     _, key = call(member, "GET /v1/key?key=document&db=2", 200)
     expect(key["type"] == "ReJSON-RL" and key["value"] == '{"b":2}', f"the document: {key}")
-    write("POST /v1/key/bloom?key=filter&ttl=600", "item")
+    call(member, "POST /v1/key/bloom?key=filter&db=2&ttl=600&if-revision=0", 204, "item")
+    write("POST /v1/key/bloom?key=filter", "item")
     _, key = call(member, "GET /v1/key?key=filter&db=2", 200)
     expect(key["type"] == "MBbloom--" and key["size"] == 1, f"the filter: {key}")
 

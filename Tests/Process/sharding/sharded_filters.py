@@ -11,7 +11,8 @@
 import tempfile
 
 import _harness  # noqa: F401
-from cluster import expect
+from cluster import binary, expect
+from debian_root import call
 from script import run, say
 from sharded import Sharded, expect_equal, expect_reply
 
@@ -40,6 +41,7 @@ def expect_filters(cluster, counts, when):
 def body(options):
     counts = {"sized": options.items, "grown": 20_000, "huge": 2000}
     with tempfile.TemporaryDirectory() as folder:
+        backup = f"{folder}/backup.kvd"
         with Sharded(options.nodes, groups=2, replicas=options.nodes) as cluster:
             cluster.start()
             with cluster.proxy(timeout=120) as proxy:
@@ -57,13 +59,11 @@ def body(options):
                 cluster.move(key, next(g for g in cluster.groups() if not g.owns(key)))
             expect_filters(cluster, counts, "after a move")
             cluster.wait_replicas_equal()
-            cluster.kvcli("snapshot", "save", f"{folder}/backup.kvd")
+            cluster.kvcli("snapshot", "save", backup)
 
         with Sharded(options.nodes, groups=2, replicas=options.nodes) as cluster:
             for node in cluster.members:
-                cluster.kvcli(
-                    "snapshot", "restore", f"{folder}/backup.kvd", "--data-dir", node.data
-                )
+                call(binary("kvcli"), "snapshot", "restore", backup, "--data-dir", node.data)
             cluster.start(120)
             expect_filters(cluster, counts, "after a restore")
 

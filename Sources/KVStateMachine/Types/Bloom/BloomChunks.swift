@@ -17,7 +17,7 @@ enum BloomChunks: CommandFamily {
             guard iterator > 0, let rest = header.restOfLayer(from: iterator - 1) else {
                 return .reply(.array([.integer(0), .bytes([])]))
             }
-            return dump(rest.prefix(chunkBytes), of: filter.elements, in: keyspace)
+            return chunk(rest.prefix(chunkBytes), of: filter.elements, in: keyspace)
         },
         .longWrite(
             720, "bf.loadchunk", 4, [.denyoom, .expands], .bloom, since: "1.0.0",
@@ -25,7 +25,17 @@ enum BloomChunks: CommandFamily {
             complexity: complexity, from: .bloomFilters,
             check: afterKey { call throws(KVError) in _ = try iterator(&call) }
         ) { keyspace, call throws(KVError) in try load(&call, in: &keyspace) }
-        .loading(.collection(.bloom) { plan, _ in _ = plan.elements.first }),
+        .loading(
+            .collection(.bloom) { plan, rest in
+                _ = plan.elements.first
+                guard let end = try? iterator(&rest), end > 1, !rest.isEmpty else { return }
+                let count: Int = rest.next().count
+                guard count < end, end <= BloomHeader.maximumBytes + 1 else { return }
+                let first: Int = min(count, CollectionPlan.lookupsPerSlice * BloomBlock.byteCount)
+                let start: Int = end - 1 - count
+                plan.elements.require(
+                    BloomBlock.places(of: start..<start + first, in: plan.elements))
+            }),
     ]
 
     private static var complexity: StaticString { "O(N) where N is the size of the chunk." }
@@ -38,7 +48,7 @@ enum BloomChunks: CommandFamily {
         return Int(number)
     }
 
-    private static func dump(
+    private static func chunk(
         _ range: Range<Int>, of elements: Elements, in keyspace: borrowing Keyspace
     ) -> KVAnswer {
         var bytes: [UInt8] = []
@@ -65,10 +75,13 @@ enum BloomChunks: CommandFamily {
         let (key, iterator, data): (Key, Int, ByteView) = (
             call.key(), try iterator(&call), call.next()
         )
+        var layerCount: Int = 0
+        defer { keyspace.charge(elements: layerCount, bytes: data.count) }
         let offset: Int? = try keyspace.change(key, .bloom) { tree throws(KVError) in
             guard !tree.isEmpty else {
                 guard iterator == 1 else { throw .noFilter }
                 guard let header = BloomHeader(data.bytes) else { throw .badFilterData }
+                layerCount = header.layers.count
                 if let problem = header.problem {
                     throw KVError("\(KVError.badFilterData.message): \(problem)")
                 }
@@ -77,6 +90,7 @@ enum BloomChunks: CommandFamily {
             }
             guard iterator > 0, iterator >= data.count else { throw .badFilterData }
             let header: BloomHeader = try BloomFilter(tree.elements).header()
+            layerCount = header.layers.count
             guard let rest = header.restOfLayer(from: iterator - 1 - data.count) else {
                 throw KVError("ERR invalid offset - no link found")
             }
@@ -85,10 +99,7 @@ enum BloomChunks: CommandFamily {
             }
             return rest.lowerBound
         }
-        guard let offset else {
-            keyspace.charge(bytes: data.count)
-            return FinishedWork(reply: .ok)
-        }
+        guard let offset else { return FinishedWork(reply: .ok) }
         return ChunkLoad(key: key.bytes.bytes, chunk: BloomChunk(data.bytes, at: offset))
     }
 }

@@ -131,6 +131,7 @@ struct BloomFilter {
         guard !isFound else { return nil }
         let count: UInt64 = headerBytes.load(UInt64.self, at: lastRecord + 16)
         guard count < headerBytes.load(UInt64.self, at: lastRecord + 44) else {
+            lookups += layerCount
             var header: BloomHeader = try header()
             let new: BloomHeader.Layer = try header.grow(itemCount: 1)
             let layer: Layer = Layer(

@@ -21,8 +21,12 @@ enum BloomReads: CommandFamily {
             "Check whether each of several items may have been added to a Bloom filter",
             syntax: "key item [item ...]", complexity: BloomWrites.complexity, from: .bloomFilters,
             check: { .elements($0.count) }
-        ) { keyspace, call in
+        ) { keyspace, call throws(KVError) in
             let elements: Elements? = try? keyspace.elements(of: call.key(), .bloom)
+            if let elements, let header = try? BloomFilter(elements).header() {
+                keyspace.charge(elements: header.layers.count)
+                try BloomCost.checkLookup(of: call.count, in: header)
+            }
             return lookUp(call, in: elements ?? Elements(.bloom, page: .empty), keyspace)
         },
         .read(

@@ -89,10 +89,18 @@ private struct ItemAddition: LongWork {
         in keyspace: inout Keyspace
     ) throws(KVError) {
         (self.key, self.items) = (key.bytes.bytes, KeptArguments(items))
+        let count: Int = items.count
+        var steps: Int = 0
+        defer { keyspace.charge(elements: steps) }
         try keyspace.change(key, .bloom) { tree throws(KVError) in
-            guard tree.isEmpty else { return }
+            guard tree.isEmpty else {
+                let header: BloomHeader = try BloomFilter(tree.elements).header()
+                return try BloomCost.checkAddition(of: count, to: header, steps: &steps)
+            }
             guard parameters.mayCreate else { throw .noFilter }
-            BloomFilter.store(header: try parameters.header().bytes, in: tree)
+            let header: BloomHeader = try parameters.header()
+            try BloomCost.checkAddition(of: count, to: header, steps: &steps)
+            BloomFilter.store(header: header.bytes, in: tree)
         }
     }
 
