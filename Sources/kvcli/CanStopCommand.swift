@@ -72,6 +72,9 @@ struct CanStopCommand: Equatable {
                 isPermanent: fields.number("permanent") == 1, reason: reason)
         case .failure(.notExecuted(_, let message)):
             return Answer(id: member.map(Int.init), reason: "the member cannot tell: \(message)")
+        case .failure(.cannotConnect(let endpoint, let reason)) where wait > .zero:
+            return Answer(
+                id: member.map(Int.init), reason: "cannot connect to \(endpoint): \(reason)")
         case .failure(.timeout):
             return Answer(id: member.map(Int.init), reason: "the member does not answer in time")
         case .failure(.server(let message)) where message.hasPrefix("ERR there is no member"):

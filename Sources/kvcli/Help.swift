@@ -183,8 +183,8 @@ enum Help {
         Exit status:
           0 success         5 interrupted      9 outcome unknown (may have been applied)
           1 error           6 I/O error       10 no leader (not executed)
-          2 cannot connect  7 key not found  128 bad usage
-          3 invalid input   8 condition failed (NX, XX)
+          2 cannot connect  7 not found      128 bad usage
+          3 invalid input   8 condition failed (NX, XX, can-stop)
 
         kvcli retries a failed command on the other endpoints. A write carries a token
         or a session number, so a retry never applies it twice.

@@ -116,7 +116,7 @@ import Testing
             + "|raft_voters:1,2,3|raft_learners:|raft_cluster_id:00000000000000010000000000000002|raft_cluster_time:0"
             + "|raft_wall_clock_offset_ms:-3|raft_clock_alarm:none"
             + "|raft_machine_version:2|raft_machine_versions:1-3|raft_halted:0"
-            + "|raft_degraded:|raft_missing_links:|raft_problem:|"
+            + "|raft_starting:|raft_degraded:|raft_missing_links:|raft_problem:|"
         #expect(client.answer.hasSuffix(lines))
     }
 

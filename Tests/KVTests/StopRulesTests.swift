@@ -55,6 +55,14 @@ struct StopRulesTests {
         #expect(missing.verdict.answer == .notNow)
     }
 
+    @Test func `a full disk counts as missing, unless the group takes no writes anyway`() {
+        var rules = rules()
+        rules.groups[1].replicas[2].state?.standing?.isDiskFull = true
+        expectNo(rules, "node 3 has a full disk")
+        rules.groups[1].replicas[1].state?.standing?.isDiskFull = true
+        #expect(rules.verdict.answer == .yes)
+    }
+
     @Test func `a node that is shutting down counts in no group`() {
         var rules = rules()
         rules.groups[0].replicas[1].state?.standing?.problem = "is shutting down"

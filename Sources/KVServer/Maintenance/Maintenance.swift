@@ -13,6 +13,7 @@ package final class Maintenance {
     private let admin: GroupAdmin
     private let probe: NodeProbe
     private let links: StartupLinks
+    private var hasCheckedLinks: Bool = false
     private var owed: OwedReplicas = OwedReplicas()
     /// For each node that is being surveyed, the callers that have asked since. They share the next survey.
     private var waiting: [MemberID: [(StopVerdict) -> Void]] = [:]
@@ -34,6 +35,8 @@ package final class Maintenance {
         owed.review(
             status, admin.map, admin.reports, down: Set(admin.health.unreachable()),
             at: backEnd.member.now)
+        // Otherwise the first probe, perhaps during a later outage, would start the check.
+        if !exchange(&hasCheckedLinks, with: true) { links.check { _ in } }
     }
 
     /// Calls back with nil once the node has had working links with all running nodes. An iteration has to follow.

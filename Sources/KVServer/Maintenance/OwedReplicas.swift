@@ -43,7 +43,14 @@ struct OwedReplicas {
             guard group.placement.nodes.contains(node) else {
                 return awaitsPlan && vacant.contains { $0.id == group.id }
             }
-            return !Self.isSettled(reports.first { $0.group == group.id }, in: directory)
+            // A group that has all its voters elsewhere is only moving a replica here.
+            let others: Int = group.replicas.count {
+                $0.node != node && $0.isKnownVoter && $0.state != .lost
+                    && directory.contains($0.node)
+            }
+            let report: GroupReport? = reports.first { $0.group == group.id }
+            if others >= wanted, group.replica(on: node)?.isKnownVoter != true { return false }
+            return !Self.isSettled(report, among: group.placement.nodes.count, in: directory)
         }
         isComplete = owed.isEmpty
         // A group that waits for an operator must not keep the node from serving the other groups.
@@ -57,11 +64,16 @@ struct OwedReplicas {
     }
 
     /// True if the replica votes, and the voter that it replaces has been removed.
-    private static func isSettled(_ report: GroupReport?, in directory: Configuration) -> Bool {
+    /// - Parameter planned: The number of replicas that the group is to have.
+    private static func isSettled(
+        _ report: GroupReport?, among planned: Int, in directory: Configuration
+    ) -> Bool {
         guard let report, report.isServing, !report.indexes.isRestoring, let status = report.status,
             status.voters.contains(status.member), status.configuration?.change?.isJoint != true,
             status.configuredAt <= status.commitIndex
         else { return false }
+        // Without a surplus, a departed voter waits for another node's copy, which can take hours.
+        guard status.voters.count > planned else { return true }
         let nodes: [MemberID] = status.voters.compactMap(status.node(of:))
         return nodes.allSatisfy(directory.contains) && Set(nodes).count == nodes.count
     }

@@ -14,6 +14,7 @@ struct ReplicaStanding: Codable, Sendable {
     /// True if a learner becomes a voter when it has caught up.
     var expectsVoter: Bool = false
     var lacksIndexes: Bool = false
+    var isDiskFull: Bool = false
     /// Why the replica is of no use, as the rest of a sentence about its node.
     var problem: String?
     /// Between nodes.
@@ -24,6 +25,7 @@ extension ReplicaStanding {
     init(_ status: NodeStatus, of group: GroupNumber, _ state: MemberState) {
         self.init(member: status.member)
         (commitIndex, appliedIndex) = (status.commitIndex.rawValue, status.appliedIndex.rawValue)
+        isDiskFull = status.isDiskFull
         nextVoters = status.configuration?.change?.voters
         expectsVoter = status.configuration?.joining.isEmpty == false
         lacksIndexes = !state.indexes.status.incomplete.isEmpty

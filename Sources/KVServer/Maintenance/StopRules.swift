@@ -113,6 +113,14 @@ struct StopRules {
                 + "\(name(link.sender)) and \(name(link.receiver)) cannot exchange messages"
         }
         let own: ReplicaStanding? = group.replicas.first { $0.node == node }?.state?.standing
+        // A group that takes no writes anyway may be restarted, for example onto larger disks.
+        let full: [MemberID] = usable.filter { $0.state?.standing?.isDiskFull == true }.map(\.node)
+        let writable: [MemberID] = usable.map(\.node).filter { !full.contains($0) }
+        if let first = full.first, own?.isDiskFull == false, lacking(writable) != nil,
+            lacking(writable + [node]) == nil
+        {
+            return loss(of: group) + "\(name(first)) has a full disk"
+        }
         if own?.lacksIndexes == false, !usable.isEmpty,
             usable.allSatisfy({ $0.state?.standing?.lacksIndexes == true })
         {

@@ -121,6 +121,9 @@ def too_small():
             code, text = kvcli(member, "member", "can-stop", subject, "--wait", 10 * TIMEOUT)
             expect(code == 8 and "fewer than 3 voters" in text, f"exit code {code}: {text}")
             expect(expect_no(member, subject, "fewer than 3")["permanent"], "it is not permanent")
+            cluster.end()
+            code, text = kvcli(member, "member", "can-stop", subject, "--wait", 1)
+            expect(code == 8 and "cannot connect" in text, f"exit code {code}: {text}")
 
 
 def stale_name():
@@ -201,7 +204,11 @@ def empty_volume():
         expect_no(first, second.id, "has no healthy majority without node 2")
         code, text = kvcli(lost, "--timeout", 20, "endpoint", "health")
         expect(code != 0, f"endpoint health passes: {text}")
+        relays[2].rate = 20_000
+        second.kill()
+        second.start()
         await_ready(first, second)
+        expect(why_not_ready(lost), "a healthy node was ready only after the other's repair")
         relays[2].rate = 2_000_000
         await_ready(lost)
         relays[2].rate = None
