@@ -18,6 +18,11 @@ package enum ObjectStoreError: Error, Hashable, Sendable, CustomStringConvertibl
         }
     }
 
+    /// True if a write has failed for lack of space.
+    package var isFull: Bool { description.contains(Self.fullAdvice) }
+
+    static var fullAdvice: String { "the store is full; add space or shorten the retention" }
+
     static func uploadEnded(_ key: String) -> ObjectStoreError {
         .configuration("the upload of '\(key.sanitized)' has ended; start a new upload")
     }

@@ -25,7 +25,7 @@ package struct ObjectStoreSettings: Sendable {
     /// How often a request is sent before a temporary error is reported.
     package var attempts: Int = 5
     /// Set it to keep trying after those attempts.
-    package var patience: RetryPeriod?
+    package var retryPeriod: RetryPeriod?
     package var timeouts: HTTPClient.Timeouts = HTTPClient.Timeouts()
 
     package init(

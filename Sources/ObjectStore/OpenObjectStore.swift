@@ -33,6 +33,7 @@ package func openObjectStore(url: String, settings: ObjectStoreSettings = Object
         return S3Store(
             S3Client(
                 location: location, credentials: credentials, transport: http,
-                attempts: settings.attempts, patience: settings.patience, encryption: encryption))
+                attempts: settings.attempts, retryPeriod: settings.retryPeriod,
+                encryption: encryption))
     } catch { throw .configuration("cannot open \(location.url): \(error); check the CA file") }
 }

@@ -28,7 +28,9 @@ package struct ArchivePruner {
         var unrecorded: Int64?
         if let bound, !isDryRun {
             // A full store takes the new catalogs only after the deletion.
-            do { try record(archive, before: bound) } catch is ObjectStoreError {
+            do { try record(archive, before: bound) } catch let error as ObjectStoreError
+                where error.isFull
+            {
                 unrecorded = bound
             }
         }

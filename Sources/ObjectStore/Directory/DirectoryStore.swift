@@ -115,7 +115,8 @@ final class DirectoryStore: ObjectStore {
                 "the directory \(root) does not exist; check the path and that its volume is mounted"
             )
         }
-        return .temporary("\(url): \(error)" + (error.isOutOfSpace ? "; free some space" : ""))
+        return .temporary(
+            "\(url): \(error)" + (error.isOutOfSpace ? "; \(ObjectStoreError.fullAdvice)" : ""))
     }
 
     /// The sorted entries of one directory that match a prefix and can lead to keys after `start`.

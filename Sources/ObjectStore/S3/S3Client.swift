@@ -49,7 +49,7 @@ struct S3Client {
     let credentials: CredentialSource
     let transport: any S3Transport
     var attempts: Int
-    var patience: RetryPeriod?
+    var retryPeriod: RetryPeriod?
     var encryption: ServerSideEncryption = ServerSideEncryption()
     let checksum: UploadChecksum = UploadChecksum()
 
@@ -79,10 +79,10 @@ struct S3Client {
             let since: UInt64 = firstFailure ?? now
             (attempt, firstFailure) = (attempt + 1, since)
             if attempt >= attempts {
-                guard let patience, now - since < patience.milliseconds else {
+                guard let retryPeriod, now - since < retryPeriod.milliseconds else {
                     return try outcome.get()
                 }
-                if attempt == attempts { patience.announce(text) }
+                if attempt == attempts { retryPeriod.announce(text) }
             }
             let longest: Int = 100 << min(attempt - 1, 5)
             transport.pause(milliseconds: Int.random(in: longest / 2...longest))

@@ -50,7 +50,7 @@ struct S3Diagnosis {
                 separator: ": "))
         if status == 507 || code.hasSuffix("QuotaExceeded") || code.hasSuffix("StorageFull") {
             return .configuration(
-                "\(context): the store is full; add space or shorten the retention (\(details))")
+                "\(context): \(ObjectStoreError.fullAdvice) (\(details))")
         }
         if Self.temporaryCodes.contains(code) || [408, 429].contains(status)
             || (status >= 500 && status != 501)

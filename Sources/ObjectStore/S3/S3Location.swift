@@ -26,10 +26,15 @@ struct S3Location {
 
         let profile: AWSProfile = AWSProfile(settings)
         // A profile's endpoint must not redirect a store whose region is given explicitly.
-        let custom: String? =
+        let given: String? =
             settings.endpoint ?? settings.variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-            ?? (settings.explicitRegion == nil ? profile["endpoint_url"] : nil)
-        let named: String? = settings.explicitRegion ?? profile["region"]
+        let custom: String? =
+            given ?? (settings.explicitRegion == nil ? profile["endpoint_url"] : nil)
+        // With its own endpoint and keys, a store has nothing to do with the profile.
+        let hasKeys: Bool =
+            settings.credentialsFile ?? settings.variable("AWS_ACCESS_KEY_ID") != nil
+        let named: String? =
+            settings.explicitRegion ?? (given != nil && hasKeys ? nil : profile["region"])
         guard custom != nil || named != nil else {
             throw .configuration(
                 "no endpoint or region for s3://\(bucket); set the region (AWS_REGION) for AWS, "

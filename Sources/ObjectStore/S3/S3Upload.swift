@@ -63,7 +63,7 @@ final class S3Upload: ObjectUpload {
         // The retry covers a connection that the server closed after an error. If it fails too, the
         // cleanup of abandoned uploads removes the parts.
         var client: S3Client = target.client
-        (client.attempts, client.patience) = (min(client.attempts, 2), nil)
+        (client.attempts, client.retryPeriod) = (min(client.attempts, 2), nil)
         _ = try? client.send(S3Request(method: "DELETE", key: target.key, query: ["uploadId": id]))
     }
 

@@ -112,7 +112,7 @@ struct ArchiveCommand: Equatable {
         (settings.proxy, settings.encryption, settings.kmsKeyID) = (
             values["--archive-proxy"], values["--archive-sse"], values["--archive-sse-kms-key-id"]
         )
-        settings.patience = RetryPeriod(milliseconds: retryMilliseconds) {
+        settings.retryPeriod = RetryPeriod(milliseconds: retryMilliseconds) {
             [retryMilliseconds] text in
             Console.complain("warning: \(text); retrying for up to \(retryMilliseconds / 1000) s")
         }

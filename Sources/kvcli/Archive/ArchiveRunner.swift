@@ -72,7 +72,7 @@ struct ArchiveRunner {
     private func open(_ history: History) throws -> ArchivedHistory {
         var (url, settings): (String, ObjectStoreSettings) = (command.url, command.storeSettings)
         // The main thread repeats what a prefetch has failed to read.
-        settings.patience = nil
+        settings.retryPeriod = nil
         return try ArchivedHistory(
             history, in: store,
             prefetcher: SegmentPrefetcher { [url, settings] in

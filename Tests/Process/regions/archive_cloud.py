@@ -92,7 +92,12 @@ def profiles() -> None:
             expect_equal(key_in_use(archive), key_id, f"the key of [{profile}]")
         signature = archive.cloud.requests[-1].headers["authorization"]
         expect("/eu-north-1/s3/" in signature, signature)
-        archive.environment |= container(archive)
+        own = archive.environment | {"AWS_ACCESS_KEY_ID": "own", "AWS_SECRET_ACCESS_KEY": "secret"}
+        shared, archive.environment = archive.environment, own
+        expect_equal(key_in_use(archive), "own", "the key in the environment")
+        signature = archive.cloud.requests[-1].headers["authorization"]
+        expect("/us-east-1/s3/" in signature, f"the profile has changed the region: {signature}")
+        archive.environment = shared | container(archive)
         for profile, text in (("tool", "not supported"), ("typo", "check AWS_PROFILE")):
             archive.environment["AWS_PROFILE"] = profile
             archive.expect_failure(text, "list")

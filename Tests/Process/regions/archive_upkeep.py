@@ -214,6 +214,9 @@ def prune() -> None:
         expect(archive.ask("prune", "--retention", "1s", "--dry-run")[0]["bytes"] > 0, "dry run")
         for value in ("6M", "6"):
             archive.expect_failure("ambiguous", "prune", "--retention", value)
+        cloud.intercept = lambda r: error(403, "AccessDenied", "no") if r.method == "PUT" else None
+        archive.expect_failure("AccessDenied", "prune", "--retention", "1s")
+        cloud.intercept = lambda _: None
         expect_equal(objects - set(cloud.objects), set(), "deleted objects")
         recent = now(seconds_ago=1)
         archive.ask("prune", "--retention", "5s")
