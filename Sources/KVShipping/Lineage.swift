@@ -10,6 +10,10 @@ package struct Lineage: Codable, Equatable, Sendable {
     package var primaryHasArchive: Bool = false
     /// True once this cluster has stopped being a primary.
     package var wasPrimary: Bool = false
+    /// Former primaries that had yet to stop when this cluster was recovered or restored. As it may be a mere copy, it stops none of them.
+    package var unwatchedPrimaries: [String]?
+    /// The latest clusters that an operator has declared gone. No log is kept for a merge with them.
+    package var forgotten: [String]?
 
     /// The most predecessors, and the most former primaries that other clusters can add.
     package static var maximumCount: Int { 64 }

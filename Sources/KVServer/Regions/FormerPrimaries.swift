@@ -8,6 +8,7 @@ extension RegionRecord {
     /// Makes the clusters this one's former primaries and predecessors.
     mutating func replace(_ clusters: [Peer]) {
         formerPrimaries = clusters
+        lineage.forgotten?.removeAll { id in clusters.contains { $0.cluster == id } }
         lineage.setPredecessors(lineage.predecessors + clusters.compactMap(\.cluster))
     }
 
@@ -53,8 +54,10 @@ extension RegionRecord {
         guard phase == .primary else {
             throw KVError("ERR this cluster is not a primary; not executed")
         }
-        let ids: [String] = formerPrimaries.compactMap(\.cluster)
-        if let cluster, !(ids + lineage.predecessors).contains(cluster) {
+        let ids: [String] =
+            formerPrimaries.compactMap(\.cluster) + (lineage.unwatchedPrimaries ?? [])
+        if let cluster, !(ids + lineage.predecessors + (lineage.forgotten ?? [])).contains(cluster)
+        {
             throw KVError(
                 "ERR cluster \(cluster) is not a former primary: see kvcli region status; not executed"
             )
@@ -66,6 +69,18 @@ extension RegionRecord {
         }
         var next: RegionRecord = self
         next.formerPrimaries.removeAll { $0.cluster == cluster ?? $0.cluster }
+        guard let gone = cluster ?? ids.first else { return next }
+        next.lineage.unwatchedPrimaries?.removeAll { $0 == gone }
+        let others: [String] = (lineage.forgotten ?? []).filter { $0 != gone }
+        next.lineage.forgotten = Array((others + [gone]).suffix(Lineage.maximumCount))
         return next
+    }
+
+    /// What a recovered or restored primary reports until its former primaries are forgotten.
+    var unwatchedProblem: String? {
+        guard phase == .primary, let id = lineage.unwatchedPrimaries?.first else { return nil }
+        return
+            "the former primary \(id) may still take writes, and a recovered or restored cluster cannot stop it;"
+            + " make sure that it stays down, and run: kvcli kv.region forget \(id)"
     }
 }

@@ -32,8 +32,12 @@ final class LogRetainer {
     /// True once a standby's copy has replaced the history that the holds were for.
     private var isFollowing: Bool { member.isStandby && steps.note.isInstalled }
 
-    private func accepts(_ name: String) -> Bool {
-        !isFollowing && (name != LogHold.archiveName || member.options.region.hasArchive)
+    private func accepts(_ hold: LogHold) -> Bool {
+        guard !isFollowing else { return false }
+        guard hold.name != LogHold.archiveName else { return member.options.region.hasArchive }
+        // A forgotten cluster that has come back as a standby has advanced its hold.
+        return hold.index > steps.note.fork?.ownIndex ?? .zero
+            || !switchboard.forgottenClusters.withLock { $0.contains(hold.name) }
     }
 
     /// Takes a receiver's own report, and passes it on.
@@ -41,7 +45,7 @@ final class LogRetainer {
         let hold: LogHold = LogHold(
             reported.name, after: min(reported.index, member.appliedIndex),
             needsState: reported.needsState)
-        guard accepts(hold.name), member.view.supports(StoreFeature.logHolds.version),
+        guard accepts(hold), member.view.supports(StoreFeature.logHolds.version),
             member.status?.retention.holds.contains(hold) != true
         else { return }
         member.node.holdLog(hold)
@@ -58,7 +62,7 @@ final class LogRetainer {
     /// Takes the holds of another replica.
     func learn(_ holds: [LogHold]) {
         let own: [LogHold] = member.status?.retention.holds ?? []
-        for hold in holds where accepts(hold.name) {
+        for hold in holds where accepts(hold) {
             if !own.contains(where: { $0.name == hold.name && $0.index >= hold.index }) {
                 member.node.holdLog(hold)
             }
@@ -69,11 +73,14 @@ final class LogRetainer {
     func observe(_ status: NodeStatus, hasCaughtUp: Bool) {
         let holds: [LogHold] = status.retention.holds
         if group == .directory {
+            switchboard.forgottenClusters.withLock {
+                $0 = steps.note.record?.lineage.forgotten ?? []
+            }
             switchboard.logHolders.withLock {
                 $0 = status.retention.activeHolds.filter(\.needsState).map(\.name)
             }
         }
-        for hold in holds where hasCaughtUp && !accepts(hold.name) {
+        for hold in holds where hasCaughtUp && !accepts(hold) {
             member.node.releaseLog(heldBy: hold.name)
         }
         guard member.view.supports(StoreFeature.logHolds.version) else { return }

@@ -111,7 +111,11 @@ struct RegionPlanner {
         var next: RegionRecord = record
         if record.owner ?? cluster != cluster {
             (next.peer, next.notifiesPeer, next.owner) = (RegionRecord.Peer(), false, cluster)
+            let unstopped: [String] =
+                (record.lineage.unwatchedPrimaries ?? [])
+                + record.formerPrimaries.compactMap(\.cluster)
             next.lineage = Lineage()
+            next.lineage.unwatchedPrimaries = unstopped.isEmpty ? nil : unstopped
             if record.phase == .copying || record.phase == .following {
                 next.hold = "this cluster was restored from the data of a standby"
             }

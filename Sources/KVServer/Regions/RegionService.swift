@@ -279,7 +279,9 @@ final class RegionService {
         redirector.follow(record)
     }
 
-    private func update(_ status: RegionStatus) {
+    private func update(_ reported: RegionStatus) {
+        var status: RegionStatus = reported
+        status.problem = status.problem ?? status.record.unwatchedProblem
         redirector.learn(status)
         notePhase()
         if status.record.phase != known?.record.phase {

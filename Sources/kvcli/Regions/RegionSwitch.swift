@@ -20,7 +20,7 @@ struct RegionSwitch {
 
     func run() throws {
         let own: ClusterDescription = try standby.describe()
-        if own.record.phase == .primary, own.record.promotion?.isForced == false {
+        if !onlyChecks, own.record.phase == .primary, own.record.promotion?.isForced == false {
             return try finish(
                 own, "is already the primary. To switch back, name its standby with --endpoints.",
                 stopped: nil)

@@ -22,6 +22,7 @@ from contextlib import contextmanager
 import _harness  # noqa: F401
 from balancer import Balancer
 from cluster import binary, expect, wait_until
+from debian_root import call
 from proxied import group_count
 from regions import Region, pair, standby_of
 from rejoins import Report
@@ -122,6 +123,18 @@ def forgetting() -> None:
         c.wait_former_primaries()
 
 
+def through_a_recovery() -> None:
+    with pair(1, (1, 1), **QUICK) as (a, b):
+        lost = id_of(a)
+        a.end()
+        b.promote()
+        b.end()
+        call(binary("kvd"), "recover", "--data-dir", b.members[0].data, "--yes")
+        b.start().wait_problem(f"{lost} may still take writes")
+        b.call("KV.REGION", "FORGET", lost)
+        b.wait_region("no problem", lambda status: not status["problem"])
+
+
 def old_primary_with_a_later_epoch() -> None:
     """A has switched twice while its promoted standby was down."""
     with pair(group_count(), (1, 1), **QUICK) as (a, b), standby_of(a.addresses, 1, **QUICK) as c:
@@ -205,6 +218,7 @@ CHECKS = [
     through_a_second_promotion,
     stopped_by_an_earlier_primary,
     forgetting,
+    through_a_recovery,
     old_primary_with_a_later_epoch,
     same_names_behind_balancers,
 ]

@@ -95,15 +95,13 @@ def archive_after_failover(groups: int) -> None:
             writer = cluster.leader()
             absent = next(member for member in cluster.members if member is not writer)
             absent.kill()
-            cluster.strings()
+            eventually("leaders", lambda: cluster.strings() is not None)
             write(cluster, 40, "{one}")
             cluster.restart(absent)
             restart(cluster)
             if groups == 1:
                 cluster.call("KV.MOVELEADER", absent.id)
             writer.kill()
-            # The read waits for new leaders.
-            cluster.strings()
             cluster.call("SET", "last", 1)
         archive.catch_up(cluster)
         archive.ask("verify")
@@ -122,7 +120,6 @@ def standby_away(groups: int) -> None:
         restart(primary)
         write(primary, 30)
         primary.leader().kill()
-        primary.strings()
         primary.call("SET", "last", 1)
         standby.restart(*standby.members)
         standby.expect_copy_of(primary)
@@ -163,6 +160,16 @@ def merge_after_many_writes(groups: int) -> None:
         report.expect(merge="free", unverified="")
         expect(report.lines["{one}revoked"].startswith("conflict"), report.text)
         expect_equal(new.call("MGET", "{one}revoked", "free"), [None, b"old"], "the values")
+        wait_released(new)
+
+
+def forgotten_primary(groups: int) -> None:
+    with small_pair(groups, snapshot_log="1mb") as (old, new):
+        split(old, new)
+        old.end()
+        write(new, 24, "{one}")
+        eventually("retained files", lambda: list(new.folder.rglob("*.kept")))
+        new.call("KV.REGION", "FORGET")
         wait_released(new)
 
 
@@ -214,6 +221,7 @@ CHECKS = [
     standby_away,
     merge_after_backups,
     merge_after_many_writes,
+    forgotten_primary,
     limited_budget,
     small_disk,
 ]

@@ -81,6 +81,7 @@ def everything_is_named(archive: Archive) -> None:
         expect(
             "Warning" not in standby.kvcli("region", "switch"), "a complete standby has warnings"
         )
+        expect_texts(standby.kvcli("region", "switch", "--check", code=1), "must name a standby")
 
 
 def forced_switch(archive: Archive) -> None:

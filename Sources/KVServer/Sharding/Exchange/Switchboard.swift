@@ -46,6 +46,8 @@ final class Switchboard: Sendable {
     let clock: OrderClock = OrderClock()
     /// The clusters for which the directory holds its log.
     let logHolders: Mutex<[String]> = Mutex([])
+    /// The directory's ``Lineage/forgotten``.
+    let forgottenClusters: Mutex<[String]> = Mutex([])
     /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.
     let reportedReturn: Atomic<UInt32> = Atomic(0)
     /// The earliest ``LedSlots/generation`` from which a cluster client has begun a scan.
