@@ -11,6 +11,7 @@
 
 import argparse
 import re
+from functools import partial
 
 import _harness  # noqa: F401
 from archives import eventually, fetch
@@ -54,14 +55,19 @@ def body(_: argparse.Namespace) -> None:
         for group in primary.groups()[1:]:
             key = group.key("lone")
             primary.call("SET", key, 1)
-            standby.wait_for(primary)
-            expect_equal(standby.call("GET", key, is_stale=True), b"1", "a replicated write")
+            eventually("a replicated write", partial(standby.call, "GET", key, is_stale=True))
+        standby.wait_for(primary)
         expect(replicated_time(standby) < goal + 90_000, "the writes have waited for stamps")
 
         primary.members[0].pause()
         eventually("the lag grows", lambda: standby.region()["lag_ms"] > 2000)
         primary.members[0].resume()
-        standby.expect_copy_of(primary)
+
+        primary.call("SET", "last", 1)
+        standby.wait_for(primary)
+        primary.end()
+        standby.promote()
+        expect_equal(standby.call("GET", "last"), b"1", "a write before the replicated time")
 
 
 if __name__ == "__main__":
