@@ -35,6 +35,198 @@ let profiled: [SwiftSetting] =
         [.unsafeFlags(["-Xfrontend", $0, "-Xfrontend", "-disable-incremental-llvm-codegen"])]
     } ?? []
 
+/// A library module in `Sources/FOLDER`. Module names are global to a user's build, so the internal modules with general
+/// names have a prefix that their folders lack.
+func module(
+    _ name: String, in folder: String? = nil, uses dependencies: [Target.Dependency] = [],
+    _ settings: [SwiftSetting] = strict, exclude: [String] = [], resources: [Resource]? = nil
+) -> Target {
+    .target(
+        name: name, dependencies: dependencies, path: "Sources/\(folder ?? name)", exclude: exclude,
+        resources: resources, swiftSettings: settings)
+}
+
+func program(
+    _ name: String, in folder: String? = nil, uses dependencies: [Target.Dependency],
+    _ settings: [SwiftSetting] = common
+) -> Target {
+    .executableTarget(
+        name: name, dependencies: dependencies, path: "Sources/\(folder ?? name)",
+        swiftSettings: settings)
+}
+
+func suite(_ name: String, uses dependencies: [Target.Dependency], exclude: [String] = []) -> Target
+{
+    .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: common)
+}
+
+// The layers, from the bottom up. A module uses only its own layer and those before it.
+
+/// Operating system, formats and arithmetic. They know nothing of Raft or the store.
+let base: [Target] = [
+    .systemLibrary(name: "CSwiftRaftLinux", path: "Sources/Base/Platform/CLinux"),
+    .systemLibrary(name: "CSwiftRaftChecksum", path: "Sources/Base/C/Checksum"),
+    // Separate, because its POSIX headers must not become visible in the framework.
+    .systemLibrary(name: "CSwiftRaftPages", path: "Sources/Base/C/Pages"),
+    module(
+        "SwiftRaftPlatform", in: "Base/Platform", uses: ["CSwiftRaftLinux"], common + unchecked,
+        exclude: ["CLinux"]),
+    module("SwiftRaftNumerics", in: "Base/Numerics"),
+    module("SwiftRaftJSON", in: "Base/JSON"),
+    module("SwiftRaftSupport", in: "Base/Support", uses: ["SwiftRaftJSON"]),
+    module("RESP", in: "Base/RESP", uses: ["SwiftRaftNumerics"]),
+    module("SwiftRaftHTTP", in: "Base/HTTP"),
+    module("SwiftRaftHTTPClient", in: "Base/HTTPClient", uses: ["SwiftRaftPlatform"]),
+    module(
+        "SwiftRaftObjectStore", in: "Base/ObjectStore",
+        uses: ["CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform"]),
+]
+
+/// The Raft library, its transports and its simulator. They know nothing of the store.
+let framework: [Target] = [
+    module(
+        "Raft", uses: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftSupport"],
+        strict + unchecked),
+    module(
+        "RaftTransport", uses: ["Raft", "CSwiftRaftChecksum", "SwiftRaftPlatform"],
+        strict + unchecked),
+    module(
+        "RaftSimulation", uses: ["Raft", "RaftTransport", "SwiftRaftJSON", "SwiftRaftPlatform"],
+        strict + unchecked, resources: [.embedInCode("Picture/Page/Assets")]),
+]
+
+/// Lua, JSON documents, indexes and Redis' RDB format. They know nothing of Raft or the store.
+let engines: [Target] = [
+    module(
+        "SwiftRaftLua", in: "Engines/Lua", uses: ["SwiftRaftNumerics"],
+        strict + unchecked + profiled),
+    module(
+        "SwiftRaftDocuments", in: "Engines/Documents", uses: ["SwiftRaftNumerics"],
+        strict + unchecked),
+    module(
+        "SwiftRaftSearch", in: "Engines/Search",
+        uses: ["CSwiftRaftChecksum", "SwiftRaftDocuments", "SwiftRaftNumerics"], strict + unchecked),
+    module("SwiftRaftRDB", in: "Engines/RedisRDB"),
+]
+
+/// The key-value state machine and its Swift client. From here on, modules use only the framework's public API.
+let store: [Target] = [
+    module(
+        "KVStateMachine",
+        uses: [
+            "Raft", "SwiftRaftLua", "SwiftRaftDocuments", "SwiftRaftSearch", "SwiftRaftRDB",
+            "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftNumerics",
+        ], strict + unchecked + profiled),
+    module("KVClient", uses: ["RESP", "SwiftRaftJSON", "SwiftRaftNumerics", "SwiftRaftPlatform"]),
+]
+
+/// The parts of kvd: log shipping, the Redis protocol, the HTTP API, and backups.
+let server: [Target] = [
+    module("KVShipping", in: "Server/KVShipping", uses: ["KVStateMachine", "Raft"]),
+    module(
+        "KVServer", in: "Server/KVServer",
+        uses: ["KVShipping", "KVStateMachine", "Raft", "RESP", "SwiftRaftNumerics"],
+        strict + unchecked),
+    module(
+        "KVWeb", in: "Server/KVWeb",
+        uses: [
+            "KVServer", "KVShipping", "KVStateMachine", "Raft", "RaftTransport", "RESP",
+            "SwiftRaftHTTP", "SwiftRaftJSON", "SwiftRaftNumerics",
+        ], resources: [.embedInCode("Assets")]),
+    module(
+        "KVArchive", in: "Server/KVArchive",
+        uses: ["KVShipping", "KVStateMachine", "Raft", "SwiftRaftObjectStore", "SwiftRaftPlatform"]),
+]
+
+/// The history checker, and the simulation of whole kvd clusters.
+let checking: [Target] = [
+    module("Linearizability", in: "Checking/Linearizability", uses: ["SwiftRaftJSON"]),
+    module(
+        "KVSimulation", in: "Checking/KVSimulation",
+        uses: [
+            "Linearizability", "KVServer", "KVShipping", "KVClient", "KVStateMachine", "Raft",
+            "RaftSimulation", "RESP", "SwiftRaftNumerics",
+        ], common + unchecked),
+    program("raftsim", in: "Checking/raftsim", uses: ["KVSimulation", "SwiftRaftPlatform"]),
+]
+
+/// The parts of kvcli, and the Kubernetes operator. They reach a running kvd only through its ports.
+let tools: [Target] = [
+    module("KVAdmin", in: "Tools/KVAdmin", uses: ["RESP", "SwiftRaftPlatform"], common),
+    module(
+        "KVTransfer", in: "Tools/KVTransfer",
+        uses: [
+            "KVAdmin", "KVArchive", "KVShipping", "KVStateMachine", "SwiftRaftRDB", "Raft", "RESP",
+            "SwiftRaftNumerics", "SwiftRaftPlatform",
+        ], common),
+    module("SwiftRaftLineEditor", in: "Tools/LineEditor"),
+    module(
+        "KVOperator", in: "Tools/KVOperator",
+        uses: [
+            "KVAdmin", "RESP", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
+            "SwiftRaftSupport",
+        ]),
+    program(
+        "kvd-operator", in: "Tools/kvd-operator", uses: ["KVOperator", "Raft", "SwiftRaftPlatform"]),
+]
+
+/// The server and its command-line client.
+let programs: [Target] = [
+    program(
+        "kvd",
+        uses: [
+            "KVAdmin", "KVArchive", "KVServer", "KVShipping", "KVWeb", "KVStateMachine", "Raft",
+            "RaftTransport", "RESP", "SwiftRaftObjectStore", "SwiftRaftPlatform",
+        ], common + unchecked),
+    program(
+        "kvcli",
+        uses: [
+            "KVAdmin", "KVTransfer", "SwiftRaftLineEditor", "Linearizability", "KVArchive",
+            "KVShipping", "KVClient", "KVStateMachine", "Raft", "RESP", "SwiftRaftJSON",
+            "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform",
+        ]),
+]
+
+let tests: [Target] = [
+    // An example that is always built, because the tests of value files use it.
+    .target(
+        name: "BlobStore", dependencies: ["Raft"], path: "Examples/BlobStore/Sources",
+        swiftSettings: common),
+    suite("Certificates", uses: ["SwiftRaftPlatform"]),
+    suite("Fuzzing", uses: ["SwiftRaftPlatform"]),
+    suite(
+        "PlatformTests",
+        uses: [
+            "SwiftRaftHTTPClient", "SwiftRaftObjectStore", "SwiftRaftPlatform", "Certificates",
+            "Fuzzing",
+        ]),
+    suite(
+        "RaftTests",
+        uses: [
+            "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "BlobStore",
+            "Certificates", "Fuzzing",
+        ]),
+    suite(
+        "RaftSimulationTests",
+        uses: [
+            "KVSimulation", "Linearizability", "KVServer", "KVStateMachine", "Raft",
+            "RaftSimulation", "RaftTransport", "RESP", "SwiftRaftJSON", "SwiftRaftPlatform",
+            "Certificates", "Fuzzing",
+        ], exclude: ["Cases"]),
+    suite("LuaTests", uses: ["SwiftRaftLua", "SwiftRaftPlatform", "Fuzzing"]),
+    suite("LinearizabilityTests", uses: ["Linearizability", "Fuzzing"]),
+    suite("OperatorTests", uses: ["KVOperator", "SwiftRaftJSON"]),
+    suite(
+        "KVTests",
+        uses: [
+            "kvcli", "kvd", "KVAdmin", "KVTransfer", "SwiftRaftLineEditor", "KVArchive", "KVServer",
+            "KVWeb", "KVClient", "KVStateMachine", "SwiftRaftLua", "SwiftRaftRDB",
+            "SwiftRaftSearch", "Raft", "RaftSimulation", "RaftTransport", "RESP", "SwiftRaftHTTP",
+            "SwiftRaftJSON", "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform",
+            "Certificates", "Fuzzing",
+        ], exclude: ["Logs", "Fuzzers/Seeds", "Fuzzers/Program"]),
+]
+
 let package = Package(
     name: "swift-raft",
     products: [
@@ -49,241 +241,7 @@ let package = Package(
         .executable(name: "kvd-operator", targets: ["kvd-operator"]),
         .executable(name: "raftsim", targets: ["raftsim"]),
     ],
-    // Module names are global to a user's build, so internal modules have a prefix that their folders lack.
-    targets: [
-        // The operating system. Not a product: nothing outside the package builds on it.
-        .systemLibrary(name: "CSwiftRaftLinux", path: "Sources/Platform/CLinux"),
-        .target(
-            name: "SwiftRaftPlatform", dependencies: ["CSwiftRaftLinux"], path: "Sources/Platform",
-            exclude: ["CLinux"], swiftSettings: common + unchecked),
-
-        // JSON values and their text.
-        .target(name: "SwiftRaftJSON", swiftSettings: strict),
-
-        // Containers and log formatting that the framework and the store share. It knows nothing of Raft.
-        .target(
-            name: "SwiftRaftSupport", dependencies: ["SwiftRaftJSON"], path: "Sources/Support",
-            swiftSettings: strict),
-
-        // The framework.
-        .systemLibrary(name: "CSwiftRaftChecksum", path: "Sources/CChecksum"),
-        .target(
-            name: "Raft",
-            dependencies: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftSupport"],
-            swiftSettings: strict + unchecked),
-        .target(
-            name: "RaftTransport",
-            dependencies: ["CSwiftRaftChecksum", "Raft", "SwiftRaftPlatform"],
-            swiftSettings: strict + unchecked),
-        .target(
-            name: "RaftSimulation",
-            dependencies: ["Raft", "RaftTransport", "SwiftRaftPlatform", "SwiftRaftJSON"],
-            resources: [.embedInCode("Picture/Page/Assets")], swiftSettings: strict + unchecked),
-        .target(name: "Linearizability", dependencies: ["SwiftRaftJSON"], swiftSettings: strict),
-
-        // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.
-        .target(
-            name: "SwiftRaftLua",
-            dependencies: ["SwiftRaftDoubleText", "SwiftRaftMath", "SwiftRaftSHA1"],
-            path: "Sources/Lua", swiftSettings: strict + unchecked + profiled),
-        .target(name: "SwiftRaftSHA1", path: "Sources/SHA1Digest", swiftSettings: strict),
-        .target(name: "SwiftRaftDoubleText", path: "Sources/DoubleText", swiftSettings: strict),
-        .target(name: "SwiftRaftMath", path: "Sources/Math", swiftSettings: strict),
-
-        // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
-        .target(name: "SwiftRaftRDB", path: "Sources/RedisRDB", swiftSettings: strict),
-
-        // JSON documents as sequences of nodes, with their paths and edits. It knows nothing of Raft or the store.
-        .target(
-            name: "SwiftRaftDocuments", dependencies: ["SwiftRaftDoubleText"],
-            path: "Sources/Documents", swiftSettings: strict + unchecked),
-
-        // Secondary indexes over hashes and JSON documents, and their queries. It knows nothing of Raft or the store.
-        .target(
-            name: "SwiftRaftSearch",
-            dependencies: [
-                "CSwiftRaftChecksum", "SwiftRaftDocuments", "SwiftRaftDoubleText", "SwiftRaftMath",
-            ],
-            path: "Sources/Search", swiftSettings: strict + unchecked),
-
-        // The hash slots of Redis Cluster, for the store and its client.
-        .target(name: "SwiftRaftSlots", path: "Sources/KeySlots", swiftSettings: strict),
-
-        // The line editor of kvcli's prompt. It knows nothing of Redis or the store.
-        .target(name: "SwiftRaftLineEditor", path: "Sources/LineEditor", swiftSettings: strict),
-
-        // A blocking HTTP client, and objects in a directory or in S3. They know nothing of Raft or the store.
-        .target(
-            name: "SwiftRaftHTTPClient", dependencies: ["SwiftRaftPlatform"],
-            path: "Sources/HTTPClient", swiftSettings: strict),
-        .target(
-            name: "SwiftRaftObjectStore",
-            dependencies: [
-                "CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
-            ],
-            path: "Sources/ObjectStore", swiftSettings: strict),
-
-        // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.
-        .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
-        .target(
-            name: "KVStateMachine",
-            dependencies: [
-                "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftDoubleText", "SwiftRaftLua",
-                "Raft", "SwiftRaftRDB", "SwiftRaftSlots", "SwiftRaftDocuments", "SwiftRaftMath",
-                "SwiftRaftSearch",
-            ],
-            swiftSettings: strict + unchecked + profiled),
-        .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
-        .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
-        .target(
-            name: "KVShipping", dependencies: ["KVStateMachine", "Raft"], swiftSettings: strict),
-        .target(
-            name: "KVServer",
-            dependencies: ["KVShipping", "Raft", "RESP", "KVStateMachine", "SwiftRaftSlots"],
-            swiftSettings: strict + unchecked),
-        .target(
-            name: "KVWeb",
-            dependencies: [
-                "SwiftRaftHTTP", "KVServer", "KVStateMachine", "RESP", "Raft", "RaftTransport",
-                "SwiftRaftSHA1", "KVShipping",
-                "SwiftRaftJSON",
-            ],
-            resources: [.embedInCode("Assets")], swiftSettings: strict),
-        .target(
-            name: "KVClient",
-            dependencies: ["RESP", "SwiftRaftJSON", "SwiftRaftPlatform", "SwiftRaftSlots"],
-            swiftSettings: strict),
-        // The backup files of sharded clusters, for kvd and kvcli.
-        .target(
-            name: "KVBackup", dependencies: ["KVStateMachine", "Raft", "SwiftRaftPlatform"],
-            swiftSettings: strict),
-        // Continuous backup to an object store, and restores to a point in time.
-        .target(
-            name: "KVArchive",
-            dependencies: [
-                "KVBackup", "KVShipping", "KVStateMachine", "Raft", "SwiftRaftObjectStore",
-                "SwiftRaftPlatform",
-            ],
-            swiftSettings: strict),
-        // What kvcli shares with its import and export: errors, exit codes and a blocking connection.
-        .target(
-            name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"],
-            swiftSettings: common),
-        // Saves and merges the unshipped changes of an old primary, for kvcli.
-        .target(
-            name: "KVRejoin",
-            dependencies: [
-                "KVBackup", "KVCLISupport", "KVShipping", "KVStateMachine", "RESP", "Raft",
-                "SwiftRaftPlatform",
-                "SwiftRaftRDB", "SwiftRaftSlots",
-            ],
-            swiftSettings: common),
-        // Import from Redis and export to it. It knows nothing of kvcli's options.
-        .target(
-            name: "KVImportExport",
-            dependencies: [
-                "KVCLISupport", "KVStateMachine", "RESP", "Raft", "SwiftRaftPlatform",
-                "SwiftRaftRDB", "SwiftRaftSlots",
-            ],
-            swiftSettings: common),
-        .executableTarget(
-            name: "kvd",
-            dependencies: [
-                "KVArchive", "SwiftRaftObjectStore",
-                "KVBackup", "KVServer", "KVWeb", "KVShipping", "KVCLISupport", "KVStateMachine",
-                "RESP", "Raft", "RaftTransport",
-                "SwiftRaftPlatform",
-            ],
-            swiftSettings: common + unchecked),
-        .executableTarget(
-            name: "kvcli",
-            dependencies: [
-                "KVArchive", "SwiftRaftObjectStore",
-                "KVBackup", "KVClient", "KVShipping", "KVStateMachine", "Linearizability", "RESP",
-                "Raft",
-                "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
-                "SwiftRaftJSON", "SwiftRaftSlots", "KVRejoin",
-            ],
-            swiftSettings: common),
-        // The Kubernetes operator. It uses kvd only through its ports.
-        .target(
-            name: "KVOperator",
-            dependencies: [
-                "KVCLISupport", "RESP", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
-                "SwiftRaftSupport",
-            ],
-            swiftSettings: strict),
-        .executableTarget(
-            name: "kvd-operator", dependencies: ["KVOperator", "Raft", "SwiftRaftPlatform"],
-            swiftSettings: common),
-        .target(
-            name: "KVSimulation",
-            dependencies: [
-                "RaftSimulation", "Linearizability", "KVServer", "KVStateMachine", "KVClient",
-                "KVShipping", "RESP", "Raft", "SwiftRaftSlots",
-            ],
-            swiftSettings: common + unchecked),
-        .executableTarget(
-            name: "raftsim", dependencies: ["KVSimulation", "SwiftRaftPlatform"],
-            swiftSettings: common),
-
-        // An example that is always built, because the tests of value files use it.
-        .target(
-            name: "BlobStore", dependencies: ["Raft"], path: "Examples/BlobStore/Sources",
-            swiftSettings: common),
-
-        // Tests read as specifications; see CONTRIBUTING.md.
-        .testTarget(
-            name: "Certificates", dependencies: ["SwiftRaftPlatform"], path: "Tests/Certificates",
-            swiftSettings: common),
-        .testTarget(
-            name: "Fuzzing", dependencies: ["SwiftRaftPlatform"], path: "Tests/Fuzzing",
-            swiftSettings: common),
-        .testTarget(
-            name: "PlatformTests",
-            dependencies: [
-                "Certificates", "SwiftRaftHTTPClient", "SwiftRaftObjectStore", "SwiftRaftPlatform",
-                "Fuzzing",
-            ],
-            swiftSettings: common),
-        .testTarget(
-            name: "RaftTests",
-            dependencies: [
-                "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "Fuzzing",
-                "Certificates", "BlobStore",
-            ],
-            swiftSettings: common),
-        .testTarget(
-            name: "RaftSimulationTests",
-            dependencies: [
-                "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "KVSimulation",
-                "Linearizability", "KVStateMachine", "KVServer", "RESP", "Certificates", "Fuzzing",
-                "SwiftRaftJSON",
-            ],
-            exclude: ["Cases"],
-            swiftSettings: common),
-        .testTarget(
-            name: "LuaTests", dependencies: ["Fuzzing", "SwiftRaftLua", "SwiftRaftPlatform"],
-            swiftSettings: common),
-        .testTarget(
-            name: "LinearizabilityTests", dependencies: ["Fuzzing", "Linearizability"],
-            swiftSettings: common),
-        .testTarget(
-            name: "OperatorTests", dependencies: ["KVOperator", "SwiftRaftJSON"],
-            swiftSettings: common),
-        .testTarget(
-            name: "KVTests",
-            dependencies: [
-                "KVArchive", "SwiftRaftObjectStore",
-                "KVStateMachine", "KVServer", "KVClient", "RESP", "SwiftRaftHTTP", "KVWeb",
-                "SwiftRaftLua", "Raft",
-                "RaftSimulation", "SwiftRaftLineEditor", "KVCLISupport", "KVImportExport",
-                "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
-                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots", "SwiftRaftSearch",
-            ],
-            exclude: ["Logs", "Fuzzers/Seeds", "Fuzzers/Program"],
-            swiftSettings: common),
-    ],
+    targets: base + framework + engines + store + server + checking + tools + programs + tests,
     swiftLanguageModes: [.v6]
 )
 

@@ -10,7 +10,7 @@ import textwrap
 from pathlib import Path
 
 VERSION = "15.0.0"
-OUTPUT = Path(__file__).resolve().parents[1] / "Sources/Search/Text/Unicode"
+OUTPUT = Path(__file__).resolve().parents[1] / "Sources/Engines/Search/Text/Unicode"
 PATH_OUTPUT = OUTPUT.parents[2] / "Documents/Unicode"
 # In the order of CharacterSet.categoryNames.
 CATEGORIES = (

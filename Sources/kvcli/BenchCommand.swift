@@ -4,8 +4,8 @@ import KVClient
 import RESP
 import Raft
 import SwiftRaftJSON
+import SwiftRaftNumerics
 import SwiftRaftPlatform
-import SwiftRaftSlots
 
 /// `kvcli bench`: how many commands the servers carry out, and how long each takes.
 struct BenchCommand: Equatable {

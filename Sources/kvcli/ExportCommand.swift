@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import KVImportExport
 import KVStateMachine
+import KVTransfer
 import RESP
 import SwiftRaftPlatform
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVBackup
+import KVArchive
 import Raft
 
 /// The file that a backup or an export is saved to: a `BackupWriter` with kvcli's waiting and exit codes.

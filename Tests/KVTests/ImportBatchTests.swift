@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVCLISupport
+import KVAdmin
 import Testing
 
-@testable import KVImportExport
+@testable import KVTransfer
 
 @Suite struct ImportBatchTests {
     /// Semicolons separate the source's transactions, and commas their commands.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVCLISupport
+import KVAdmin
 import KVStateMachine
 import Raft
 import Testing
 
-@testable import KVImportExport
+@testable import KVTransfer
 
 @Suite struct ImportScratchStoreTests {
     private let newest = KVStore.machineVersions.upperBound

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVCLISupport
+import KVAdmin
 import KVClient
 import Testing
 

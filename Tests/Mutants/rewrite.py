@@ -26,6 +26,8 @@ enum Mutants {
     @inline(__always) static func isActive(_ number: Int) -> Bool { active == number }
 }
 '''
+#: The folders in Sources that hold several modules.
+LAYER_FOLDERS = ("Base", "Engines", "Server", "Checking", "Tools")
 
 
 def apply(mutants, sources):
@@ -42,7 +44,8 @@ def apply(mutants, sources):
         if file not in sources:
             raise CatalogueError(f"{changes[0][0].name}: there is no {file}")
         out[file] = rewritten(sources[file].decode(), changes).encode()
-        module = file.split("/")[1]
+        _, top, below = file.split("/", 2)
+        module = f"{top}/{below.split('/')[0]}" if top in LAYER_FOLDERS else top
         out[f"Sources/{module}/Mutants.swift"] = SWITCH.encode()
     return out
 

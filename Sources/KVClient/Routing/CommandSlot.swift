@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 extension [[UInt8]] {
     /// The slot of the command's first key; nil if it has no key, or the client does not know the command.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RESP
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// Which node leads each slot, as `CLUSTER SLOTS` has told it.
 package struct SlotMap: Sendable, Equatable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftDoubleText
+internal import SwiftRaftNumerics
 
 /// What `SCAN` and its sisters are to look for, and how much of it.
 struct ScanOptions {

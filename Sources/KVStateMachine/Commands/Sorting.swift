@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 enum SortCommands: CommandFamily {
     static let all: [CommandSpec] = [

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftDoubleText
 internal import SwiftRaftLua
+internal import SwiftRaftNumerics
 
 extension LuaReply {
     /// What a script gets of the answer to a command that it has called.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// A command in the log of the source or the target of a move. The names are part of the log format.
 ///

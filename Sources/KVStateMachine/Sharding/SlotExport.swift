@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// Copies the keys of some slots out of a store that keeps changing, in passes. It is not part of the state.
 ///

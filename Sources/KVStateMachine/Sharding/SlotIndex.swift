@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// Lists the keys of each hash slot of one database, in an order that is the same on all members.
 ///

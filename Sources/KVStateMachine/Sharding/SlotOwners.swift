@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// The number of a Raft group in a sharded cluster. Data groups count from 1, and numbers are never reused.
 package typealias GroupNumber = UInt16

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// The cursor of `SCAN` in a sharded cluster: a slot in 14 bits, then the top bits of a ``SlotIndex`` position. A
 /// short cursor has 22 of those, and a wide one 49.

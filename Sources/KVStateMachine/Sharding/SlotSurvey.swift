@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// Measures the data in each slot of a store, a few keys at a time. It is not part of the state.
 package struct SlotSurvey {

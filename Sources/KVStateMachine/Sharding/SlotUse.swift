@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// Which slots a command uses, and so where a sharded cluster runs it.
 package enum SlotUse: Equatable {

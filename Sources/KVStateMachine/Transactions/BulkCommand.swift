@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// Divides a command or `MULTI` block with too many keys to lock one by one, if it treats each key by itself.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// The keys that a command or a `MULTI` block uses, for routing and for locks.
 package struct CommandKeys {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Raft
-internal import SwiftRaftSlots
+internal import SwiftRaftNumerics
 
 /// What a transaction locks: a key of a database, or all keys that one group has of a database.
 package struct DatabaseKey: Hashable, Sendable {

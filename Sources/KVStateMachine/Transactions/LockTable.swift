@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// The keys that one transaction has locked in a group, and what it will run there.
 package struct TransactionLock {

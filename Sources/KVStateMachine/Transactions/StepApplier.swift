@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// Applies the steps of transactions across groups. It owns nothing.
 struct StepApplier {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// Divides a client's command among the groups of its keys, and makes the steps of one attempt.
 ///

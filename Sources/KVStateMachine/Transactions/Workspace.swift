@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// Owns the copies on which the home runs a transaction that has scripts, or that needs values of other groups.
 ///

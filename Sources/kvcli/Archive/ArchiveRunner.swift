@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVAdmin
 import KVArchive
-import KVBackup
-import KVCLISupport
 import KVShipping
 import Raft
 import SwiftRaftJSON

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVBackup
+import KVArchive
 import KVClient
 import KVStateMachine
 import RESP

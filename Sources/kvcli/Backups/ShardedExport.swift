@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVBackup
-import KVImportExport
+import KVArchive
 import KVStateMachine
+import KVTransfer
 import Raft
 import SwiftRaftPlatform
 

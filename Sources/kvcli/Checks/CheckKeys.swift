@@ -2,7 +2,7 @@
 
 import KVClient
 import RESP
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// Names the keys of a check so that they reach every group that has slots.
 struct CheckKeys: Sendable {

@@ -2,8 +2,8 @@
 
 import RESP
 import SwiftRaftJSON
+import SwiftRaftNumerics
 import SwiftRaftPlatform
-import SwiftRaftSlots
 
 /// `kvcli check perf`: writes as fast as the cluster takes it, and finds out what it waits for.
 struct PerformanceCheck: Equatable {

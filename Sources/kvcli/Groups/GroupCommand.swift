@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import SwiftRaftSlots
+import SwiftRaftNumerics
 
 /// `kvcli group`, `slots`, `database`, `rebalance` and `drain`: what the command line asks of a sharded cluster.
 enum GroupCommand: Equatable {

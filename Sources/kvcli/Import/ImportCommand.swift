@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
-import KVImportExport
+import KVTransfer
 import SwiftRaftPlatform
 
 /// `kvcli import`: copies the data of RDB and AOF files, or of a running Redis, which it then follows.

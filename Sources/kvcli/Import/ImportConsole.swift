@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVImportExport
+import KVTransfer
 import SwiftRaftPlatform
 
 /// Prints an import's progress and the items that it skips.

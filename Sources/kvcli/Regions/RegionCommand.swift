@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import KVRejoin
+import KVTransfer
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform

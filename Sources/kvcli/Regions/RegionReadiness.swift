@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVRejoin
 import KVShipping
+import KVTransfer
 import RESP
 import SwiftRaftPlatform
 

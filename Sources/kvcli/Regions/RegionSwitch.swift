@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVRejoin
 import KVShipping
 import KVStateMachine
+import KVTransfer
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVRejoin
+import KVTransfer
 import SwiftRaftJSON
 import SwiftRaftPlatform
 

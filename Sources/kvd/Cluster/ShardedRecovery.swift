@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVBackup
+import KVArchive
 import KVServer
 import KVStateMachine
 import Raft

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVCLISupport
+internal import KVAdmin
 internal import KVServer
 internal import KVStateMachine
 internal import RESP

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 import Testing
 
 @testable import KVStateMachine

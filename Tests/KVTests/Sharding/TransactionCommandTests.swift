@@ -2,7 +2,7 @@
 
 import Fuzzing
 import Raft
-import SwiftRaftSlots
+import SwiftRaftNumerics
 import Testing
 
 @testable import KVStateMachine

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftMath
+internal import SwiftRaftNumerics
 internal import SwiftRaftRDB
 
 /// What a client chooses for a new filter. The defaults and ranges are those of Redis 8.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import SwiftRaftDocuments
-internal import SwiftRaftMath
+internal import SwiftRaftNumerics
 
 /// The commands for numbers, booleans and strings in a document.
 enum DocumentScalars: CommandFamily {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftMath
+internal import SwiftRaftNumerics
 
 /// A place on earth in degrees, as the score of a sorted set's member keeps it.
 ///

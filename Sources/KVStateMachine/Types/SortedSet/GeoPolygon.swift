@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftMath
+internal import SwiftRaftNumerics
 
 /// The area of Valkey's `BYPOLYGON`. Its edges are straight lines in longitude and latitude.
 struct GeoPolygon {

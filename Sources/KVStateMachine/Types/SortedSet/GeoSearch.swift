@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftMath
+internal import SwiftRaftNumerics
 
 /// What `GEOSEARCH` and its sisters look for, and how they answer.
 struct GeoSearch {

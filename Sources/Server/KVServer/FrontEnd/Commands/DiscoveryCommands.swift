@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import SwiftRaftNumerics
+
+/// Validates the commands by which Sentinel and Cluster clients find a member. It owns nothing.
+enum DiscoveryCommands {
+    /// `SENTINEL MASTERS | MASTER | GET-MASTER-ADDR-BY-NAME | REPLICAS | SLAVES | SENTINELS | MYID`
+    static func sentinel(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        connection.info.view.noteSentinelCommand()
+        let question: LeaderQuestion
+        switch (arguments.string(at: 1).lowercased(), arguments.count) {
+        case ("myid", 2): return connection.ask(.nodeID)
+        case ("masters", 2): return ask(.masters, on: connection)
+        case ("get-master-addr-by-name", 3): question = .masterAddress
+        case ("master", 3): question = .master
+        case ("replicas", 3), ("slaves", 3): question = .replicas
+        case ("sentinels", 3): question = .sentinels
+        case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "SENTINEL"))
+        }
+        if arguments.string(at: 2) == Topology.masterName { return ask(question, on: connection) }
+        if question == .masterAddress { return connection.answer { $0.nullArray(to: &$1) } }
+        return connection.refuse("ERR No such master with that name")
+    }
+
+    /// `CLUSTER INFO | SLOTS | SHARDS | NODES | MYID | KEYSLOT key`
+    static func cluster(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        if let router = connection.router,
+            let step = shardedCluster(arguments, on: connection, router)
+        {
+            return step
+        }
+        switch (arguments.string(at: 1).lowercased(), arguments.count) {
+        case ("keyslot", 3):
+            let slot = KeySlot.of(arguments.bytes(at: 2))
+            return connection.answer { $0.integer(Int64(slot), to: &$1) }
+        case ("slots", 2): return ask(.slots, on: connection)
+        case ("shards", 2): return ask(.shards, on: connection)
+        case ("nodes", 2):
+            // StackExchange.Redis sends this to every server. If it gets an answer, it may switch to cluster mode, where it
+            // refuses other databases and commands on keys of different slots.
+            if isStackExchange(connection.info) {
+                return connection.refuse("ERR This instance has cluster support disabled")
+            }
+            return ask(.nodes, on: connection)
+        case ("info", 2): return connection.ask(.clusterInfo)
+        case ("myid", 2): return connection.ask(.nodeID)
+        case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "CLUSTER"))
+        }
+    }
+
+    /// - Returns: nil if the subcommand is the same without sharding.
+    private static func shardedCluster(
+        _ arguments: RequestArguments, on connection: Connection, _ router: ConnectionRouter
+    ) -> Step? {
+        guard let table = connection.context.view.routing else { return nil }
+        // A client that can talk to a Redis Cluster would otherwise leave the proxy port.
+        if !connection.info.view.isClusterClient,
+            !connection.info.view.isOnSentinelPort || isStackExchange(connection.info),
+            !arguments.matches(1, "KEYSLOT")
+        {
+            return connection.refuse("ERR This instance has cluster support disabled")
+        }
+        func answer(_ reply: (ClusterTopology) -> KVReply) -> Step {
+            let reply: KVReply = reply(ClusterTopology(table))
+            if case .error(let error) = reply { return connection.refuse(error) }
+            return connection.answer { $0.append(reply, to: &$1) }
+        }
+        let word: String = arguments.string(at: 1).lowercased()
+        let lists: [String: LeaderQuestion] = ["slots": .slots, "shards": .shards, "nodes": .nodes]
+        if let question = lists[word] {
+            if arguments.count == 2, let step = Redirection.answer(question, on: connection) {
+                return step
+            }
+            router.layout.noteTopology(connection.context.view.ledSlots)
+        }
+        switch (word, arguments.count) {
+        case ("slots", 2): return answer(\.list.slots)
+        case ("shards", 2): return answer(\.list.shards)
+        case ("myshardid", 2): return answer(\.shardID)
+        case ("links", 2): return answer(\.links)
+        case ("replicas", 3), ("slaves", 3):
+            return answer { $0.replicaLines(of: arguments.string(at: 2)) }
+        case ("count-failure-reports", 3):
+            return answer { $0.failureReports(about: arguments.string(at: 2)) }
+        case ("nodes", 2):
+            return connection.answer { $0.verbatim(ClusterTopology(table).list.lines, to: &$1) }
+        case ("info", 2):
+            return connection.answer { $0.verbatim(ClusterTopology(table).info, to: &$1) }
+        case ("countkeysinslot", 3), ("getkeysinslot", 4):
+            return SlotDispatcher.listSlot(arguments, on: connection, router)
+        case _: return nil
+        }
+    }
+
+    private static func ask(_ question: LeaderQuestion, on connection: Connection) -> Step {
+        Redirection.answer(question, on: connection)
+            ?? connection.ask(.leader(question, connection.info.view))
+    }
+
+    /// Its default connection name has the form `host(SE.Redis-v2.6.66)`.
+    private static func isStackExchange(_ client: ClientInfo) -> Bool {
+        client.libraryName.hasPrefix("SE.Redis")
+            || client.name.split(separator: "(").last?.hasPrefix("SE.Redis-v") ?? false
+    }
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import SwiftRaftNumerics
+
+/// Passes on what a data group's scripts and transactions have for other groups. It owns nothing.
+struct MessageRelay {
+    let calls: GroupCalls
+
+    /// A message for a slot that is moving is sent again so often, as a client's command is.
+    private static var attempts: Int { 30 }
+
+    /// True unless the message's subscribers listen in this group.
+    static func isForOtherGroup(_ message: News.Message, than slots: GroupSlots?) -> Bool {
+        !message.isSharded
+            || slots.map { $0.owners[KeySlot.of(message.channel)].group != $0.group } == true
+    }
+
+    /// Publishes a message at most once.
+    func send(_ message: News.Message) {
+        let name: String = message.isSharded ? "spublish" : "publish"
+        guard let command = try? KVCommand([Array(name.utf8), message.channel, message.text]) else {
+            return
+        }
+        guard message.isSharded else { return calls.call(.directory, command) { _ in } }
+        send(command, to: KeySlot.of(message.channel), attempts: Self.attempts)
+    }
+
+    /// Tells the nodes that do not apply the group's log of a denial, for their `ACL LOG`.
+    func send(
+        _ refusal: Refusal, of user: [UInt8], in group: GroupNumber, _ switchboard: Switchboard
+    ) {
+        guard let table = calls.table, table.supportsDatabases, let record = table.map.group(group)
+        else { return }
+        for place in table.places where !place.isDown && record.replica(on: place.id) == nil {
+            switchboard.send(
+                .question(.unanswered(from: table.node), .directory, .denied(user: user, refusal)),
+                to: place.id)
+        }
+    }
+
+    private func send(_ command: KVCommand, to slot: UInt16, attempts: Int) {
+        guard attempts > 0, let owners = calls.table?.map.owners else { return }
+        calls.call(owners[slot].group, command.routed(owners.route(to: slot))) { reply in
+            guard let reply, reply.isRedirect || reply.isLocked else { return }
+            calls.after(milliseconds: 100) { send(command, to: slot, attempts: attempts - 1) }
+        }
+    }
+}

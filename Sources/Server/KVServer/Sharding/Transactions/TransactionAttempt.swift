@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+import SwiftRaftNumerics
+
+/// Coordinates one attempt of two-phase commit. It routes all steps up to the decision by one map.
+final class TransactionAttempt {
+    enum Result {
+        /// The reply for the client. The transaction may have happened.
+        case done(Reply)
+        /// Nothing has happened, because this group has given this answer.
+        case failed(GroupNumber, GroupOperation.Answer)
+    }
+
+    private let operation: GroupOperation
+    private var plan: TransactionPlan
+    private let owners: SlotOwners
+    private var id: TransactionID
+    /// The id of the previous round, until the participants have replaced its locks.
+    private var previousID: TransactionID?
+    private let identity: RetryIdentity
+    private let completion: (Result) -> Void
+    /// By the index of their parts.
+    private var participants: [TransactionStep.Participant?]
+    /// The parts that may hold locks.
+    private var prepared: [Int] = []
+
+    init(
+        _ plan: TransactionPlan, by owners: SlotOwners, as identity: RetryIdentity,
+        in operation: GroupOperation, completion: @escaping (Result) -> Void
+    ) {
+        (self.plan, self.owners, self.identity) = (plan, owners, identity)
+        (self.operation, self.completion) = (operation, completion)
+        id = operation.router.links.newTransactionID()
+        participants = plan.parts.map { _ in nil }
+    }
+
+    /// - Parameter inOrder: True to lock one group after the other, and to wait for locks.
+    func start(inOrder: Bool) {
+        operation.onDisconnect = { [self] in abort() }
+        var order: [Int] = plan.parts.indices.sorted { plan.parts[$0].group < plan.parts[$1].group }
+        guard plan.combinedReads.isEmpty else {
+            return prepare(order.map { [$0] }[...], waits: true)
+        }
+        let isHomeLast: Bool = order.last == 0
+        if isHomeLast { order.removeLast() }
+        if inOrder || isHomeLast && order.count <= 1 {
+            prepare(order.map { [$0] }[...], waits: true)
+        } else {
+            prepare([Array(plan.parts.indices.dropFirst())], waits: false)
+        }
+    }
+
+    /// Gets the reply of an earlier attempt with the same identity, or else returns a participant's refusal.
+    func confirm(_ refusal: KVReply) {
+        decide(plan.confirm(refusal, id, as: identity), isEmpty: true)
+    }
+
+    // MARK: Before the decision
+
+    private func prepare(_ rounds: ArraySlice<[Int]>, waits: Bool) {
+        guard let round = rounds.first else {
+            previousID = nil
+            guard plan.combinedReads.isEmpty || !plan.layout.combined.isEmpty else {
+                return combineReads()
+            }
+            do throws(KVError) {
+                return decide(
+                    try plan.decide(
+                        id, waits: waits, participants.dropFirst().compactMap(\.self), as: identity)
+                )
+            } catch {
+                return fail(0, .value(StepOutcome.ended(.error(error)).reply))
+            }
+        }
+        prepared += round
+        operation.gather(round) { index, done in
+            send(plan.prepare(index, id, waits: waits), for: plan.parts[index], completion: done)
+        } completion: { [self] answers in
+            var failure: (index: Int, answer: GroupOperation.Answer)?
+            for (index, answer) in zip(round, answers) {
+                if case .prepared(let participant) = answer.value.flatMap(StepOutcome.init) {
+                    participants[index] = participant
+                    continue
+                }
+                failure = failure ?? (index, answer)
+                if case .unknown = answer {} else { prepared.removeAll { $0 == index } }
+            }
+            guard let failure else { return prepare(rounds.dropFirst(), waits: waits) }
+            fail(failure.index, failure.answer)
+        }
+    }
+
+    /// Reads while all keys are locked. The decision then shows that no lock was released meanwhile.
+    private func combineReads() {
+        ReadCombiner(plan: plan, owners: owners, operation: operation, onFailure: fail).start {
+            [self] layout in
+            plan.layout = layout
+            prepare([], waits: true)
+        }
+    }
+
+    /// The home has locked its keys for the next round.
+    private func begin(_ round: CallRound) {
+        plan.begin(round)
+        (previousID, id, prepared) = (id, id.next, [0])
+        guard !plan.shouldBeDivided else { return fail(0, .refused(KVError.shipsTooMuch.text)) }
+        operation.onDisconnect = { [self] in abort() }
+        prepare([Array(plan.parts.indices.dropFirst())], waits: false)
+    }
+
+    /// The step is sent once. A link and a member each deliver it at most once, so a refusal is final.
+    private func decide(_ step: TransactionStep, isEmpty: Bool = false) {
+        operation.onDisconnect = { [self] in abandon() }
+        send(step, for: plan.parts[0], isEmpty: isEmpty, hasScripts: plan.hasScripts && !isEmpty) {
+            [self] answer in
+            let outcome: StepOutcome? = answer.value.flatMap(StepOutcome.init)
+            // A reply that cannot be read may be a decision, so the commands must not run again.
+            let isUnknown: Bool =
+                if case .unknown = answer { true } else {
+                    outcome == nil && answer.value != nil
+                }
+            if isUnknown {
+                return completion(.done(inDoubt(ErrorText.undecided(plan.parts[0].group))))
+            }
+            switch outcome {
+            case .decided(let commits, let reply):
+                operation.restartDeadline()
+                commit(
+                    commits, replies: commits.map { _ in nil }, missing: Array(commits.indices),
+                    own: reply, toLeaders: !operation.survivesFailover)
+            case .ended(.error) where !identity.isSome && plan.layout.isBlock:
+                // A `MULTI` block that ends with an error has changed nothing.
+                fail(0, answer)
+            case .needsRound(let round): begin(round)
+            case .ended(let reply):
+                abort()
+                completion(.done(.output(reply)))
+            case nil, .prepared, .committed, .aborted, .alreadyDecided, .outdated, .conditionFailed,
+                .needsKey, .needsValue:
+                fail(0, answer)
+            }
+        }
+    }
+
+    private func fail(_ index: Int, _ answer: GroupOperation.Answer) {
+        abort()
+        completion(.failed(plan.parts[index].group, answer))
+    }
+
+    private func abort() {
+        operation.onDisconnect = nil
+        if let previous = previousID.take() {
+            for part in plan.parts.dropFirst() {
+                operation.post(.abort(previous, slot: part.slot), to: part.group)
+            }
+        }
+        for index in exchange(&prepared, with: []) {
+            operation.post(.abort(id, slot: plan.parts[index].slot), to: plan.parts[index].group)
+        }
+    }
+
+    // MARK: After the decision
+
+    private func commit(
+        _ commits: [TransactionStep.Commit], replies: [KVReply?], missing: [Int], own: KVReply,
+        toLeaders: Bool
+    ) {
+        let owners: SlotOwners = operation.table?.map.owners ?? owners
+        operation.gather(missing) { index, done in
+            let command: KVCommand = KVCommand(TransactionStep.commit(commits[index]))
+            let logged: LogCommand = LogCommand(
+                id: command.id, makesDataGrow: false, expands: false, hasScripts: false,
+                answerElements: 1)
+            let link: GroupLink? = operation.link(
+                to: owners[commits[index].slot].group, toLeader: toLeaders)
+            operation.send(.log(logged), nil, command.encoded, .none, on: link, completion: done)
+        } completion: { [self] answers in
+            var (replies, left): ([KVReply?], [Int]) = (replies, [])
+            for (index, answer) in zip(missing, answers) {
+                guard case .committed(let reply) = answer.value.flatMap(StepOutcome.init) else {
+                    left.append(index)
+                    continue
+                }
+                replies[index] = reply
+            }
+            guard let late = left.first else { return finish(replies, own: own) }
+            guard !operation.isOverdue else {
+                return completion(
+                    .done(inDoubt(ErrorText.uncommitted(owners[commits[late].slot].group))))
+            }
+            operation.pause { [self] in
+                commit(commits, replies: replies, missing: left, own: own, toLeaders: false)
+            }
+        }
+    }
+
+    private func abandon() {
+        let switchboard: Switchboard = operation.router.links.switchboard
+        for part in plan.parts {
+            guard let node = operation.link(to: part.group, toLeader: true)?.node else { continue }
+            switchboard.send(
+                .question(
+                    .unanswered(from: switchboard.node), part.group,
+                    .abandon(time: id.time, nonce: id.nonce)), to: node)
+        }
+    }
+
+    private func finish(_ replies: [KVReply?], own: KVReply) {
+        operation.onDisconnect = nil
+        operation.post(
+            identity.isSome ? .finishing(id, replies) : .finish(id, replies: nil),
+            to: plan.parts[0].group)
+        let all: [KVReply] = [own] + replies.map { $0 ?? .error(.transactionReplyLost) }
+        let deliver: () -> Void = { [self] in completion(.done(.output(plan.layout.merge(all)))) }
+        // Decoding so many values has already held up the other clients in this iteration.
+        plan.layout.isLong ? operation.pause(deliver) : deliver()
+    }
+
+    // MARK: Sending
+
+    /// - Parameter isEmpty: True if the step has none of the part's commands.
+    private func send(
+        _ step: TransactionStep, for part: TransactionPlan.Part, isEmpty: Bool = false,
+        hasScripts: Bool = false,
+        completion: @escaping (GroupOperation.Answer) -> Void
+    ) {
+        let command: KVCommand = KVCommand(step)
+        let logged: LogCommand = LogCommand(
+            id: command.id, makesDataGrow: part.makesDataGrow && !isEmpty,
+            expands: part.expands && !isEmpty,
+            hasScripts: hasScripts, answerElements: 1)
+        if case .decide = step {
+            return KeyReservation.decide(
+                logged, command.encoded, owners.route(to: part.slot), in: part.group,
+                hasLocks: prepared.contains(0), for: operation, completion: completion)
+        }
+        operation.send(
+            .log(logged), nil, command.encoded, owners.route(to: part.slot),
+            on: operation.link(to: part.group, toLeader: true), completion: completion)
+    }
+
+    private func inDoubt(_ text: String) -> Reply {
+        guard operation.requests.contains(where: \.isWrite) else { return .failed(.outcomeUnknown) }
+        operation.router.connection.context.outbox.count { $0.writesInDoubt += 1 }
+        return .refused(Array(text.utf8))
+    }
+}
+
+extension ErrorText {
+    fileprivate static func undecided(_ group: GroupNumber) -> String {
+        "INDOUBT group \(group), which decides this transaction, has not answered: it may still take effect, in all groups or in none"
+    }
+
+    fileprivate static func uncommitted(_ group: GroupNumber) -> String {
+        "INDOUBT group \(group) has not answered: the transaction is committed, and takes effect there once the group has a majority; do not repeat it"
+    }
+}

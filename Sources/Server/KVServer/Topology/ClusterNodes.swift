@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import SwiftRaftNumerics
+
+/// Builds the replies to `CLUSTER SLOTS`, `CLUSTER SHARDS` and `CLUSTER NODES`, with or without sharding.
+struct ClusterNodes {
+    struct Node {
+        var place: MemberPlace
+        var slots: [SlotRange] = []
+        /// nil if the node is a master.
+        var master: MemberID?
+    }
+
+    let nodes: [Node]
+    let local: MemberID?
+    let cluster: ClusterID?
+    /// The configuration epoch of every node.
+    let epoch: String
+    let isSharded: Bool
+    /// The node ids of nodes that belong to another cluster. Only looked up.
+    var foreignNames: [MemberID: String] = [:]
+
+    /// `CLUSTER SLOTS`. It has no field for health, so it omits failed replicas, as Redis does.
+    var slots: KVReply {
+        let ranges: [(slots: SlotRange, master: Node)] = nodes.flatMap { node in
+            node.slots.map { ($0, node) }
+        }
+        return .array(
+            ranges.sorted { $0.slots.lowerBound < $1.slots.lowerBound }.map { slots, master in
+                let members: [Node] = [master] + replicas(of: master).filter { !$0.place.isDown }
+                return .array(Self.bounds(slots) + members.map { slotEntry(of: $0.place) })
+            })
+    }
+
+    /// `CLUSTER SHARDS`. An unsharded cluster has its one shard even if no address is known.
+    var shards: KVReply {
+        if nodes.isEmpty, !isSharded { return .array([shard([KeySlot.all], [])]) }
+        return .array(
+            nodes.filter { $0.master == nil }.map { shard($0.slots, [$0] + replicas(of: $0)) })
+    }
+
+    /// `CLUSTER NODES`
+    var lines: String { nodes.map { line(of: $0) + "\n" }.joined() }
+
+    func line(of node: Node) -> String {
+        var flags: [String] = node.place.id == local ? ["myself"] : []
+        flags.append(node.master == nil ? "master" : "slave")
+        if node.place.isDown { flags.append("fail") }
+        let words: [String] = [
+            name(node.place.id), node.place.clientAddress.name + "@0",
+            flags.joined(separator: ","), node.master.map(name) ?? "-", "0 0 \(epoch)",
+            node.place.isDown ? "disconnected" : "connected",
+        ]
+        return (words + node.slots.map(\.text)).joined(separator: " ")
+    }
+
+    func replicas(of master: Node) -> [Node] { nodes.filter { $0.master == master.place.id } }
+
+    func name(_ node: MemberID) -> String {
+        foreignNames[node] ?? Topology.name(of: node, in: cluster)
+    }
+
+    private func slotEntry(of place: MemberPlace) -> KVReply {
+        .array([.text(place.host), .number(place.port), .text(name(place.id)), .array([])])
+    }
+
+    private func shard(_ slots: [SlotRange], _ members: [Node]) -> KVReply {
+        .map([
+            "slots": .array(slots.flatMap(Self.bounds)), "nodes": .array(members.map(shardEntry)),
+        ])
+    }
+
+    private func shardEntry(of node: Node) -> KVReply {
+        let id: KVReply = .text(name(node.place.id))
+        let (host, port): (KVReply, KVReply) = (.text(node.place.host), .number(node.place.port))
+        let role: KVReply = .text(node.master == nil ? "master" : "replica")
+        let health: KVReply = .text(node.place.isDown ? "fail" : "online")
+        guard isSharded else {
+            return .map([
+                "port": port, "id": id, "ip": host, "endpoint": host, "role": role,
+                "health": health,
+            ])
+        }
+        return .map([
+            "id": id, "port": port, "ip": host, "endpoint": host, "role": role,
+            "replication-offset": .integer(0), "health": health,
+        ])
+    }
+
+    private static func bounds(_ slots: SlotRange) -> [KVReply] {
+        [.number(slots.lowerBound), .number(slots.upperBound)]
+    }
+}
