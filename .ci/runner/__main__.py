@@ -45,7 +45,8 @@ def parse_options() -> argparse.Namespace:
     cores = len(os.sched_getaffinity(0))
     add("--cores", type=float, default=cores, help="cores to fill; 0 runs one test at a time")
     add("--strict", action="store_true", help="exit with 1 if a test is skipped")
-    add("--verbose", action="store_true", help="print the output of every test")
+    verbose = "print the output of every test; with --list, what each test checks"
+    add("--verbose", action="store_true", help=verbose)
     return parser.parse_intermixed_args()
 
 
@@ -103,7 +104,7 @@ def main(options: argparse.Namespace) -> int:
     if not jobs:
         raise UsageError("no test is selected")
     if options.list:
-        report.listing(jobs)
+        report.listing(jobs, with_summaries=options.verbose)
         return 0
     subject = Subject(root, options.tier, declared)
     store = Store(root / (os.getenv("CI_RESULTS") or ".test-results") / options.tier, subject.key)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds the tests and reads what they declare. See docs/internals/test-tiers.md."""
 
+import ast
 import itertools
 import re
 import shlex
@@ -18,6 +19,7 @@ TIERS = ("change", "nightly", "release", "manual")
 #: `.ci/soak` runs the tests that have arguments for it.
 SOAK = "soak"
 SETTINGS = ("io-threads", "cold", "sharded")
+MODES = ("unsharded", "sharded", "both")
 SCRIPTS = (
     "Tests/Process/*.py",
     "Tests/Process/*/*.py",
@@ -41,6 +43,8 @@ _TYPES: dict[str, type | tuple[type, ...]] = {
     "timed": bool,
     "settings": list,
     "no_sharded_setting": str,
+    "mode": str,
+    "summary": str,
     "arguments": dict,
     "expected_failure": dict,
     "replaces": list,
@@ -71,6 +75,11 @@ class Test:
     settings: list[str] = field(default_factory=list)
     #: Why a process test does not have the setting `sharded`.
     no_sharded_setting: str = ""
+    #: The kind of cluster that every run of the release tier tests. With "both", a test that has
+    #: the setting `sharded` runs twice there.
+    mode: str = ""
+    #: What the test checks. For a script, the default is the first paragraph of its docstring.
+    summary: str = ""
     #: The arguments for each tier.
     arguments: dict[str, str] = field(default_factory=dict)
     #: A known fault: its `reason`, and a regular expression for the `output` that shows it.
@@ -84,6 +93,10 @@ class Test:
             return SOAK in self.arguments
         return TIERS.index(self.tier) <= TIERS.index(tier) <= TIERS.index(self.last_tier)
 
+    def always_runs(self, mode: str) -> bool:
+        """True if every run of the release tier has the test in this mode."""
+        return self.belongs_to("release") and self.mode in (mode, "both")
+
 
 def discover(root: Path) -> list[Test]:
     paths = sorted(path for pattern in (*SCRIPTS, CHECKS) for path in root.glob(pattern))
@@ -94,7 +107,7 @@ def discover(root: Path) -> list[Test]:
         name, text = path.relative_to(root), path.read_text()
         try:
             tests += _read_script(name, text) if path.suffix == ".py" else _read_checks(text)
-        except (UsageError, tomllib.TOMLDecodeError, re.error) as error:
+        except (UsageError, tomllib.TOMLDecodeError, re.error, SyntaxError) as error:
             raise UsageError(f"{name}: {error}") from None
     for repeated, count in Counter(test.name for test in tests).items():
         if count > 1:
@@ -110,9 +123,11 @@ def _read_script(path: Path, text: str) -> Iterator[Test]:
         raise UsageError("no '# [test]' declaration; see docs/internals/test-tiers.md")
     _require_known("table", tables, ("test", "variant"))
     command = ["python3", str(path)]
-    yield _test(path.stem, command, tables["test"])
+    docstring = ast.get_docstring(ast.parse(text)) or ""
+    fields = {"summary": " ".join(docstring.split("\n\n")[0].split())} | tables["test"]
+    yield _test(path.stem, command, fields)
     for variant, changes in tables.get("variant", {}).items():
-        yield _test(f"{path.stem}:{variant}", command, tables["test"] | changes)
+        yield _test(f"{path.stem}:{variant}", command, fields | changes)
 
 
 def _read_checks(text: str) -> Iterator[Test]:
@@ -134,6 +149,8 @@ def _test(name: str, command: list[str], fields: dict[str, Any]) -> Test:
     _require_known("tier", [test.tier, test.last_tier, *test.arguments.keys() - {SOAK}], TIERS)
     _require_known("need", test.needs, NEEDS)
     _require_known("setting", test.settings, SETTINGS)
+    if test.mode:
+        _require_known("mode", [test.mode], ["both"] if "sharded" in test.settings else MODES)
     if not test.belongs_to(test.tier):
         raise UsageError(f"{name} would never run: its last_tier is before its tier")
     if known := test.expected_failure:

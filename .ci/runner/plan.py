@@ -26,11 +26,14 @@ class Job:
     seed: int
     #: The variables that CI_IO_THREADS or CI_COLD ask for. They replace the drawn settings.
     requested: dict[str, str] = field(default_factory=dict)
+    #: Whether the setting `sharded` is on. None leaves that to the seed.
+    sharded: bool | None = None
 
     @property
     def name(self) -> str:
         """Identifies the job among the saved results."""
-        return "+".join([self.test.name, *describe(self.requested)])
+        mode = ["sharded"] if self.sharded else []
+        return "+".join([self.test.name, *describe(self.requested), *mode])
 
     @property
     def seconds(self) -> int:
@@ -39,10 +42,14 @@ class Job:
 
     @property
     def settings(self) -> dict[str, str]:
+        variables = dict(VARIABLES["sharded"]) if self.sharded else {}
         if self.requested or self.tier == "change":
-            return self.requested
-        variables = {"KVD_IO_THREADS": "0"} if "io-threads" in self.test.settings else {}
+            return variables | self.requested
+        if "io-threads" in self.test.settings:
+            variables["KVD_IO_THREADS"] = "0"
         for setting in self.test.settings:
+            if setting == "sharded" and self.sharded is not None:
+                continue
             if random.Random(f"{self.seed} {self.test.name} {setting}").random() < 0.5:
                 variables |= VARIABLES[setting]
         return variables
@@ -103,7 +110,9 @@ def jobs(tests: Sequence[Test], tier: str, seed: int, variables: Mapping[str, st
         requests = [{"KVD_IO_THREADS": count} for count in dict.fromkeys(counts)] or [{}]
         if test.name in variables.get("CI_COLD", "").split():
             requests.append(VARIABLES["cold"])
-        planned += [Job(test, tier, seed, requested) for requested in requests]
+        runs_twice = tier == "release" and test.mode == "both" and "sharded" in test.settings
+        modes = [False, True] if runs_twice else [None]
+        planned += [Job(test, tier, seed, request, mode) for request in requests for mode in modes]
     return planned
 
 

@@ -20,11 +20,13 @@ def say(text: str, indent: str = "") -> None:
     print(textwrap.fill(text, 80, initial_indent=indent, subsequent_indent=indent), flush=True)
 
 
-def listing(jobs: Sequence[Job]) -> None:
+def listing(jobs: Sequence[Job], with_summaries: bool) -> None:
     for job in sorted(jobs, key=lambda job: (job.test.topic, job.name)):
         test = job.test
         note = "known fault" if test.expected_failure else "alone" if test.timed else ""
         say(f"{test.topic:14} {job.name:36} {test.tier:7} {job.seconds:5} s  {note}")
+        if with_summaries:
+            say(test.summary or shlex.join(test.command), _INDENT)
 
 
 def row(job: Job, result: Result, progress: str = "") -> None:

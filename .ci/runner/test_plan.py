@@ -67,6 +67,17 @@ class PlanTests(unittest.TestCase):
         self.assertEqual(names, ["quick+io=0", "quick+io=2", "slow", "slow+cold"])
         self.assertEqual(jobs[1].settings, {"KVD_IO_THREADS": "2"})
 
+    def test_the_release_tier_runs_both_modes_with_every_seed(self) -> None:
+        test = declared(settings=list(SETTINGS), mode="both")
+        for seed in range(20):
+            for variables in ({}, {"CI_IO_THREADS": "2"}):
+                jobs = plan.jobs([test], "release", seed, variables)
+                modes = ["sharded" in plan.describe(job.settings) for job in jobs]
+                self.assertEqual(modes, [False, True])
+                self.assertEqual(jobs[1].name, f"{jobs[0].name}+sharded")
+        self.assertEqual(len(plan.jobs([test], "nightly", 1, {})), 1)
+        self.assertEqual(len(plan.jobs([declared(mode="both")], "release", 1, {})), 1)
+
     def test_each_tier_has_its_own_arguments(self) -> None:
         test = declared(arguments={"nightly": "{seed} {binaries}/kvd {output}"})
         paths = Path("a b"), Path("c")

@@ -12,6 +12,7 @@ Looks at the page in a headless browser: it must draw, say what failed, and repo
 # seconds = 60
 # timeout = 3000
 # cores = 2
+# mode = "unsharded"
 
 import json
 import os

@@ -9,6 +9,7 @@
 # seconds = 60
 # timeout = 7200
 # cores = 2
+# mode = "sharded"
 # arguments.nightly = "--first {seed} --seeds 60"
 # arguments.release = "--first {seed} --seeds 60"
 # arguments.soak = "--first {seed} --seeds 200"

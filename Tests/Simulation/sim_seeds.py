@@ -9,6 +9,7 @@
 # seconds = 120
 # timeout = 7200
 # cores = 2
+# mode = "unsharded"
 # arguments.nightly = "--first {seed} --seeds 100"
 # arguments.release = "--first {seed} --seeds 100"
 # arguments.soak = "--first {seed} --seeds 200"

@@ -7,6 +7,7 @@
 # needs = ["binaries", "root", "loop-devices"]
 # seconds = 120
 # settings = ["io-threads"]
+# mode = "both"
 # no_sharded_setting = "it starts sharded clusters itself"
 
 import argparse

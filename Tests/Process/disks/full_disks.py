@@ -12,6 +12,7 @@ room for it to start. Nothing acknowledged is lost, and every refusal says that 
 # needs = ["binaries", "root", "loop-devices"]
 # seconds = 55
 # settings = ["io-threads", "cold"]
+# mode = "unsharded"
 # no_sharded_setting = "it follows the snapshots and the leader of one group; see cold_space.py"
 
 import time

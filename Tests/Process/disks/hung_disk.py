@@ -14,6 +14,7 @@ completely sends its clients elsewhere once it cannot follow the log, and takes 
 # seconds = 50
 # timed = true
 # settings = ["io-threads"]
+# mode = "unsharded"
 # arguments.nightly = "--seconds 20"
 # no_sharded_setting = "it needs a member that only follows, and counts the terms of one group"
 

@@ -13,6 +13,7 @@ own directory. Every third round cuts all three.
 # needs = ["binaries", "root", "loop-devices"]
 # seconds = 10
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 # arguments.nightly = "--rounds 3"
 # replaces = ["all_killed"]
 

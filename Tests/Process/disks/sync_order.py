@@ -13,6 +13,7 @@ that a reply that does not wait for it would be early by as much.
 # needs = ["binaries"]
 # seconds = 5
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 
 import re
 import statistics

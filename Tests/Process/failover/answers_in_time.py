@@ -14,6 +14,7 @@ time. When all are back, every answer is held against what the keys hold.
 # seconds = 90
 # timed = true
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 # arguments.nightly = "--seconds 5"
 
 import threading

@@ -11,6 +11,7 @@ different members. Every increment is acknowledged, and the counter ends at exac
 # needs = ["binaries"]
 # seconds = 50
 # settings = ["io-threads", "cold"]
+# mode = "unsharded"
 # no_sharded_setting = "not adapted yet; swift_client.py covers KVClient's retries when sharded"
 
 import random

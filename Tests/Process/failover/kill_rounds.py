@@ -12,6 +12,7 @@ that talks to a survivor sees no gap between two acknowledgements beyond 1.5 s a
 # seconds = 15
 # timed = true
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 # arguments.change = "--rounds 2"
 # arguments.nightly = "--rounds 6"
 

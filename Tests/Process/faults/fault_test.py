@@ -13,6 +13,7 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # timeout = 3900
 # cores = 0.5
 # settings = ["io-threads"]
+# mode = "unsharded"
 # arguments.nightly = "--seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--seed {seed} --minutes 3 --report {output}"
 # no_sharded_setting = "it has sharded variants, which also move slots"
@@ -22,18 +23,22 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # arguments.release = "--cold --leases on --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.sharded]
+# mode = "sharded"
 # arguments.nightly = "--groups 4 --seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--groups 4 --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.sharded_cold]
+# mode = "sharded"
 # arguments.nightly = "--groups 4 --cold --seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--groups 4 --cold --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.cross_group]
+# mode = "sharded"
 # arguments.nightly = "--groups 4 --cross-group --seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--groups 4 --cross-group --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.long]
+# mode = "sharded"
 # tier = "manual"
 # release_seconds = 1900
 # arguments.release = "--groups 4 --cross-group --seed {seed} --minutes 30 --report {output}"

@@ -13,6 +13,7 @@ written, and no count is lost or doubled: with leases and without.
 # seconds = 70
 # timed = true
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 
 import itertools
 import math

@@ -12,6 +12,7 @@ only what was written last before it was sent, or something newer.
 # needs = ["binaries"]
 # seconds = 15
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 # arguments.nightly = "--seconds 4 --rounds 3"
 
 import threading

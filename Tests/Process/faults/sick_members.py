@@ -8,6 +8,7 @@
 # seconds = 90
 # cores = 1.0
 # settings = ["sharded"]
+# mode = "both"
 
 import subprocess
 import time

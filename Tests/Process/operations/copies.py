@@ -8,6 +8,7 @@
 # seconds = 60
 # cores = 1.0
 # settings = ["sharded"]
+# mode = "both"
 
 import shutil
 import subprocess

@@ -12,6 +12,7 @@ KVClient also count with protected writes. Needs root, for network namespaces.
 # needs = ["binaries", "root"]
 # seconds = 50
 # settings = ["io-threads", "cold"]
+# mode = "sharded"
 # arguments.nightly = "--seed {seed} --shuffles 4"
 # arguments.release = "--seed {seed}"
 

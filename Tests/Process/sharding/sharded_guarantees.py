@@ -7,6 +7,7 @@
 # needs = ["binaries"]
 # seconds = 55
 # settings = ["io-threads", "cold"]
+# mode = "sharded"
 
 import argparse
 import hashlib

@@ -17,6 +17,7 @@ go on counting as if nothing had been, by the median of the clocks.
 # seconds = 65
 # cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
+# mode = "both"
 
 import time
 
