@@ -584,7 +584,7 @@ paths:
       operationId: getSlowLog
       summary: Get this member's slow commands, newest first.
       parameters:
-        - $ref: "#/components/parameters/member"
+        - $ref: "#/components/parameters/relay-member"
         - name: limit
           in: query
           description: The maximum number of entries.
@@ -601,7 +601,7 @@ paths:
       operationId: getClients
       summary: List this member's client connections.
       parameters:
-        - $ref: "#/components/parameters/member"
+        - $ref: "#/components/parameters/relay-member"
       responses:
         "200":
           description: The connections.
@@ -614,7 +614,7 @@ paths:
       operationId: disconnectClient
       summary: Close a client connection of this member.
       parameters:
-        - $ref: "#/components/parameters/member"
+        - $ref: "#/components/parameters/relay-member"
         - name: client
           in: path
           required: true
@@ -811,7 +811,7 @@ components:
     basic: {type: http, scheme: basic, description: An ACL user and its password.}
     bearer: {type: http, scheme: bearer, description: The password of the user `default`.}
   parameters:
-    member:
+    relay-member:
       name: member
       in: query
       description: Another member to which this one relays the request.
