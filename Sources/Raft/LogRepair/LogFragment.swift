@@ -56,21 +56,6 @@ package struct LogFragment: Sendable {
     }
 }
 
-extension Replica {
-    /// Answers a member whose log is damaged.
-    mutating func receive(_ message: LogRepairMessage, from peer: MemberID, at now: Moment) {
-        guard case .request(let entry) = message, core.leader == nil else { return }
-        let whole: LogFragment = LogFragment(terms: core.log, map: log.map)
-        if whole.contains(entry), entry.index <= core.durability.durableIndex {
-            if snapshots.lending.begin() {
-                output.readerJobs.append(.lendEntries(whole, through: entry.index, to: peer))
-            }
-        } else if snapshotIndex >= entry.index, snapshotIndex > .zero {
-            send(.logRepair(.compacted(core.term)), to: peer, at: now)
-        }
-    }
-}
-
 /// Bounds the reads for other members' repairs, whose requests are repeated however slow the disk is.
 struct LendingLimit: Sendable {
     private var count: Int = 0

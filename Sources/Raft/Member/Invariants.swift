@@ -29,6 +29,8 @@ extension Replica {
         if applyQueue.appliedTime > timekeeper.lastStamp {
             return "an applied entry is later than the log's last timestamp"
         }
+        if !output.actions.isEmpty { return "a handler's actions were not performed" }
+        let outbox: Outbox = proposals.outbox
         if outbox.sentBytes < 0 || outbox.sentBytes > outbox.byteCount {
             return "\(outbox.sentBytes) of \(outbox.byteCount) bytes are sent"
         }

@@ -86,7 +86,7 @@ extension Member {
             return damage.health.repairedCount += result.findings.count
         }
         if result.isSnapshotMissing, let index = replica?.snapshotIndex {
-            replica?.snapshotDamaged(index)
+            replica?.snapshots.local.markDamaged(at: index)
         }
         replaceSnapshot(resolving: result.findings.count)
         guard let index = result.lostThrough else { return }

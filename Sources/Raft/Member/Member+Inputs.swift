@@ -61,17 +61,17 @@ extension Member {
             if let message { replica?.send(.logRepair(message), to: peer, at: now) }
         case .scrubbed(let report): take(report, at: now)
         case .snapshotDamaged(let index, let error):
-            replica?.snapshotDamaged(index)
+            replica?.snapshots.local.markDamaged(at: index)
             actions.append(.tell(.diskTrouble("\(error)")))
         case .snapshotCorrupt(let snapshot, let error):
             // An older one may have been deleted in the meantime.
             guard snapshot.last.index == replica?.snapshotIndex else { break }
-            replica?.snapshotDamaged(snapshot.last.index)
+            replica?.snapshots.local.markDamaged(at: snapshot.last.index)
             actions.append(.tell(.diskTrouble("\(error)")))
         case .snapshotAdopted(let snapshot, let error):
             replica?.snapshotExamined(snapshot, at: now)
             adopted(snapshot, error)
-        case .snapshotAppended: replica?.snapshotPartWritten()
+        case .snapshotAppended: replica?.snapshots.local.partWritten()
         case .snapshotFinished(let snapshot, let state):
             if replica?.isCopy(snapshot) == true { return beginAnew() }
             if let state { actions.append(.rest(on: state)) }
@@ -80,12 +80,12 @@ extension Member {
             noteForReplacement(finished: snapshot, at: now.monotonic)
             actions.append(.tell(.snapshotTaken(through: snapshot.last.index, snapshot.byteCount)))
         case .snapshotFailed(let error):
-            replica?.giveUpSnapshot()
-            replica?.retryCopy(at: now)
+            replica?.snapshots.local.abandon()
+            replica?.standby.retryCopy(at: now.monotonic)
             if error.reason == .noSpace { _ = makeRoom(at: now) }
             actions.append(.tell(.diskTrouble("cannot take a snapshot: \(error)")))
         case .stateNotEncoded(let failure):
-            replica?.giveUpSnapshot()
+            replica?.snapshots.local.abandon()
             actions.append(.tell(.diskTrouble("\(NodeEvent.stateNotEncoded): \(failure)")))
         case .snapshotRead(let snapshot, let offset, let bytes, let peer):
             replica?.snapshotRead(snapshot, from: offset, bytes, for: peer, at: now)

@@ -3,7 +3,7 @@
 // Snapshots of one's own, and a member that is sent one, as the log does not hold any more what it lacks.
 extension Member {
     /// What is to be done for a snapshot of its own, see ``Replica/glanceAtSnapshot()``.
-    package mutating func snapshotNeed() -> Replica.SnapshotNeed {
+    package mutating func snapshotNeed() -> SnapshotNeed {
         guard takesPart else { return .nothing }
         return replica?.glanceAtSnapshot() ?? .nothing
     }
@@ -16,7 +16,7 @@ extension Member {
     /// - Parameter error: What is wrong with the snapshot: the member goes on, and will be sent another one.
     mutating func adopted(_ snapshot: Snapshot, _ error: RaftError?) {
         if let error { return actions.append(.tell(.diskTrouble("\(error)"))) }
-        guard replica?.lacks(snapshot) == true else { return }
+        guard replica?.snapshotReceiving.lacks(snapshot) == true else { return }
         beginAnew()
     }
 
@@ -30,7 +30,7 @@ extension Member {
             damage.inbox += messages.prefix(DamageState.maximumInbox - damage.inbox.count)
         case .violation(let command):
             guard case .serving = phase else { return }
-            replica?.report(.rebuilding(command))
+            replica?.output.report(.rebuilding(command))
             lastTrusted = command.index.previous
             beginAnew()
         }

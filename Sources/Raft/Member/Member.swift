@@ -283,7 +283,7 @@ extension Member {
     /// Accepts commands, see ``Replica/propose(_:deadline:at:)``.
     package mutating func propose(
         _ batch: consuming ProposalBatch, deadline: MonotonicTime?, at now: Moment
-    ) -> Result<Range<UInt64>, Replica.RejectedProposal> {
+    ) -> Result<Range<UInt64>, RejectedProposal> {
         guard case .serving = phase else {
             return .failure(.init(reason: isEnding ? .stopped : .noLeader))
         }

@@ -12,13 +12,13 @@ public struct MembershipOutcome: Sendable, Hashable {
 
     init(
         of changes: [MembershipChange], _ entry: LogEnd, _ configuration: Configuration,
-        _ replica: borrowing Replica
+        in inviter: Identity, time: ClusterTime, versions: Versions
     ) {
         index = entry.index
         self.configuration = configuration
         let origin = Origin(
-            last: entry, time: replica.timekeeper.lastStamp, configuration: configuration,
-            configuredAt: entry.index, versions: replica.versions.active)
+            last: entry, time: time, configuration: configuration,
+            configuredAt: entry.index, versions: versions)
         let added = changes.count { if case .add = $0 { true } else { false } }
         var invitations: [Invitation] = []
         for distance in (0..<added).reversed() {
@@ -26,7 +26,7 @@ public struct MembershipOutcome: Sendable, Hashable {
             guard let id = MemberID(UInt64(configuration.highestID) - UInt64(distance)) else {
                 continue
             }
-            let identity = Identity(cluster: replica.cluster, group: replica.group, member: id)
+            let identity = Identity(cluster: inviter.cluster, group: inviter.group, member: id)
             invitations.append(Invitation(identity: identity, origin: origin))
         }
         self.invitations = invitations

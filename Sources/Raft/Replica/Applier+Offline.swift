@@ -17,7 +17,7 @@ extension Applier where Machine: ~Copyable {
         at origin: Origin, of identity: Identity, in directory: any FileSystem
     ) throws(RaftError) {
         while clearLeftovers() {}
-        var need: Replica.SnapshotNeed = .begin
+        var need: SnapshotNeed = .begin
         try Backup.write(origin, of: identity, in: directory) { () throws(RaftError) -> [UInt8]? in
             guard need != .nothing else { return nil }
             try settleValues()

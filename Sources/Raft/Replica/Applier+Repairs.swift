@@ -103,7 +103,7 @@ extension Applier where Machine: ~Copyable {
                     "command \(command) needs a lost value, so the state is rebuilt without it"))
         }
         noteSkip(of: command)
-        member.replica?.noteSkipped(command)
+        member.replica?.containment.noteSkipped(command)
         values?.skippedCommand = nil
         values?.files.isSuspended = false
     }

@@ -35,7 +35,7 @@ extension Applier where Machine: ~Copyable {
     /// - Parameter isEnough: Asked after every slice, with the bytes that there are.
     /// - Returns: What is ready to be written.
     package mutating func capture(
-        _ need: Replica.SnapshotNeed, until isEnough: (_ byteCount: Int) -> Bool
+        _ need: SnapshotNeed, until isEnough: (_ byteCount: Int) -> Bool
     ) -> CapturedPart? {
         switch need {
         case .nothing:

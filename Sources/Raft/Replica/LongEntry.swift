@@ -27,23 +27,3 @@ struct LongEntry: Sendable {
         return total < threshold ? nil : now + min(total * 2, Self.maximumLag)
     }
 }
-
-extension Replica {
-    /// Reports a slice of applying that began at `now`.
-    package mutating func hasApplied(
-        for slice: Interval, isHalfway: Bool, at now: Moment
-    ) {
-        hasApplied(for: slice)
-        measureApplying(slice, at: now)
-        // The followers have to begin the entry too, before this member reaches a step that cannot pause.
-        if isHalfway, !longEntry.isUnderWay(after: applyQueue.applied), slice >= .milliseconds(2) {
-            announceCommit(at: now)
-        }
-        guard
-            let until = longEntry.add(
-                slice, isHalfway: isHalfway, applied: applyQueue.applied,
-                threshold: options.core.heartbeatInterval, at: now.monotonic + slice)
-        else { return }
-        core.busyUntil = max(core.busyUntil, until)
-    }
-}

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What the core wants done, and how it gets done.
+// Performs the effects of the core and the actions of the handlers.
 extension Replica {
-    /// What comes with an event and is no business of the core's, but of what it wants done about it.
+    /// Data that comes with an event. The core does not need it, but the event's effects do.
     enum Attachment {
         case none
         /// What the leader's clock shows, by its message.
@@ -49,16 +49,26 @@ extension Replica {
         switch effect {
         case .send(let message, let peer):
             send(.message(message), to: peer, at: now)
-            if case .heartbeat = message { sayAdmitted(to: peer, at: now) }
+            if case .heartbeat = message,
+                let receipt = proposals.admissions.receipt(for: peer, in: core.term)
+            {
+                send(.forwardAdmitted(receipt), to: peer, at: now)
+            }
         case .release(let promise, let peer): send(.promise(promise), to: peer, at: now)
         case .sendEntries(let header, let last, let peer):
-            sendEntries(header, through: last, of: attachment.entries, to: peer, at: now)
-        case .fetch(let index, let peer): fetch(from: index, for: peer)
-        case .sendSnapshot(let peer): sendSnapshot(to: peer, at: now)
+            replication.send(
+                header, through: last, to: peer, frameHeader(at: now), log.window,
+                fetched: attachment.entries, &health, at: now.monotonic, into: &output)
+        case .fetch(let index, let peer):
+            readLog(
+                from: index, through: min(log.window.first.previous, core.log.lastIndex),
+                for: .follower(peer))
+        case .sendSnapshot(let peer):
+            SnapshotSendHandler.start(to: peer, &snapshots, at: now.monotonic, into: &output)
         case .persist(let request): persist(request, bringing: attachment.entries)
         case .startTerm(let term, let index):
             // A new leadership: what earlier ones admitted says nothing about this one.
-            admissions.reset()
+            proposals.admissions.reset()
             timekeeper.lead(core, options, at: now, events: &output.clockEvents)
             versions.resetSurvey()
             announcer.expedite(index)
@@ -68,7 +78,7 @@ extension Replica {
                     secret: secret))
         case .commit(let index):
             if index > core.durability.durableIndex { disks.committedWithoutSync() }
-            for (peer, awaited) in admissions.committed(through: index)
+            for (peer, awaited) in proposals.admissions.committed(through: index)
             where !core.commitsByItself(peer, through: awaited) {
                 step(.announceCommit(to: peer), at: now)
             }
@@ -77,15 +87,15 @@ extension Replica {
                 announceCommit(at: now)
             }
         case .readable(let id, let index):
-            if horizon?.confirmed(id, at: index) == true {
-                output.containment.append(.horizon(index))
-            }
-            reads.confirmed(id, at: index, clock: leaderTime(attachment.clock, at: now))
-        case .readRefused(let id): reads.refused(id)
-        case .readsLost: reads.lost()
+            containment.readConfirmed(id, at: index, into: &output)
+            reads.pending.confirmed(
+                id, at: index,
+                clock: ClockHandler.leaderTime(attachment.clock, timekeeper, core, at: now))
+        case .readRefused(let id): reads.pending.refused(id)
+        case .readsLost: reads.pending.lost()
         case .roleChanged(let state):
             if state.role != .leader {
-                admissions.reset()
+                proposals.admissions.reset()
                 versions.resetSurvey()
                 snapshots.sender.stepDown()
                 membership.coordinator.stepDown()
@@ -95,6 +105,70 @@ extension Replica {
         }
     }
 
+    /// Performs what a handler has requested. Call it before any other input reaches the replica.
+    @inline(__always)
+    mutating func performActions(at now: Moment) {
+        if !output.actions.isEmpty { drainActions(at: now) }
+    }
+
+    @inline(never)
+    private mutating func drainActions(at now: Moment) {
+        var taken: [ReplicaAction] = exchange(&output.actions, with: [])
+        for action in taken { perform(action, at: now) }
+        assert(output.actions.isEmpty, "an action has requested more actions")
+        taken.removeAll(keepingCapacity: true)
+        output.actions = taken
+    }
+
+    private mutating func perform(_ action: ReplicaAction, at now: Moment) {
+        switch action {
+        case .send(let message, let peer): send(message, to: peer, at: now)
+        case .step(let event): step(event, at: now)
+        case .append(let kind, let payload):
+            append(kind, commands: payload.map { [$0[...]] } ?? [], at: now)
+        case .appendUrgent(let entry): appendUrgent(entry, at: now)
+        case .appendUrgentTick:
+            append(.tick, at: now)
+            announcer.expedite(core.log.lastIndex)
+        case .appendSkip(let command):
+            let entry: LogEntry = LogEntry(
+                skipping: command, group: group, term: core.term, index: core.log.lastIndex.next,
+                time: timekeeper.stamp(at: now))
+            appendUrgent(entry, at: now)
+        case .readLog(let first, let last, let purpose):
+            readLog(from: first, through: last, for: purpose)
+        case .handOver: handOver(at: now)
+        case .yieldLeadership(let successor):
+            if transfers.calls.isEmpty { transfers.start(to: successor, at: now.monotonic) }
+        }
+    }
+
+    // MARK: Sending
+
+    mutating func send(_ message: WireMessage, to peer: MemberID, at now: Moment) {
+        output.frames.append(frame(of: message, to: peer, at: now))
+    }
+
+    /// It is mutating so that a replica in an optional is not copied.
+    mutating func frame(of message: WireMessage, to peer: MemberID, at now: Moment) -> Frame {
+        Frame(peer: peer, channel: message.channel, bytes: message.encoded(frameHeader(at: now)))
+    }
+
+    @inline(__always)
+    private func frameHeader(at now: Moment) -> FrameHeader {
+        // A leader speaks for the group, and every other member for its own disk.
+        let isLeader: Bool = core.role == .leader
+        var header: FrameHeader = FrameHeader(
+            group: group, clock: timekeeper.reading(at: now), wall: now.wall,
+            isFull: isLeader ? refusesGrowth(at: now) : disks.isFull)
+        header.takesHealthReports = true
+        header.takesSyncNotices = true
+        if header.isFull {
+            header.logSpace = isLeader ? disks.logSpace(core) : disks.logBudget.space
+        }
+        return header
+    }
+
     /// Sends the commit index to all followers.
     mutating func announceCommit(at now: Moment) {
         for peer in core.leadership?.progress.map(\.member) ?? [] {
@@ -102,28 +176,25 @@ extension Replica {
         }
     }
 
-    /// - Parameter fetched: Entries that were read back for the follower, if they are no longer in memory.
-    private mutating func sendEntries(
-        _ header: AppendHeader, through last: LogIndex, of fetched: [LogEntry], to peer: MemberID,
-        at now: Moment
+    // MARK: The log
+
+    package mutating func append(
+        _ kind: LogEntry.Kind, commands: [ArraySlice<UInt8>] = [], count: Int = 0, at now: Moment
     ) {
-        let frame = frameHeader(at: now)
-        if let twin = lastAppend, twin.append == header, twin.last == last, twin.header == frame {
-            output.frames.append(
-                Frame(peer: peer, channel: .bulk, head: twin.head, tail: twin.tail))
-            return
-        }
-        let range = header.previous.index.next..<last.next
-        let isInMemory = range.lowerBound >= log.window.first || range.isEmpty
-        let (head, tail) = WireMessage.encodedEntries(
-            header, isInMemory ? log.window.entries(range) : fetched[...], frame)
-        if tail.count > 1 << 19 { health.sending(byteCount: tail.count, at: now.monotonic) }
-        lastAppend = EncodedAppend(
-            append: header, last: last, header: frame, head: head, tail: tail)
-        output.frames.append(Frame(peer: peer, channel: .bulk, head: head, tail: tail))
+        let entry = LogEntry(
+            kind: kind, group: group, term: core.term, index: core.log.lastIndex.next,
+            time: timekeeper.stamp(at: now), commandCount: UInt32(count), commands: commands)
+        appendToWindow(entry)
+        step(.append([entry.stub]), at: now)
     }
 
-    mutating func appendToWindow(_ entry: LogEntry) {
+    private mutating func appendUrgent(_ entry: LogEntry, at now: Moment) {
+        appendToWindow(entry)
+        announcer.expedite(entry.index)
+        step(.append([entry.stub]), at: now)
+    }
+
+    private mutating func appendToWindow(_ entry: LogEntry) {
         log.append(entry)
         if entry.kind == .configuration { membership.peers.invalidate() }
         if entry.kind == .termStart { membership.peers.repeatUpdate() }
@@ -131,27 +202,22 @@ extension Replica {
             disks.logBudget.usedBytes += LogBudget.cost(ofEntries: 1, byteCount: entry.bytes.count)
         }
         if entry.kind == .tick {
-            containment.gate.decisions.note(entry)
+            containment.appended(entry)
             shipper.decisions.note(entry)
-            gating = containment.summary
         }
         announcer.entryAppended()
         snapshots.local.noteAppended(byteCount: entry.bytes.count)
         timekeeper.appended(entry)
     }
-}
 
-// The log's way to disk and back.
-extension Replica {
     private mutating func persist(_ request: PersistRequest, bringing entries: [LogEntry]) {
         if let index = request.truncateFrom {
             if let job = log.truncate(from: index, commit: core.commitIndex) {
                 output.logJobs.append(job)
             }
-            containment.gate.decisions.truncate(from: index)
+            containment.truncate(from: index)
             shipper.decisions.truncate(from: index)
             membership.peers.invalidate()
-            if let next = containment.scan?.next { containment.scan?.next = min(next, index) }
         }
         if !request.appended.isEmpty, log.window.last < request.appended.lowerBound {
             // A follower's entries come with the message; a leader's are in the window already.
@@ -160,32 +226,6 @@ extension Replica {
             }
         }
         log.write(request)
-    }
-
-    /// Log jobs became durable.
-    package mutating func logJobsDone(_ done: LogJobsDone, at now: Moment) {
-        log.finish(done)
-        disks.synced()
-        step(.persisted(through: done.through), at: now)
-        for (peer, awaited) in admissions.uncommitted {
-            step(.announceSync(to: peer, through: awaited), at: now)
-        }
-        evict(at: now)
-    }
-
-    /// Keeps memory bounded: durable entries beyond the window's size are given up, oldest first.
-    private mutating func evict(at now: Moment) {
-        let evictable = min(core.durability.durableIndex, core.commitIndex)
-        guard let last = log.evict(through: evictable, keeping: options.windowBytes) else {
-            return
-        }
-        step(.evicted(through: last), at: now)
-    }
-
-    private mutating func fetch(from index: LogIndex, for peer: MemberID) {
-        readLog(
-            from: index, through: min(log.window.first.previous, core.log.lastIndex),
-            for: .follower(peer))
     }
 
     mutating func readLog(
@@ -199,77 +239,18 @@ extension Replica {
         output.readerJobs.append(.read(ReplicaLogRead(purpose: purpose, job: job)))
     }
 
-    /// Entries were read back.
-    /// - Parameter entries: Contiguous from the job's first entry on; at least one.
-    package mutating func logReadDone(
-        _ read: ReplicaLogRead, _ entries: [LogEntry], at now: Moment
-    ) {
-        // What was read may have been truncated and replaced meanwhile, or while it was read.
-        let current = Array(
-            entries.enumerated().prefix { offset, entry in
-                entry.index == read.job.from + offset
-                    && core.log.term(at: entry.index) == .term(entry.term)
-            }.map(\.element))
-        switch read.purpose {
-        case .apply:
-            applyQueue.finishRead(from: read.job.from, current, commit: core.commitIndex)
-        case .halt: reportHeld(current)
-        case .follower(let peer):
-            let last = current.last?.index ?? read.job.from.previous
-            let byteCount = current.reduce(0) { $0 + $1.bytes.count }
-            step(
-                .fetched(peer, from: read.job.from, through: last, byteCount: byteCount),
-                with: .entries(current), at: now)
+    /// Deletes the log segments through an index, after all reads that were requested before.
+    mutating func compactLog(through index: LogIndex, at now: Moment) {
+        guard let cut = log.map.firstNeeded(after: index),
+            case .term(let term) = core.log.term(at: cut.last)
+        else { return }
+        step(.compacted(LogEnd(term: term, index: cut.last)), at: now)
+        if shipper.isRetaining {
+            output.readerJobs.append(
+                .retainSegments(
+                    RetainedSegment.all(before: cut.segment, in: log.map, shipper.decisions)))
         }
-    }
-}
-
-// Applying.
-extension Replica {
-    /// Hands out the next committed entries to be applied, in order.
-    /// - Parameter maximumBytes: Roughly how much; one entry at least, if one is at hand.
-    package mutating func takeCommitted(maximumBytes: Int) -> [LogEntry] {
-        let (entries, obstacle): ([LogEntry], ApplyQueue.Obstacle?) = applyQueue.take(
-            from: log.window, commit: core.commitIndex, gate: gating.limit,
-            maximumBytes: maximumBytes)
-        switch obstacle {
-        case .evicted(let index):
-            readLog(
-                from: index, through: min(core.commitIndex, log.window.first.previous), for: .apply)
-        case .held(let entry):
-            containment.gate.heldEntry = entry
-            gating = containment.summary
-        case nil: break
-        }
-        return entries
-    }
-
-    /// Whether ``takeCommitted(maximumBytes:)`` would bring the state machine on: by what is at hand, or by asking
-    /// for what has to be read back.
-    @inline(__always)
-    package var hasCommitted: Bool {
-        applyQueue.hasEntries(through: min(core.commitIndex, gating.limit))
-    }
-
-    /// Whether committed entries are on their way through the state machine: what became of a command may be known soon.
-    @inline(__always)
-    var isApplying: Bool { applyQueue.hasDispatched || hasCommitted }
-
-    /// An entry was applied.
-    /// - Parameters:
-    ///   - own: The last of this life's own commands in it, if any.
-    ///   - deadline: When the state machine wants to be woken now.
-    /// - Returns: The machine version that is in force now.
-    @discardableResult
-    package mutating func applied(
-        _ entry: LogEntry, own: UInt64?, deadline: ClusterTime?, at now: Moment
-    ) -> MachineVersion {
-        applyQueue.finish(entry, machineDeadline: deadline)
-        snapshots.local.noteApplied(byteCount: entry.bytes.count)
-        if entry.kind == .versions { versions.applied(entry) }
-        if entry.kind == .configuration { noteRemoval(through: entry.index) }
-        if let own { outbox.applied(through: own) }
-        outbox.applied(term: entry.term)
-        return versions.active.machine
+        shipper.decisions.remove(through: cut.last)
+        output.readerJobs.append(log.removeSegments(before: cut.segment))
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// What the member and the simulator can ask a replica.
 extension Replica {
     /// Where a member stands, for whoever looks on after a turn.
     ///
@@ -46,11 +47,9 @@ extension Replica {
     @inline(never)
     mutating func takeNews() -> News? {
         if let index = membership.removal.take() { return .removal(since: index) }
-        if gating.isActive, let command = containment.violation.take() {
-            return .violation(command)
-        }
+        if let command = containment.takeViolation() { return .violation(command) }
         if exchange(&health.hasChanged, with: false) { return .health(health.summary) }
-        if timekeeper.wantsCorrection, needsTick {
+        if timekeeper.wantsCorrection, ClockHandler.needsTick(core, applyQueue) {
             timekeeper.wantsCorrection = false
             return .clockIsBehind
         }
@@ -58,7 +57,82 @@ extension Replica {
         return valueMessages.isEmpty ? nil : .values(exchange(&valueMessages, with: []))
     }
 
-    // Mutating, though nothing changes: only such calls leave a replica in an optional where it is.
+    package func clusterTime(at now: Moment) -> ClusterTime { timekeeper.clusterTime(at: now) }
+
+    /// How long ago the state was last known to be current; nil if this incarnation has never known that.
+    package func stateAge(at now: Moment) -> Interval? { reads.stateAge(at: now.monotonic) }
+
+    /// Whether commands that make the data grow are refused: the leader's disk is full, or those of so many other members
+    /// that they may be all that is left of a majority.
+    package func refusesGrowth(at now: Moment) -> Bool {
+        disks.isAnyFull && disks.refusesGrowth(core, at: now.monotonic)
+    }
+
+    /// Whether it knows a leader and has applied an entry of that leader's term.
+    var followsLeader: Bool {
+        core.leader != nil && core.log.term(at: applyQueue.applied) == .term(core.term)
+    }
+
+    /// Whether ``takeCommitted(maximumBytes:)`` would return entries, or start to read them back.
+    @inline(__always)
+    package var hasCommitted: Bool {
+        applyQueue.hasEntries(through: min(core.commitIndex, containment.summary.limit))
+    }
+
+    /// Whether committed entries are being applied, so that a command's outcome may be known soon.
+    @inline(__always)
+    var isApplying: Bool { applyQueue.hasDispatched || hasCommitted }
+
+    /// The last entry that the newest snapshot covers; zero if there is none.
+    package var snapshotIndex: LogIndex { snapshots.local.index }
+
+    /// The bytes of entries that the log holds after the newest snapshot.
+    package var logBytes: Int { snapshots.local.logBytes }
+
+    /// Whether a snapshot is in progress or has been requested.
+    package var isTakingSnapshot: Bool {
+        snapshots.local.isInProgress || snapshots.local.isRequested
+    }
+
+    /// True if a finished snapshot holds a standby's copy, so that the member has to load it.
+    func isCopy(_ snapshot: Snapshot) -> Bool {
+        standby.copy != nil && snapshot.last.index == applyQueue.applied
+    }
+
+    package var halt: Halt? { containment.halt }
+
+    /// False if the state has executed a command that the log says to skip.
+    var mayShareState: Bool { containment.mayShareState(applied: applyQueue.applied) }
+
+    /// Whether it knows a leader and has applied all that was committed when it learned so.
+    mutating func catchesUp() -> Bool {
+        followsLeader && applyQueue.catchesUp(with: max(core.commitIndex, core.leaderCommit))
+    }
+
+    // The following methods change nothing. They are mutating so that a replica in an optional is not copied.
+
+    @inline(never)
+    package mutating func glanceAtSnapshot() -> SnapshotNeed {
+        SnapshotHandler.need(&snapshots, core, applyQueue, shipper, isCopying: standby.isCopying)
+    }
+
+    @inline(never)
+    mutating func otherMembers() -> [MemberID] { RepairHandler.otherMembers(core) }
+
+    @inline(never)
+    mutating func hasOnlyState() -> Bool { RepairHandler.hasOnlyState(core) }
+
+    @inline(never)
+    mutating func fallbackSearch(without file: UInt32) -> FallbackSearch {
+        FallbackSearch(file: file, base: core.log.base.index, end: core.settledIndex, map: log.map)
+    }
+
+    /// Whether the decision to skip a command is in the log, and whether it is committed and durable.
+    @inline(never)
+    mutating func skipDecision(on command: CommandPosition) -> (isLogged: Bool, isSettled: Bool) {
+        let index: LogIndex? = containment.gate.decisions.all.first { $0.command == command }?.index
+        return (index != nil, index.map { $0 <= core.settledIndex } ?? false)
+    }
 
     /// When the member wants to be called at the latest, see ``deadline(at:)``.
     @inline(never)
@@ -124,9 +198,11 @@ extension Replica {
         log.map.firstNeeded(after: index) != nil
     }
 
-    /// Whether nothing that a client waits for is under way, see ``isQuiet``.
+    /// Whether no command, read or leadership transfer is in progress.
     @inline(never)
-    package mutating func glanceAtQuiet() -> Bool { isQuiet }
+    package mutating func glanceAtQuiet() -> Bool {
+        proposals.outbox.isEmpty && reads.pending.isEmpty && transfers.calls.isEmpty
+    }
 
     /// Whether more is committed and at hand, see ``hasCommitted``.
     @inline(never)
@@ -164,6 +240,7 @@ extension Replica {
             durableIndex: core.durability.durableIndex,
             isTermDurable: core.durability.isTermDurable, applied: applyQueue.applied,
             progress: core.leadership?.progress ?? [], versionRise: versions.survey.rise,
-            hasReadsAwaitingTime: hasReadsAwaitingTime, knowsClusterTime: timekeeper.isKnown)
+            hasReadsAwaitingTime: reads.pending.awaitTime(appliedThrough: applyQueue.applied),
+            knowsClusterTime: timekeeper.isKnown)
     }
 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One member without I/O: consensus, log, and what its clients wait for.
+/// One member without I/O: consensus, the log, and the requests that its clients wait for.
 ///
-/// Everything comes in by method calls with the time as an argument, and goes out as
-/// ``ReplicaOutput``. The same code runs in production, where lanes carry the output out, and in
-/// simulation. The state machine itself stands beside it (see ``Applier``), so that this type is not
-/// generic and applying can be anybody's job; committed entries are handed out by
-/// ``takeCommitted(maximumBytes:)`` and reported back by ``applied(_:own:deadline:at:)``.
+/// Inputs are method calls with the time as an argument, and results leave as ``ReplicaOutput``. So the same code runs in
+/// production and in simulation. The state machine is separate (see ``Applier``), which keeps this type non-generic:
+/// ``takeCommitted(maximumBytes:)`` hands out entries, and ``applied(_:own:deadline:at:)`` reports them back.
 ///
-/// A *turn* is any number of inputs followed by one ``endTurn(at:)``: what came in together is appended,
-/// made durable and sent together.
+/// The replica passes each input to ``RaftCore`` or to a handler in `Handlers`. A handler owns the state that only its
+/// concern needs, gets other state as arguments, and never sees the replica. It requests messages and entries as
+/// ``ReplicaAction``s, which the replica performs as soon as the handler has returned.
+///
+/// An iteration is any number of inputs followed by one ``endTurn(at:)``. Its commands are appended, synced and sent together.
 ///
 /// Do not copy a replica: a copy costs some thirty retains. The type is not `~Copyable`, and neither is ``Member``,
 /// because the compiler's move-only checker then needs a third of the module's build time for their many fields.
@@ -17,54 +18,34 @@ package struct Replica: Sendable {
     package let identity: Identity
     let secret: UInt64
     package let options: ReplicaOptions
-    /// The stream of this life's commands.
-    package let stream: StreamID
 
+    // State that several handlers use.
     package internal(set) var core: RaftCore
     package internal(set) var log: ReplicaLog
-    var output = ReplicaOutput()
-    /// The newest append message of the turn: the other followers mostly get the same.
-    var lastAppend: EncodedAppend?
-    var effects = Effects()
-
-    // Commands and reads.
-    var outbox = Outbox()
-    var admissions: Admissions
-    var announcer: CommitAnnouncer = CommitAnnouncer()
-    var applyQueue: ApplyQueue
-    var longEntry: LongEntry = LongEntry()
-    var reads: PendingReads
-
-    // The group.
     package internal(set) var timekeeper: Timekeeper
+    var applyQueue: ApplyQueue
     var versions: VersionTracker
-    var membership: MembershipState
-    var transfers: [TransferCall] = []
     var health: HealthMonitor
-
-    // Stored state.
     var snapshots: SnapshotState
     var disks: MemberDisks = MemberDisks()
     var marks: StateMarks
     var shipper: LogShipper
-    var standby: StandbyDuties = StandbyDuties()
+    var announcer: CommitAnnouncer = CommitAnnouncer()
+    var longEntry: LongEntry = LongEntry()
+
+    // Handlers with state of their own.
+    var proposals: ProposalHandler
+    var reads: ReadHandler
+    var replication: ReplicationHandler = ReplicationHandler()
+    var membership: MembershipHandler
+    var transfers: TransferHandler
+    var standby: StandbyHandler = StandbyHandler()
+    var containment: ContainmentHandler
+
+    var output = ReplicaOutput()
+    var effects = Effects()
     /// What other members have sent about values, until the member takes the news.
     var valueMessages: [(peer: MemberID, message: ValueMessage)] = []
-
-    // Commands that crash members.
-    let containment: ContainmentState
-    var gating: ContainmentSummary = ContainmentSummary()
-    /// nil if the member's driver records no crashes.
-    var horizon: HorizonTracker?
-
-    /// An append message, and what it was made of.
-    struct EncodedAppend: Sendable {
-        let append: AppendHeader
-        let last: LogIndex
-        let header: FrameHeader
-        let head: [UInt8]
-        let tail: [UInt8]
-    }
 
     /// A member as recovered from its storage.
     /// - Parameters:
@@ -88,15 +69,17 @@ package struct Replica: Sendable {
                 minimumLogBytes: options.snapshotLogBytes,
                 extendedLogBytes: options.extendedLogBytes),
             sender: SnapshotSender(partBytes: options.snapshotPartBytes))
-        membership = MembershipState(calls: MembershipCalls(incarnation: recovered.boot))
-        admissions = Admissions(isCommand: isCommand)
+        membership = MembershipHandler(
+            calls: MembershipCalls(incarnation: recovered.boot), timeout: options.proposalTimeout)
+        transfers = TransferHandler(options)
         self.options = options
         applyQueue = ApplyQueue(recovered)
         versions = VersionTracker(abilities: abilities, active: origin.versions)
         marks = StateMarks(
             of: identity.member, every: options.stateCheckInterval, after: origin.time)
-        stream = StreamID(member: identity.member, boot: recovered.boot)
-        reads = PendingReads(boot: recovered.boot)
+        let stream = StreamID(member: identity.member, boot: recovered.boot)
+        proposals = ProposalHandler(stream: stream, admissions: Admissions(isCommand: isCommand))
+        reads = ReadHandler(pending: PendingReads(boot: recovered.boot))
         timekeeper = Timekeeper(lastStamp: recovered.time)
         log = ReplicaLog(recovered)
         health = HealthMonitor(options.core, at: now.monotonic)
@@ -109,15 +92,11 @@ package struct Replica: Sendable {
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
         core.keepEarlierPromise(at: now.monotonic)
-        horizon = crashes.map { HorizonTracker($0.horizon) }
-        containment = ContainmentState(
-            gate: ApplyGate(
-                decisions: recovered.decisions, suspects: crashes?.suspects ?? [],
-                skipped: recovered.state?.restored.skipped ?? []),
-            survey: HaltSurvey(term: .zero, timeout: options.core.electionTimeoutMaximum * 2),
-            inspector: inspector)
-        noteRemoval(through: origin.last.index)
-        updateGate(at: now)
+        containment = ContainmentHandler(recovered, crashes: crashes, inspector: inspector, options)
+        membership.noteRemoval(through: origin.last.index, core)
+        containment.updateGate(
+            core, applied: applyQueue.applied, log.window, at: now.monotonic, into: &output)
+        performActions(at: now)
     }
 
     /// The member itself.
@@ -126,51 +105,66 @@ package struct Replica: Sendable {
     package var group: GroupID { identity.group }
     /// Its cluster.
     package var cluster: ClusterID { identity.cluster }
+    /// The stream of this incarnation's commands.
+    package var stream: StreamID { proposals.stream }
 
-    /// Whether it knows a leader and has applied all that was committed when it learned so.
-    mutating func catchesUp() -> Bool {
-        guard followsLeader else { return false }
-        return applyQueue.catchesUp(with: max(core.commitIndex, core.leaderCommit))
+    var snapshotSending: SnapshotSendHandler {
+        SnapshotSendHandler(core, mayShareState: mayShareState)
     }
 
-    /// Whether it knows a leader and has applied something of its term.
-    var followsLeader: Bool {
-        core.leader != nil && core.log.term(at: applyQueue.applied) == .term(core.term)
+    var snapshotReceiving: SnapshotReceiveHandler {
+        SnapshotReceiveHandler(
+            core, applied: applyQueue.applied, resolver: containment.resolver,
+            stall: snapshots.stall(after: applyQueue.applied),
+            hasLostEntry: health.lostEntry != nil, partBytes: options.snapshotPartBytes)
     }
 
     /// Takes what is to be done.
     package mutating func takeOutput() -> ReplicaOutput {
+        assert(output.actions.isEmpty, "a handler's actions were not performed")
         var taken = ReplicaOutput()
         swap(&taken, &output)
-        lastAppend = nil
+        // The replica keeps the buffer, so that an iteration allocates none.
+        swap(&taken.actions, &output.actions)
+        replication.reset()
         return taken
     }
 
-    /// Ends a turn: appends or forwards what has gathered, looks at the timers, closes the log job.
+    /// Ends an iteration: runs the handlers that have work or a due timer, and closes the log job.
     package mutating func endTurn(at now: Moment) {
-        if now.monotonic >= core.deadline { step(.deadlinePassed, at: now) }
-        manageMembers(at: now)
-        contain(at: now)
+        let time: MonotonicTime = now.monotonic
+        if time >= core.deadline { step(.deadlinePassed, at: now) }
+        runMembership(at: now)
+        runContainment(at: now)
         if disks.takeTransferRequest() { handOver(at: now) }
-        if now.monotonic >= health.nextCheck { checkHealth(at: now) }
-        if disks.isFull { limitLog() }
-        settleTransfers(at: now)
-        if now.monotonic >= timekeeper.nextCheck {
+        if time >= health.nextCheck {
+            HealthHandler.check(
+                &health, &core, applied: applyQueue.applied, isDiskStalled: disks.isStalled,
+                cluster: identity.cluster, options, at: time, into: &output)
+            performActions(at: now)
+        }
+        if disks.isFull {
+            DiskSpaceHandler.limitLog(
+                &disks.logBudget, &snapshots.local, applied: applyQueue.applied)
+        }
+        if !transfers.calls.isEmpty { runTransfers(at: now) }
+        if time >= timekeeper.nextCheck {
             timekeeper.checkClocks(core, options, at: now, events: &output.clockEvents)
         }
-        appendTickIfDue(at: now)
-        if applyQueue.awaitsCopy { installCopyIfDue(at: now) }
-        raiseVersionIfAllCan(at: now)
-        if outbox.hasWithdrawals(at: now.monotonic) { giveUpCommands(at: now) }
-        flushCommands(at: now)
-        expireCommands(at: now)
-        if !reads.isEmpty {
-            askForReads(at: now)
-            releaseReads()
-            expireReads(at: now)
+        ClockHandler.tickIfDue(
+            &timekeeper, core, applyQueue, interval: options.tickInterval, at: now, into: &output)
+        performActions(at: now)
+        if applyQueue.awaitsCopy { installCopyIfDue(at: time) }
+        if VersionHandler.mayRaise(versions, core, applied: applyQueue.applied) {
+            VersionHandler.raise(&versions, core, at: time, into: &output)
+            performActions(at: now)
         }
-        if snapshots.sender.isSending { sendSnapshotsAgain(at: now) }
-        if announcer.takeDue(at: now.monotonic) { announceCommit(at: now) }
+        runProposals(at: now)
+        if !reads.pending.isEmpty { runReads(at: now) }
+        if snapshots.sender.isSending {
+            SnapshotSendHandler.retransmit(&snapshots.sender, at: time, into: &output)
+        }
+        if announcer.takeDue(at: time) { announceCommit(at: now) }
         let commit: LogIndex = min(core.commitIndex, core.log.lastIndex)
         if let job = log.closeJob(commit: commit, limit: options.logJobsUnderWay) {
             output.logJobs.append(job)
@@ -181,131 +175,150 @@ package struct Replica: Sendable {
     @inline(__always)
     package func deadline(at now: Moment) -> MonotonicTime {
         var deadline = core.deadline
-        if let other = commandDeadline(at: now) { deadline = min(deadline, other) }
+        if let other = proposals.deadline(core, options, isApplying: isApplying) {
+            deadline = min(deadline, other)
+        }
         if let other = announcer.deadline { deadline = min(deadline, other) }
-        if let other = readDeadline { deadline = min(deadline, other) }
-        if let other = tickDeadline(at: now) { deadline = min(deadline, other) }
-        if let other = versionDeadline { deadline = min(deadline, other) }
+        if let other = reads.deadline(core, options) { deadline = min(deadline, other) }
+        if let other = ClockHandler.deadline(
+            timekeeper, core, applyQueue, interval: options.tickInterval, at: now)
+        {
+            deadline = min(deadline, other)
+        }
+        if VersionHandler.mayRaise(versions, core, applied: applyQueue.applied),
+            let other = versions.nextQuestion(core)
+        {
+            deadline = min(deadline, other)
+        }
         if let other = snapshots.sender.deadline { deadline = min(deadline, other) }
         if let other = membership.calls.deadline { deadline = min(deadline, other) }
-        if gating.isHalted, let other = containment.deadline { deadline = min(deadline, other) }
+        if let other = containment.deadline { deadline = min(deadline, other) }
         if let other = standby.installAt { deadline = min(deadline, other) }
-        for call in transfers { deadline = min(deadline, call.deadline) }
+        for call in transfers.calls { deadline = min(deadline, call.deadline) }
         return deadline
     }
-}
 
-// Inputs from the transport.
-extension Replica {
-    /// A frame arrived.
-    /// - Throws: If it is nothing that a sane member says. It has had no effect, and the connection that brought
-    ///   it is to end.
-    package mutating func receive(_ frame: Frame, at now: Moment) throws(DecodingFailure) {
-        let (header, message) = try WireMessage.decode(frame.head, frame.tail)
-        guard header.group == group else { return }
-        let event = message.event(from: frame.peer)
-        if core.matched < core.commitIndex { try checkCommittedEntries(in: message) }
-        if let event, let expected = core.objection(to: event) {
-            throw DecodingFailure(expected, at: FrameHeader.length)
+    // Each of these calls one handler several times, because a later call depends on the actions of an earlier one.
+
+    private mutating func runProposals(at now: Moment) {
+        let time: MonotonicTime = now.monotonic
+        if proposals.outbox.hasWithdrawals(at: time) {
+            proposals.cancelWithdrawn(at: time, into: &output)
         }
-        try timekeeper.check(header, message, hasLeader: core.leader != nil, at: now)
-        timekeeper.heard(
-            header, from: frame.peer, at: now.monotonic,
-            keeping: options.core.electionTimeoutMaximum)
-        hear(header, from: frame.peer)
-        health.heard(frame, takesReports: header.takesHealthReports, at: now.monotonic)
-        if health.ignored?.leader == frame.peer, ignores(message) { return }
-        // There may be room for one answer only. Where a leader is known the other one would be a refusal.
-        let isDismissedFirst = core.leader != nil
-        if isDismissedFirst, case .message(.preVoteRequest) = message {
-            dismissIfRemoved(frame.peer, at: now)
-        }
-        if let event {
-            core.note(frame.peer, takesSyncNotices: header.takesSyncNotices)
-            step(event, with: Attachment(message, header), at: now)
-        }
-        switch message {
-        case .message(.preVoteRequest):
-            if !isDismissedFirst { dismissIfRemoved(frame.peer, at: now) }
-        case .message(.syncNotice(let notice)):
-            guard notice.readID != 0, notice.term == core.term, frame.peer == core.leader else {
-                break
+        // A halted member could not learn the outcomes. During a leadership transfer commands wait, as in an election.
+        if !containment.summary.isHalted, proposals.hasCommands(in: core.term) {
+            if core.mayAppend {
+                appendCommands(at: now)
+            } else if core.role != .leader, let leader = core.leader,
+                proposals.outbox.maySend(in: core.term)
+            {
+                proposals.forward(
+                    to: leader, in: core.term, forwardBytes: options.forwardBytes, &health,
+                    at: time, into: &output)
+                performActions(at: now)
             }
-            reads.offer(notice.index, to: notice.readID, clock: leaderTime(header.clock, at: now))
-        case .message(let message):
-            if gating.isHalted {
-                noteContact(message, header, from: frame.peer, at: now)
+        }
+        guard !proposals.outbox.isEmpty else { return }
+        proposals.expire(
+            options, hasLeader: core.leader != nil, isApplying: isApplying, at: time, into: &output)
+        if proposals.suspectsLoss(in: core.term, options, at: time) {
+            resendCommands(after: 0, at: now)
+        }
+    }
+
+    private mutating func appendCommands(at now: Moment) {
+        while ProposalHandler.hasCapacity(core, applyQueue, options),
+            let batch = proposals.takeBatch(
+                in: core.term, entryBytes: options.entryBytes, at: now.monotonic)
+        {
+            append(.commands, commands: batch.parts, count: batch.count, at: now)
+            for origin in batch.origins {
+                proposals.admissions.placed(origin, at: core.log.lastIndex)
             }
-        case .promise, .entries: break
-        case .health(let message): health.receive(message, from: frame.peer, at: now.monotonic)
-        case .logRepair(let message): receive(message, from: frame.peer, at: now)
-        case .haltReport(let report): receive(report, from: frame.peer, at: now)
-        case .value(let message):
-            if core.configuration.members.contains(where: { $0.id == frame.peer }) {
-                valueMessages.append((frame.peer, message))
-            }
-        case .forward(let forward):
-            core.note(frame.peer, takesSyncNotices: header.takesSyncNotices)
-            try receive(forward, from: frame.peer, at: now)
-        case .forwardAdmitted(let admitted): receive(admitted, from: frame.peer, at: now)
-        case .bootstrap(let message): answer(message, from: frame.peer, at: now)
-        case .versionQuestion(let question): receive(question, from: frame.peer, at: now)
-        case .versionAnswer(let answer): receive(answer, from: frame.peer)
-        case .snapshotPart(let part): receive(part, from: frame.peer, at: now)
-        case .difference(let message): receive(message, from: frame.peer, at: now)
-        case .snapshotReceipt(let receipt): receive(receipt, from: frame.peer, at: now)
-        case .snapshotRequest(let request):
-            dismissIfRemoved(frame.peer, at: now)
-            receive(request, from: frame.peer, at: now)
-        case .stateMark(let mark):
-            marks.heard(translate(mark), from: frame.peer, among: core.configuration)
-        case .membership(let message): receive(message, from: frame.peer, at: now)
-        }
-        if snapshots.sender.tracksContact { resumeSnapshot(to: frame.peer, at: now) }
-        if frame.peer == core.leader, let time = header.clock {
-            timekeeper.follow(time, at: now.monotonic)
         }
     }
 
-    /// A connection for sending to a member was made anew.
-    package mutating func connected(
-        _ peer: MemberID, _ channel: Frame.Channel, at now: Moment
-    ) {
-        versions.connectionChanged(peer)
-        health.connected(peer)
-        guard channel == .bulk else { return }
-        step(.connected(peer), at: now)
-        if peer == core.leader { sendAgain(after: 0, at: now) }
+    mutating func resendCommands(after position: UInt64, at now: Moment) {
+        proposals.resend(
+            after: position, core, options, isApplying: isApplying, &health, at: now.monotonic,
+            into: &output)
+        performActions(at: now)
     }
 
-    /// A member's connection to this one broke.
-    package mutating func disconnected(_ peer: MemberID, at now: Moment) {
-        versions.connectionChanged(peer)
-        health.disconnected(peer)
-        step(.disconnected(peer), at: now)
+    private mutating func runReads(at now: Moment) {
+        reads.requestIndexes(core, options, at: now.monotonic, into: &output)
+        performActions(at: now)
+        reads.release(applyQueue, into: &output)
+        let isBusy: Bool =
+            (isApplying || applyQueue.holdsReads) && !containment.summary.isHalted
+            && snapshots.stall(after: applyQueue.applied) == nil
+        reads.expire(
+            core, timeout: options.readTimeout, isBusy: isBusy, at: now.monotonic, into: &output)
     }
 
-    /// Answers a member that is still founding the cluster which exists here already.
-    private mutating func answer(
-        _ message: BootstrapMessage, from peer: MemberID, at now: Moment
-    ) {
-        switch message {
-        case .hello: send(.bootstrap(.established(cluster)), to: peer, at: now)
-        case .offer(let offered, _, _):
-            let reply: BootstrapMessage =
-                offered == cluster ? .accepted(cluster) : .established(cluster)
-            send(.bootstrap(reply), to: peer, at: now)
-        case .accepted(let accepted):
-            if accepted == cluster { send(.bootstrap(.begin(cluster)), to: peer, at: now) }
-        case .established: health.greeted(by: peer, at: now.monotonic)
-        case .begin: break
+    private mutating func runMembership(at now: Moment) {
+        let time: MonotonicTime = now.monotonic
+        if !membership.calls.isEmpty {
+            membership.sendRequests(core, at: time, into: &output)
+            performActions(at: now)
+        }
+        if core.role == .leader {
+            while membership.beginChange(core, at: time, into: &output) { performActions(at: now) }
+            membership.continueChange(core, at: time, into: &output)
+            performActions(at: now)
+        }
+        if !membership.calls.isEmpty {
+            membership.finishCalls(
+                core, identity, lastStamp: timekeeper.lastStamp, versions: versions.active,
+                at: time, into: &output)
+        }
+        if let peers = membership.takePeers(core) {
+            output.peers = peers
+            snapshots.sender.cancelAll(except: peers)
         }
     }
 
-    mutating func send(_ message: WireMessage, to peer: MemberID, at now: Moment) {
-        output.frames.append(
-            Frame(
-                peer: peer, channel: message.channel,
-                bytes: message.encoded(frameHeader(at: now))))
+    @inline(never)
+    private mutating func runTransfers(at now: Moment) {
+        for var call in transfers.takeCalls() {
+            TransferHandler.ask(&call, core, at: now.monotonic, into: &output)
+            performActions(at: now)
+            transfers.settle(call, core, at: now.monotonic, into: &output)
+        }
+    }
+
+    @inline(__always)
+    private mutating func runContainment(at now: Moment) {
+        let time: MonotonicTime = now.monotonic
+        if containment.needsHorizon(isLeader: core.role == .leader) {
+            containment.trackHorizon(core, &reads.pending, options, at: time, into: &output)
+            performActions(at: now)
+        }
+        guard containment.summary.isActive else { return }
+        containment.updateGate(
+            core, applied: applyQueue.applied, log.window, at: time, into: &output)
+        performActions(at: now)
+        guard containment.summary.isHalted else { return }
+        let peers: [MemberID] = containment.resolveHalt(
+            core, applied: applyQueue.applied, log.window, as: stream,
+            isInstalling: snapshots.receiver.hasAllParts, options, at: time, into: &output)
+        performActions(at: now)
+        for peer in peers { sendHaltReport(to: peer, at: now) }
+    }
+
+    @inline(never)
+    mutating func sendHaltReport(to peer: MemberID, at now: Moment) {
+        containment.sendReport(
+            to: peer, core, applied: applyQueue.applied, as: stream,
+            isInstalling: snapshots.receiver.hasAllParts, into: &output)
+        performActions(at: now)
+    }
+
+    @inline(never)
+    private mutating func installCopyIfDue(at now: MonotonicTime) {
+        let isReady: Bool = !snapshots.local.isInProgress && core.settledIndex >= applyQueue.applied
+        guard let copy = standby.takeDueCopy(isReady: isReady, at: now) else { return }
+        let origin: Origin = SnapshotHandler.origin(core, applyQueue, versions.active)
+        output.readerJobs.append(.snapshot(.shipping(.install(copy, origin, log.map))))
     }
 }

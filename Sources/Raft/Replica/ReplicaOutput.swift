@@ -29,10 +29,12 @@ package struct ReplicaOutput: Sendable {
     package var clockEvents: [ClockEvent] = []
     /// What concerns commands that crash members, in order.
     package var containment: [ContainmentOutput] = []
+    /// What handlers have left to the replica. It is empty whenever the replica returns to its caller.
+    var actions: [ReplicaAction] = []
 
     package init() {}
 
-    /// Whether there is nothing to do. Every property must count here.
+    /// Whether there is nothing to do. Every property but `actions` must count here.
     @inline(__always)
     var isEmpty: Bool {
         frames.isEmpty && logJobs.isEmpty && readerJobs.isEmpty && rejected.isEmpty

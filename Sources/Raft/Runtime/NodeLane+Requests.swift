@@ -169,7 +169,7 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Whether a proposal is to begin: its caller has not taken it back.
     private func begins(_ patience: Patience) -> Bool {
-        patience.call?.begin(as: member.replica?.outbox.nextSequence ?? 0) ?? true
+        patience.call?.begin(as: member.replica?.proposals.outbox.nextSequence ?? 0) ?? true
     }
 
     private func read(

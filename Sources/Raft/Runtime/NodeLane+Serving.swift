@@ -270,7 +270,7 @@ extension NodeLane where Machine: ~Copyable {
     /// - Returns: When there is more to do; nil if something else has to happen first.
     func capture(at now: Moment) -> MonotonicTime? {
         if lifecycle.readsDisk, reportsStateFailure(at: now) { return nil }
-        let need: Replica.SnapshotNeed = member.snapshotNeed()
+        let need: SnapshotNeed = member.snapshotNeed()
         if need == .nothing, !capturePace.isCapturing { return nil }
         return capture(need, at: now)
     }
@@ -284,7 +284,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     @inline(never)
-    private func capture(_ need: Replica.SnapshotNeed, at now: Moment) -> MonotonicTime? {
+    private func capture(_ need: SnapshotNeed, at now: Moment) -> MonotonicTime? {
         guard lifecycle.isLoaded else {
             capturePace.stop()
             return nil

@@ -35,7 +35,7 @@ protocol MachineHost: AnyObject {
         -> Restoration
 
     /// Does a slice of what is to be done for a member's snapshot.
-    func capture(_ member: Int, _ need: Replica.SnapshotNeed) -> CapturedPart?
+    func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart?
 
     /// The machine that never fails begins so.
     func beginReference(at origin: Origin)

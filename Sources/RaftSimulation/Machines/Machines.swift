@@ -139,7 +139,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             values: values)
     }
 
-    func capture(_ member: Int, _ need: Replica.SnapshotNeed) -> CapturedPart? {
+    func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart? {
         // None can begin before they are gone, and no entry may come that would clear them.
         _ = stations[member].applier.clearLeftovers()
         return stations[member].applier.capture(need) { _ in true }

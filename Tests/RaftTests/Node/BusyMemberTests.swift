@@ -44,8 +44,8 @@ struct BusyMemberTests {
         member.replica.holdReads()
         _ = member.replica.read(1, .stale, at: member.now)
         stall(&member, for: .seconds(50))
-        #expect(member.replica.reads.count == 1)
+        #expect(member.replica.reads.pending.count == 1)
         stall(&member, for: .seconds(10))
-        #expect(member.replica.reads.count == 0)
+        #expect(member.replica.reads.pending.count == 0)
     }
 }

@@ -62,7 +62,7 @@ final class BlobRig {
         let origin = Origin(
             last: LogEnd(term: Term(1), index: LogIndex(index)), time: .zero,
             members: [Peer(id: .highest, address: "one")], versions: Versions())
-        var need = Replica.SnapshotNeed.begin
+        var need = SnapshotNeed.begin
         while need != .nothing {
             let captured = applier.capture(need) { _ in true }
             let part = try #require(captured)

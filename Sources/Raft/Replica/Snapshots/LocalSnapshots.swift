@@ -101,7 +101,7 @@ extension LocalSnapshots {
     mutating func request() { needsFresh = true }
 
     /// What the snapshot in progress needs next; nil if there is none.
-    var nextStep: Replica.SnapshotNeed? {
+    var nextStep: SnapshotNeed? {
         guard let inProgress else { return nil }
         if inProgress.hasLastPart { return .nothing }
         return inProgress.unwrittenParts < Self.maximumUnwrittenParts ? .part : .room

@@ -13,4 +13,9 @@ struct SnapshotState: Sendable {
 
     /// The disk space that the log must leave free.
     var reserve: Int { local.nextSizeBound + valueReserve }
+
+    /// The stall, until the member has applied its entry.
+    func stall(after applied: LogIndex) -> Stall? {
+        stall.flatMap { $0.index > applied ? $0 : nil }
+    }
 }

@@ -106,7 +106,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
                 ($0, node.member.replica?.precautions(for: $0.index))
             }
         }
-        let need: Replica.SnapshotNeed? = snapshotWork(of: node)
+        let need: SnapshotNeed? = snapshotWork(of: node)
         hasRead = (readers.withLock { !$0.isEmpty } || need != nil) && (!hasRead || entries.isEmpty)
         if hasRead {
             read(need, for: node)
@@ -140,7 +140,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         node.member.replica?.applyQueue.isBackedUp = isBackedUp
     }
 
-    private func snapshotWork(of node: Node) -> Replica.SnapshotNeed? {
+    private func snapshotWork(of node: Node) -> SnapshotNeed? {
         switch node.member.snapshotNeed() {
         case .begin: summary.canBeginSnapshot ? .begin : nil
         case .part: .part
@@ -150,7 +150,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     }
 
     /// Serves the reads, and takes a part of the snapshot.
-    private func read(_ need: Replica.SnapshotNeed?, for node: Node) {
+    private func read(_ need: SnapshotNeed?, for node: Node) {
         run(for: node) {
             [thread, readers, count = readers.withLock { $0.count }] () -> CapturedPart? in
             thread.serve(atMost: count) {

@@ -176,7 +176,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         } while !reader.body(applier.machine, context)
     }
 
-    func capture(_ need: Replica.SnapshotNeed) -> CapturedPart? {
+    func capture(_ need: SnapshotNeed) -> CapturedPart? {
         defer { while applier.clearLeftovers() {} }
         let end: UInt64 = SystemClock.monotonicNanoseconds() + Self.batchNanoseconds
         return applier.capture(need) { $0 >= 1 << 20 || SystemClock.monotonicNanoseconds() >= end }

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Exchanges state checksums with the other members. ``StateMarks`` compares them.
+enum ChecksumHandler {
+    /// Takes a checksum of the state if one is due after an entry.
+    /// - Parameter digest: Returns the state's digest; nil if it has no hash at hand and must not be encoded.
+    /// - Returns: The checksum, unless none is due or a job has to compute it.
+    @inline(__always)
+    static func take(
+        after entry: LogEntry, _ marks: inout StateMarks, _ versions: VersionTracker,
+        _ containment: ContainmentHandler, _ digest: (_ mayTakeLong: Bool) -> StateDigest?,
+        into output: inout ReplicaOutput
+    ) -> StateMark? {
+        // Until the decision about a skipped command, a member that has executed it differs. It rebuilds its state anyway.
+        guard let mayTakeLong = marks.isDue(at: entry.time), containment.gate.skipped.isEmpty,
+            let digest = digest(mayTakeLong)
+        else { return nil }
+        switch digest {
+        case .hash(let hash): return StateMark(index: entry.index, hash: hash)
+        case .frozen(let hash):
+            // Until this program's newest version is active, other members may run a program with other types.
+            guard !versions.hasNewerMachine else { return nil }
+            marks.comparesEncodings = true
+            output.readerJobs.append(.digest(entry.index, hash))
+            return nil
+        }
+    }
+
+    static func announce(
+        _ mark: StateMark, _ core: RaftCore, comparesReplies: Bool, into output: inout ReplicaOutput
+    ) {
+        for peer in core.configuration.members where peer.id != core.id {
+            output.send(.stateMark(translate(mark, comparesReplies: comparesReplies)), to: peer.id)
+        }
+    }
+
+    /// Converts a checksum to or from its form in a message.
+    ///
+    /// One that omits cached replies has a high bit set in its index. So it never matches one of release 0.3.0, which covers them.
+    static func translate(_ mark: StateMark, comparesReplies: Bool) -> StateMark {
+        guard !comparesReplies else { return mark }
+        return StateMark(
+            index: LogIndex(mark.index.rawValue ^ (endOfCounting / 2)), hash: mark.hash)
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Appends the ticks that fire the state machine's timers or move cluster time. ``Timekeeper`` has the clock.
+enum ClockHandler {
+    /// Whether only a tick would advance the state machine's timers, because no other entry is in progress.
+    @inline(__always)
+    static func needsTick(_ core: RaftCore, _ queue: ApplyQueue) -> Bool {
+        core.mayAppend && core.hasCommittedInTerm && queue.applied == core.log.lastIndex
+    }
+
+    @inline(__always)
+    static func tickIfDue(
+        _ timekeeper: inout Timekeeper, _ core: RaftCore, _ queue: ApplyQueue, interval: Interval,
+        at now: Moment, into output: inout ReplicaOutput
+    ) {
+        guard let timer = queue.machineDeadline, needsTick(core, queue),
+            timekeeper.takeTick(for: timer, interval: interval, at: now)
+        else { return }
+        output.request(.appendUrgentTick)
+    }
+
+    @inline(__always)
+    static func deadline(
+        _ timekeeper: Timekeeper, _ core: RaftCore, _ queue: ApplyQueue, interval: Interval,
+        at now: Moment
+    ) -> MonotonicTime? {
+        guard let timer = queue.machineDeadline, needsTick(core, queue) else { return nil }
+        return timekeeper.nextTick(for: timer, interval: interval, at: now)
+    }
+
+    /// The leader's cluster time when it confirmed a read.
+    /// - Parameter leaderClock: The clock in the message that brought the confirmation, if a message did.
+    static func leaderTime(
+        _ leaderClock: ClusterTime?, _ timekeeper: Timekeeper, _ core: RaftCore, at now: Moment
+    ) -> ClusterTime {
+        let own: ClusterTime = timekeeper.clusterTime(at: now)
+        // On a leader, the message is a follower's reply, whose clock does not count.
+        return core.role == .leader ? own : leaderClock ?? own
+    }
+
+    static func advance(
+        _ timekeeper: inout Timekeeper, to time: ClusterTime, _ core: RaftCore, at now: Moment,
+        into output: inout ReplicaOutput
+    ) {
+        let current: ClusterTime = timekeeper.clusterTime(at: now)
+        guard core.mayAppend, time > current, FrameHeader.clockRange.contains(time.milliseconds)
+        else { return }
+        let limit: ClusterTime = Timekeeper.jumpLimit(from: current)
+        guard time <= limit || core.commitIndex == core.log.lastIndex else { return }
+        timekeeper.jump(to: min(time, limit), at: now)
+        output.request(.appendUrgentTick)
+    }
+
+    static func correct(
+        _ timekeeper: inout Timekeeper, sparingTimers sparesTimers: Bool, _ core: RaftCore,
+        _ queue: ApplyQueue, _ options: ReplicaOptions, at now: Moment,
+        into output: inout ReplicaOutput
+    ) {
+        guard sparesTimers ? needsTick(core, queue) : core.mayAppend,
+            let time = timekeeper.agreedTime(core, options, at: now),
+            time > timekeeper.clusterTime(at: now), !sparesTimers || time <= queue.settledTime
+        else { return }
+        timekeeper.jump(to: time, at: now, events: &output.clockEvents)
+        output.request(.appendUrgentTick)
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Acts on what the ``HealthMonitor`` finds: it sends the reports, and makes a degraded leader give way.
+enum HealthHandler {
+    @inline(never)
+    static func check(
+        _ health: inout HealthMonitor, _ core: inout RaftCore, applied: LogIndex,
+        isDiskStalled: Bool, cluster: ClusterID, _ options: ReplicaOptions, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) {
+        for (peer, message) in health.check(
+            core, applied: applied, isDiskStalled: isDiskStalled, at: now)
+        {
+            output.send(
+                message.map(WireMessage.health) ?? .bootstrap(.established(cluster)), to: peer)
+        }
+        core.yields = health.yields
+        core.degradedMembers = health.summary.degradedMembers.map(\.member)
+        guard core.role == .leader, health.yields, let (cause, since) = health.symptom else {
+            return
+        }
+        // Such a leader still commits with the disks of the others. `MemberDisks` decides when it hands over.
+        if cause == .disk { return }
+        // A transfer is quicker than an election, but the successor needs the whole log.
+        if cause != .network, now - since < options.core.electionTimeoutMinimum {
+            output.request(.handOver)
+        } else {
+            output.request(.step(.resign))
+        }
+    }
+
+    /// Whether to drop a message of the ``HealthMonitor/ignored`` leader: one that would restart the election timer in its term.
+    @inline(never)
+    static func ignores(_ message: WireMessage, _ health: HealthMonitor, in term: Term) -> Bool {
+        guard health.ignored?.term == term else { return false }
+        if case .message(.heartbeat(let heartbeat)) = message { return heartbeat.term == term }
+        if case .message(.commitNotice(let notice)) = message { return notice.term == term }
+        if case .entries(let append, _) = message { return append.term == term }
+        return false
+    }
+
+    /// - Throws: If a leader sends entries that differ from committed ones.
+    @inline(never)
+    static func checkCommittedEntries(
+        in message: WireMessage, _ core: RaftCore, _ health: inout HealthMonitor
+    ) throws(DecodingFailure) {
+        guard case .entries(let append, let entries) = message,
+            let lost = core.lostEntry(by: append, entries)
+        else { return }
+        health.lostEntry = min(lost, health.lostEntry ?? lost)
+        throw DecodingFailure(
+            "entry \(lost) to match the local log, where it is committed", at: FrameHeader.length)
+    }
+
+    /// Answers a member that is still bootstrapping the cluster, which already exists here.
+    static func receive(
+        _ message: BootstrapMessage, from peer: MemberID, cluster: ClusterID,
+        _ health: inout HealthMonitor, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        switch message {
+        case .hello: output.send(.bootstrap(.established(cluster)), to: peer)
+        case .offer(let offered, _, _):
+            let reply: BootstrapMessage =
+                offered == cluster ? .accepted(cluster) : .established(cluster)
+            output.send(.bootstrap(reply), to: peer)
+        case .accepted(let accepted):
+            if accepted == cluster { output.send(.bootstrap(.begin(cluster)), to: peer) }
+        case .established: health.greeted(by: peer, at: now)
+        case .begin: break
+        }
+    }
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Changes the membership. Any member accepts a call and forwards it, and the leader carries it out.
+struct MembershipHandler: Sendable {
+    var calls: MembershipCalls
+    var coordinator: MembershipCoordinator = MembershipCoordinator()
+    var peers: PeerList = PeerList()
+    var removal: RemovalNotice = RemovalNotice()
+    /// How long a call or a request may wait.
+    let timeout: Interval
+
+    mutating func receive(
+        _ message: MembershipMessage, from peer: MemberID, _ core: RaftCore, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) {
+        switch message {
+        case .request(let request):
+            guard core.role == .leader, request.term == core.term else { return }
+            guard coordinator.admit(request, from: peer) else { return }
+            enqueue(request, from: peer, on: core.id, at: now, into: &output)
+        case .reply(let reply):
+            guard reply.term == core.term, peer == core.leader else { return }
+            calls.receive(reply)
+        case .dismissal(let index):
+            removal.reported(
+                since: index, to: core.id, committed: core.configurations.step(at: core.commitIndex)
+            )
+        }
+    }
+
+    /// Notes whether this member was removed by an entry that it has applied, or that its snapshot covers.
+    mutating func noteRemoval(through index: LogIndex, _ core: RaftCore) {
+        removal.applied(core.configurations.step(at: index), on: core.id)
+    }
+
+    /// Tells a member that keeps asking for votes or a snapshot that it was removed while it was down. If this member's
+    /// configuration is the older one, the other ignores the message.
+    static func dismissIfRemoved(
+        _ peer: MemberID, _ core: RaftCore, into output: inout ReplicaOutput
+    ) {
+        let step = core.configurations.step(at: core.commitIndex)
+        guard !step.configuration.contains(peer), !core.configuration.contains(peer) else { return }
+        output.send(.membership(.dismissal(since: step.index)), to: peer)
+    }
+
+    /// The members that the transport must reach; nil if they have not changed.
+    @inline(__always)
+    mutating func takePeers(_ core: RaftCore) -> [Peer]? {
+        guard peers.needsUpdate(departedCount: core.departedCount) else { return nil }
+        return peers.update(to: core.configurations.newest, departedCount: core.departedCount) {
+            core.leadership?.position(of: $0) != nil
+        }
+    }
+
+    // MARK: On the member that was called
+
+    mutating func sendRequests(
+        _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        guard let leader = core.leader else { return }
+        for request in calls.takeUnsent(in: core.term) {
+            if leader == core.id {
+                enqueue(request, from: leader, on: leader, at: now, into: &output)
+            } else {
+                output.send(.membership(.request(request)), to: leader)
+            }
+        }
+    }
+
+    /// Reports the calls that have ended. The identity, the time and the versions go into the invitations of new members.
+    mutating func finishCalls(
+        _ core: RaftCore, _ identity: Identity, lastStamp: ClusterTime, versions: Versions,
+        at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        for (token, result) in calls.takeFinished(core, at: now) {
+            let outcome: Result<MembershipOutcome, MembershipError> = result.map {
+                MembershipOutcome(
+                    of: $0.changes, $0.entry, $0.configuration, in: identity, time: lastStamp,
+                    versions: versions)
+            }
+            output.memberships.append((token, outcome))
+        }
+    }
+
+    mutating func close(_ error: MembershipError, into output: inout ReplicaOutput) {
+        for (token, error) in calls.cancelAll(error) {
+            output.memberships.append((token, .failure(error)))
+        }
+    }
+
+    // MARK: On the leader
+
+    /// Starts or refuses the next queued change.
+    /// - Returns: False if no request is due.
+    @inline(__always)
+    mutating func beginChange(
+        _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) -> Bool {
+        guard let (peer, request) = coordinator.nextRequest(core, at: now) else { return false }
+        let result: Result<LogEnd, MembershipError>
+        do throws(MembershipError) {
+            output.request(
+                Self.append(try MembershipCoordinator.configuration(for: request, core, at: now)))
+            result = .success(LogEnd(term: core.term, index: core.log.lastIndex.next))
+        } catch {
+            result = .failure(error)
+        }
+        reply(result, to: request, of: peer, on: core.id, into: &output)
+        return true
+    }
+
+    /// Takes the next step of a change in progress.
+    @inline(__always)
+    mutating func continueChange(
+        _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        guard
+            core.configuration.change != nil || !core.configuration.joining.isEmpty
+                || !core.configuration.mayKeepLeading(core.id)
+        else { return }
+        switch coordinator.nextStep(core, at: now) {
+        case .append(let configuration): output.request(Self.append(configuration))
+        case .transferLeadership: output.request(.handOver)
+        case nil: break
+        }
+    }
+
+    private mutating func enqueue(
+        _ request: MembershipRequest, from peer: MemberID, on member: MemberID,
+        at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        if coordinator.enqueue(request, from: peer, deadline: now + timeout) { return }
+        reply(.failure(.overloaded), to: request, of: peer, on: member, into: &output)
+    }
+
+    private mutating func reply(
+        _ result: Result<LogEnd, MembershipError>, to request: MembershipRequest,
+        of peer: MemberID, on member: MemberID, into output: inout ReplicaOutput
+    ) {
+        let reply: MembershipReply = MembershipReply(
+            term: request.term, id: request.id, result: result)
+        if peer == member {
+            calls.receive(reply)
+        } else {
+            output.send(.membership(.reply(reply)), to: peer)
+        }
+    }
+
+    private static func append(_ configuration: Configuration) -> ReplicaAction {
+        var writer: ByteWriter = ByteWriter()
+        configuration.write(to: &writer)
+        return .append(.configuration, payload: writer.bytes)
+    }
+}

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Why a whole batch of commands was rejected before it was queued.
+package struct RejectedProposal: Error {
+    package let reason: ProposalError.Rejection
+}
+
+/// Brings commands into the log: those of this member's clients, and those that followers forward to a leader.
+struct ProposalHandler: Sendable {
+    /// The commands of one new entry.
+    struct Batch {
+        var parts: [ArraySlice<UInt8>] = []
+        var count: Int = 0
+        /// The followers that have forwarded some of them.
+        var origins: [MemberID] = []
+    }
+
+    /// The stream of this incarnation's commands.
+    let stream: StreamID
+    var outbox: Outbox = Outbox()
+    var admissions: Admissions
+
+    /// Queues commands of this member's clients, and returns their sequences in ``stream``.
+    mutating func accept(
+        _ batch: consuming ProposalBatch, deadline: MonotonicTime?, _ versions: VersionTracker,
+        _ containment: ContainmentHandler, _ options: ReplicaOptions, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) -> Result<Range<UInt64>, RejectedProposal> {
+        let count: Int = batch.count
+        guard batch.longestCommand <= options.commandBytes else {
+            return .failure(RejectedProposal(reason: .tooLarge))
+        }
+        guard !batch.isMalformed else { return .failure(RejectedProposal(reason: .malformed)) }
+        guard outbox.byteCount + batch.byteCount <= options.outboxBytes || outbox.isEmpty else {
+            return .failure(RejectedProposal(reason: .overloaded))
+        }
+        var chunks: [OutboxChunk] = batch.stamped(stream: stream, first: outbox.nextSequence)
+        if versions.hasNewerMachine || containment.hasBan,
+            containment.filter(&chunks, active: versions.active.machine, at: now, into: &output)
+                == count
+        {
+            return .failure(RejectedProposal(reason: .malformed))
+        }
+        for chunk in chunks { outbox.accept(chunk, at: now, deadline: deadline) }
+        return .success(outbox.takeSequences(count))
+    }
+
+    /// Whether commands of this size would go to the leader in this iteration, so that no caller could withdraw one.
+    func sendsAtOnce(
+        byteCount: Int, _ core: RaftCore, _ queue: ApplyQueue, _ options: ReplicaOptions
+    ) -> Bool {
+        !outbox.hasQueued && outbox.maySend(in: core.term)
+            && (core.role == .leader
+                ? core.mayAppend && Self.hasCapacity(core, queue, options) : core.leader != nil)
+            && outbox.byteCount + byteCount
+                <= min(
+                    options.outboxBytes, options.forwardBytes, options.unappliedBytes,
+                    options.commandBytes)
+    }
+
+    // MARK: On the leader
+
+    /// Whether the leader's backlog of entries that are not applied or not durable permits more entries.
+    @inline(__always)
+    static func hasCapacity(_ core: RaftCore, _ queue: ApplyQueue, _ options: ReplicaOptions)
+        -> Bool
+    {
+        let done: LogIndex = min(queue.applied, core.durability.durableIndex)
+        // A backlog that has left memory has an unknown size, and is large.
+        return !queue.isBackedUp && done.next >= core.sizes.first
+            && core.sizes.byteCount(after: done) < options.unappliedBytes
+    }
+
+    @inline(__always)
+    func hasCommands(in term: Term) -> Bool { admissions.hasNext || outbox.maySend(in: term) }
+
+    /// Takes the commands of the next entry, the forwarded ones first; nil if none wait.
+    @inline(__always)
+    mutating func takeBatch(in term: Term, entryBytes: Int, at now: MonotonicTime) -> Batch? {
+        var batch: Batch = Batch()
+        var byteCount: Int = 0
+        while byteCount < entryBytes, let next = admissions.takeNext() {
+            batch.parts.append(next.bytes[...])
+            batch.count += next.count
+            byteCount += next.bytes.count
+            batch.origins.append(next.member)
+        }
+        while byteCount < entryBytes, outbox.maySend(in: term),
+            let (chunk, _) = outbox.send(in: term, at: now)
+        {
+            batch.parts.append(chunk.bytes[...])
+            batch.count += chunk.count
+            byteCount += chunk.bytes.count
+        }
+        return batch.count > 0 ? batch : nil
+    }
+
+    /// Admits a follower's commands.
+    /// - Returns: True if one of them cannot be decoded.
+    mutating func receive(
+        _ forward: Forward, from peer: MemberID, _ core: RaftCore, _ queue: ApplyQueue,
+        _ options: ReplicaOptions
+    ) throws(DecodingFailure) -> Bool {
+        guard core.role == .leader, forward.term == core.term,
+            Self.hasCapacity(core, queue, options)
+        else { return false }
+        return try admissions.receive(forward, from: peer)
+    }
+
+    // MARK: On a follower
+
+    mutating func forward(
+        to leader: MemberID, in term: Term, forwardBytes: Int, _ health: inout HealthMonitor,
+        at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        while outbox.sentBytes < forwardBytes,
+            let (chunk, position) = outbox.send(in: term, at: now)
+        {
+            output.send(message(chunk, position, in: term, &health, at: now), to: leader)
+        }
+    }
+
+    /// Sends the commands after a position again. The leader ignores duplicates.
+    mutating func resend(
+        after position: UInt64, _ core: RaftCore, _ options: ReplicaOptions, isApplying: Bool,
+        _ health: inout HealthMonitor, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        guard let leader = core.leader, leader != stream.member, outbox.sentTerm == core.term
+        else { return }
+        let again = outbox.sentAgain(after: position, byteCount: options.forwardBytes, at: now)
+        if !again.isEmpty, !isApplying { health.suspectNetwork() }
+        for (chunk, position) in again {
+            output.send(message(chunk, position, in: core.term, &health, at: now), to: leader)
+        }
+    }
+
+    /// Whether the leader's receipt shows that forwarded commands were lost.
+    func showsLoss(
+        _ receipt: ForwardAdmitted, from peer: MemberID, _ core: RaftCore,
+        _ options: ReplicaOptions, at now: MonotonicTime
+    ) -> Bool {
+        guard receipt.term == core.term, peer == core.leader, receipt.stream == stream,
+            let sent = outbox.lastSent(after: receipt.position)
+        else { return false }
+        return now - sent > options.core.heartbeatInterval * 2
+    }
+
+    /// Whether commands have waited so long that both they and the leader's receipts may have been lost.
+    @inline(__always)
+    func suspectsLoss(in term: Term, _ options: ReplicaOptions, at now: MonotonicTime) -> Bool {
+        guard outbox.hasSent, outbox.sentTerm == term, let sent = outbox.lastSent(after: 0) else {
+            return false
+        }
+        return now - sent > options.core.electionTimeoutMaximum
+    }
+
+    private func message(
+        _ chunk: OutboxChunk, _ position: UInt64, in term: Term, _ health: inout HealthMonitor,
+        at now: MonotonicTime
+    ) -> WireMessage {
+        if chunk.bytes.count > 1 << 19 { health.sending(byteCount: chunk.bytes.count, at: now) }
+        return .forward(
+            Forward(
+                term: term, stream: stream, position: position, count: UInt32(chunk.count),
+                bytes: chunk.bytes))
+    }
+
+    // MARK: Cancellation and timeouts
+
+    /// Fails the commands that callers have withdrawn, or whose deadlines have passed.
+    mutating func cancelWithdrawn(at now: MonotonicTime, into output: inout ReplicaOutput) {
+        let cancelled = outbox.giveUpWithdrawn()
+        for sequences in cancelled.rejected { output.rejected.append((sequences, .cancelled)) }
+        if !cancelled.unknown.isEmpty { output.unknown += cancelled.unknown }
+        let overdue = outbox.giveUpOverdue(at: now)
+        for sequences in overdue.rejected {
+            output.rejected.append((sequences, .deadlineExceeded))
+        }
+        if !overdue.unknown.isEmpty { output.unknown += overdue.unknown }
+    }
+
+    /// Fails the commands that have waited too long for a leader or for their outcome.
+    mutating func expire(
+        _ options: ReplicaOptions, hasLeader: Bool, isApplying: Bool, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) {
+        let expired = outbox.expire(
+            queuedBefore: now.minus(options.leaderWait),
+            sentBefore: isApplying ? nil : now.minus(options.proposalTimeout))
+        let reason: ProposalError.Rejection = hasLeader ? .leaderBehind : .noLeader
+        for sequences in expired.rejected { output.rejected.append((sequences, reason)) }
+        if !expired.unknown.isEmpty { output.unknown += expired.unknown }
+    }
+
+    mutating func close(_ rejection: ProposalError.Rejection, into output: inout ReplicaOutput) {
+        let (rejected, unknown) = outbox.close()
+        output.rejected += rejected.map { ($0, rejection) }
+        output.unknown += unknown
+    }
+
+    @inline(__always)
+    func deadline(_ core: RaftCore, _ options: ReplicaOptions, isApplying: Bool) -> MonotonicTime? {
+        guard
+            let expiry = outbox.nextExpiry(
+                queuedFor: options.leaderWait, sentFor: isApplying ? nil : options.proposalTimeout)
+        else { return nil }
+        guard outbox.hasSent, let leader = core.leader, leader != stream.member,
+            outbox.sentTerm == core.term, let sent = outbox.lastSent(after: 0)
+        else { return expiry }
+        // One nanosecond more, so that `suspectsLoss` holds at the deadline.
+        return min(expiry, sent + options.core.electionTimeoutMaximum + Interval(nanoseconds: 1))
+    }
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Receives a snapshot, whole or as its difference from this member's own. The replica makes one for each input.
+///
+/// `docs/internals/cold-values.md` describes the exchange of differences.
+struct SnapshotReceiveHandler {
+    private let term: Term
+    private let commit: LogIndex
+    /// How far this member gets without a snapshot.
+    private let reachable: LogIndex
+    /// The member that this one has asked for a snapshot in place of committed entries.
+    private let askedSource: MemberID?
+    /// The member that may send this one a snapshot.
+    private let source: MemberID?
+    private let hasLostEntry: Bool
+    private let partBytes: Int
+
+    init(
+        _ core: RaftCore, applied: LogIndex, resolver: HaltResolver?, stall: Stall?,
+        hasLostEntry: Bool, partBytes: Int
+    ) {
+        let isStuck: Bool = resolver != nil || stall != nil
+        (term, commit) = (core.term, core.commitIndex)
+        reachable = isStuck ? applied : core.commitIndex
+        askedSource = resolver?.source ?? stall?.source
+        source = core.role == .leader ? askedSource : core.leader
+        (self.hasLostEntry, self.partBytes) = (hasLostEntry, partBytes)
+    }
+
+    /// Whether a snapshot takes the member further than its own log.
+    func lacks(_ snapshot: Snapshot) -> Bool { snapshot.last.index > reachable }
+
+    func receive(
+        _ part: SnapshotPart, from peer: MemberID, _ receiver: inout SnapshotReceiver,
+        own: Snapshot?, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        guard admits(part.snapshot, in: part.term, from: peer, receiver, at: now, into: &output)
+        else { return }
+        // A sender that starts over has forgotten the signature.
+        let isStartingOver: Bool =
+            part.offset == 0
+            && receiver.writtenBytes > SnapshotSender.windowParts * part.bytes.count
+        if receiver.begin(part.snapshot) || isStartingOver, part.takesSignatures {
+            offer(own, to: peer, &receiver, at: now, into: &output)
+        }
+        let jobs: [LogReader.SnapshotJob] = receiver.accept(part)
+        guard !jobs.isEmpty else { return acknowledgeWrittenParts(receiver, into: &output) }
+        output.readerJobs += jobs.map { .snapshot($0) }
+    }
+
+    func receive(
+        _ delta: SnapshotDelta, from peer: MemberID, _ receiver: inout SnapshotReceiver,
+        own: Snapshot?, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        guard admits(delta.snapshot, in: delta.term, from: peer, receiver, at: now, into: &output)
+        else { return }
+        if receiver.begin(delta.snapshot) {
+            offer(own, to: peer, &receiver, at: now, into: &output)
+        }
+        let jobs: [LogReader.SnapshotJob] = receiver.accept(delta)
+        guard jobs.isEmpty else { return output.readerJobs += jobs.map { .snapshot($0) } }
+        if receiver.basis?.seed != delta.seed {
+            let withdrawal: SignaturePage = SignaturePage(
+                term: term, snapshot: delta.snapshot, seed: delta.seed)
+            output.send(.difference(.signature(withdrawal)), to: peer)
+        }
+        acknowledgeWrittenParts(receiver, into: &output)
+    }
+
+    /// - Parameter byteCount: How much of the incoming snapshot is in the file.
+    func written(
+        _ byteCount: Int, _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
+    ) {
+        guard let snapshot = receiver.wrote(through: byteCount) else { return }
+        guard byteCount == snapshot.byteCount else {
+            return acknowledgeWrittenParts(receiver, into: &output)
+        }
+        receiver.endSigning()
+        Self.closeBasis(receiver, into: &output)
+        output.readerJobs.append(.snapshot(.adopt(snapshot)))
+    }
+
+    /// A part of the incoming snapshot could not be written.
+    static func notWritten(
+        _ receiver: inout SnapshotReceiver, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        closeBasis(receiver, into: &output)
+        receiver.pause(at: now)
+    }
+
+    /// The incoming snapshot has been verified or rejected. Only now is its last part acknowledged: the leader would
+    /// otherwise continue with entries, have them rejected, and send the snapshot again.
+    func examined(
+        _ snapshot: Snapshot, _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
+    ) {
+        if receiver.snapshot == snapshot {
+            // If the snapshot is sound, this replica is about to be replaced.
+            receiver.distrustBasis()
+            receiver.reset()
+        }
+        acknowledge(snapshot, byteCount: snapshot.byteCount, into: &output)
+    }
+
+    /// Sends one page of the signature of this member's own snapshot.
+    func signed(
+        _ basis: SnapshotBasis, from first: Int, _ blocks: [BlockSignature],
+        _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
+    ) {
+        guard receiver.basis == basis, let incoming = receiver.snapshot,
+            let sender = receiver.signatureReceiver
+        else { return }
+        let page: SignaturePage = SignaturePage(
+            term: term, snapshot: incoming, seed: basis.seed, blockBytes: basis.blockBytes,
+            blockCount: basis.blockCount, first: first, blocks: blocks)
+        // A new leader may run a release that closes the connection on a signature.
+        let isWanted: Bool = sender == source
+        if isWanted { output.send(.difference(.signature(page)), to: sender) }
+        let next: Int = basis.page(from: first).upperBound
+        if isWanted, next < basis.blockCount {
+            return output.readerJobs.append(.snapshot(.difference(.sign(basis, first: next))))
+        }
+        receiver.endSigning()
+        acknowledgeWrittenParts(receiver, into: &output)
+    }
+
+    /// Whether the parts of a snapshot are accepted from a peer. One that is not needed is acknowledged in full.
+    private func admits(
+        _ snapshot: Snapshot, in term: Term, from peer: MemberID, _ receiver: SnapshotReceiver,
+        at now: MonotonicTime, into output: inout ReplicaOutput
+    ) -> Bool {
+        guard term == self.term, peer == source, !hasLostEntry, !receiver.isPaused(at: now) else {
+            return false
+        }
+        guard lacks(snapshot) else {
+            acknowledge(snapshot, byteCount: snapshot.byteCount, into: &output)
+            return false
+        }
+        return snapshot.last.index > commit || peer == askedSource
+    }
+
+    /// Begins to describe this member's newest snapshot to the sender of the incoming one, if that is worthwhile.
+    private func offer(
+        _ own: Snapshot?, to sender: MemberID, _ receiver: inout SnapshotReceiver,
+        at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        guard let own, let incoming = receiver.snapshot,
+            let basis = SnapshotBasis(
+                own, for: incoming, partBytes: partBytes, seed: now.nanoseconds),
+            receiver.beginSigning(basis, for: sender)
+        else { return }
+        output.readerJobs.append(.snapshot(.difference(.sign(basis, first: 0))))
+    }
+
+    /// Releases the value files that only the basis of the incoming snapshot keeps.
+    private static func closeBasis(_ receiver: SnapshotReceiver, into output: inout ReplicaOutput) {
+        guard let basis = receiver.basis else { return }
+        output.readerJobs.append(.snapshot(.close(basis.snapshot.last.index)))
+    }
+
+    private func acknowledgeWrittenParts(
+        _ receiver: SnapshotReceiver, into output: inout ReplicaOutput
+    ) {
+        guard let snapshot = receiver.snapshot, !receiver.isVerifying,
+            receiver.signatureReceiver == nil
+        else { return }
+        acknowledge(snapshot, byteCount: receiver.writtenBytes, into: &output)
+    }
+
+    private func acknowledge(_ snapshot: Snapshot, byteCount: Int, into output: inout ReplicaOutput)
+    {
+        guard let source else { return }
+        let receipt: SnapshotReceipt = SnapshotReceipt(
+            term: term, snapshot: snapshot, byteCount: byteCount)
+        output.send(.snapshotReceipt(receipt), to: source)
+    }
+}

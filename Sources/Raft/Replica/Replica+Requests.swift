@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Passes the requests of clients and of the member to the handlers.
+extension Replica {
+    // MARK: Commands and reads
+
+    /// Accepts commands from this member's clients.
+    /// - Parameter deadline: When the caller gives up. The commands may fail earlier, without a leader or a reply.
+    /// - Returns: Their sequences in ``stream``, or why they are rejected.
+    package mutating func propose(
+        _ batch: consuming ProposalBatch, deadline: MonotonicTime? = nil, at now: Moment
+    ) -> Result<Range<UInt64>, RejectedProposal> {
+        proposals.accept(
+            batch, deadline: deadline, versions, containment, options, at: now.monotonic,
+            into: &output)
+    }
+
+    /// Cancels the command of a batch of one, at the end of the iteration. If it has been sent, its outcome is unknown.
+    package mutating func withdraw(_ sequence: UInt64) { proposals.outbox.withdraw(sequence) }
+
+    /// Whether commands of this size would go to the leader in this iteration, so that no caller could withdraw one.
+    @inline(never)
+    mutating func sendsAtOnce(byteCount: Int) -> Bool {
+        !containment.summary.isHalted
+            && proposals.sendsAtOnce(byteCount: byteCount, core, applyQueue, options)
+    }
+
+    /// Accepts a read.
+    /// - Parameter deadline: When the caller gives up. The read may fail earlier, without a reply from the leader.
+    package mutating func read(
+        _ token: UInt64, _ consistency: ReadConsistency = .linearizable,
+        deadline: MonotonicTime? = nil, at now: Moment
+    ) -> ReadAdmission {
+        reads.admit(
+            token, consistency, deadline: deadline, core, applyQueue, timekeeper,
+            limit: options.core.waitingReads, at: now)
+    }
+
+    /// Cancels a waiting read. Its token is not reported.
+    package mutating func withdrawRead(_ token: UInt64) { reads.pending.withdraw(token) }
+
+    /// Makes all reads wait, because an entry is partly applied or the state machine is being read in parts.
+    ///
+    /// They wait until an entry is reported as applied, or ``releaseHeldReads()`` is called.
+    package mutating func holdReads() { applyQueue.holdsReads = true }
+
+    package mutating func releaseHeldReads() { applyQueue.holdsReads = false }
+
+    /// Fails everything that callers wait for.
+    package mutating func close(_ rejection: ProposalError.Rejection, _ error: ReadError) {
+        transfers.close(rejection == .stopped ? .stopped : nil, leader: core.leader, into: &output)
+        membership.close(rejection == .stopped ? .stopped : .outcomeUnknown, into: &output)
+        containment.endSkipCalls(.outcomeUnknown, into: &output)
+        proposals.close(rejection, into: &output)
+        reads.close(error, into: &output)
+    }
+
+    // MARK: Leadership and membership
+
+    /// Transfers leadership. The result is reported in ``ReplicaOutput/transfers``.
+    /// - Parameter successor: nil for the follower that can take over soonest.
+    package mutating func transferLeadership(
+        to successor: MemberID?, for token: UInt64, at now: Moment
+    ) throws(TransferError) {
+        try transfers.accept(to: successor, for: token, core.configuration, at: now.monotonic)
+    }
+
+    /// Transfers leadership to the follower that can take it soonest, if this member leads.
+    ///
+    /// Commands wait meanwhile, for at most an election timeout. So let some time pass before you call it again.
+    package mutating func handOver(at now: Moment) {
+        guard core.role == .leader, !transfers.hasOwnCall else { return }
+        transfers.start(to: nil, at: now.monotonic)
+    }
+
+    /// Transfers leadership to a member with free space, if this one has none and a majority has.
+    mutating func leaveToOneWithRoom(at now: Moment) {
+        guard disks.isFull, core.leadership != nil, !transfers.hasOwnCall,
+            let successor = disks.successor(core, at: now.monotonic)
+        else { return }
+        transfers.start(to: successor, at: now.monotonic)
+    }
+
+    /// Starts a membership change, whose result is reported in ``ReplicaOutput/memberships``.
+    /// - Parameter expected: The index of the configuration that the caller knows. Nothing is done if there is a newer one.
+    package mutating func changeMembers(
+        _ changes: [MembershipChange], after expected: LogIndex?, for token: UInt64, at now: Moment
+    ) throws(MembershipError) {
+        try membership.calls.add(
+            changes, after: expected, token: token, deadline: now.monotonic + membership.timeout)
+    }
+
+    // MARK: Time and standbys
+
+    /// See ``RaftNode/advanceClock(to:)``.
+    package mutating func advanceClock(to time: ClusterTime, at now: Moment) {
+        ClockHandler.advance(&timekeeper, to: time, core, at: now, into: &output)
+        performActions(at: now)
+    }
+
+    /// Moves a leader's cluster time forward to the wall clocks of a majority.
+    /// - Parameter sparesTimers: Whether to do nothing if a timer of the state machine would fire.
+    package mutating func correctClock(sparingTimers sparesTimers: Bool = false, at now: Moment) {
+        ClockHandler.correct(
+            &timekeeper, sparingTimers: sparesTimers, core, applyQueue, options, at: now,
+            into: &output)
+        performActions(at: now)
+    }
+
+    /// Appends a step, if this member leads and `state` is the state that the step will meet.
+    /// - Parameter count: The ``StandbyState/stepCount`` from which the caller has derived the step.
+    package mutating func append(
+        _ step: StandbyStep, after count: UInt64, to state: StandbyState, at now: Moment
+    ) {
+        guard followsLeader, state.stepCount == count else { return }
+        standby.append(
+            step, to: state, group: group, core, applied: applyQueue.applied, &timekeeper, at: now,
+            into: &output)
+        performActions(at: now)
+    }
+
+    // MARK: Snapshots and disk space
+
+    /// Requests a snapshot, however short the log is.
+    package mutating func wantSnapshot() { snapshots.local.request() }
+
+    /// Requests a snapshot, unless one is in progress or an entry has not been applied yet.
+    /// - Returns: Whether it has.
+    @inline(never)
+    mutating func wantSnapshot(covering index: LogIndex) -> Bool {
+        guard applyQueue.applied >= min(index, core.log.lastIndex), applyQueue.applied > .zero,
+            !snapshots.local.isInProgress
+        else { return false }
+        wantSnapshot()
+        return true
+    }
+
+    /// The state machine holds much data in memory that it could read from a snapshot instead.
+    package mutating func machineWantsSnapshot() {
+        snapshots.local.requestIfConvenient(
+            isSending: snapshots.sender.isSending, rank: SnapshotHandler.rank(core))
+    }
+
+    /// Takes the next part of the state, in the iteration in which it was captured.
+    package mutating func addToSnapshot(_ part: CapturedPart) {
+        SnapshotHandler.add(
+            part, to: &snapshots.local, core, applyQueue, versions.active, into: &output)
+    }
+
+    mutating func prepareSegment(_ part: Range<Int>, isForBulk: Bool = false) {
+        DiskSpaceHandler.prepareSegment(
+            part, isForBulk: isForBulk, &disks.logBudget, snapshots, into: &output)
+    }
+
+    /// - Returns: Whether space may become free soon; see ``keptOnly(_:at:)``.
+    mutating func makeRoom(at now: Moment) -> Bool {
+        DiskSpaceHandler.reclaim(
+            &snapshots.local, applied: applyQueue.applied, at: now.monotonic, into: &output)
+    }
+
+    // MARK: Crashing commands and damage
+
+    /// Asks the leader to skip a command. The result is a ``ContainmentOutput/skipEnded(_:)``.
+    package mutating func skipCommand(at position: CommandPosition, at now: Moment)
+        throws(SkipError)
+    {
+        try containment.requestSkip(
+            at: position, timeout: options.proposalTimeout, at: now.monotonic)
+    }
+
+    @inline(never)
+    mutating func appendSkipAlone(_ command: CommandPosition, at now: Moment) -> Bool {
+        defer { performActions(at: now) }
+        return RepairHandler.skipAlone(command, core, containment.gate, into: &output)
+    }
+
+    @inline(never)
+    mutating func requestSnapshot(covering index: LogIndex, from ahead: [MemberID], at now: Moment)
+    {
+        RepairHandler.requestSnapshot(
+            covering: index, from: ahead, &snapshots, core, applied: applyQueue.applied,
+            timeout: options.core.electionTimeoutMaximum, at: now.monotonic, into: &output)
+        performActions(at: now)
+    }
+
+    @inline(never)
+    mutating func nextJob(
+        of scrub: inout Scrub, isHeld: Bool, isReplacingSnapshot: Bool, at now: Moment
+    ) -> ScrubJob? {
+        RepairHandler.nextJob(
+            of: &scrub, isHeld: isHeld, isTakingSnapshot: isTakingSnapshot || isReplacingSnapshot,
+            core, log.map, applied: applyQueue.applied, &snapshots.local, at: now)
+    }
+}
