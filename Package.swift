@@ -76,10 +76,15 @@ let base: [Target] = [
     module("SwiftRaftSupport", in: "Base/Support", uses: ["SwiftRaftJSON"]),
     module("RESP", in: "Base/RESP", uses: ["SwiftRaftNumerics"]),
     module("SwiftRaftHTTP", in: "Base/HTTP"),
-    module("SwiftRaftHTTPClient", in: "Base/HTTPClient", uses: ["SwiftRaftPlatform"]),
+    module(
+        "SwiftRaftHTTPClient", in: "Base/HTTPClient",
+        uses: ["SwiftRaftPlatform", "SwiftRaftSupport"]),
     module(
         "SwiftRaftObjectStore", in: "Base/ObjectStore",
-        uses: ["CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform"]),
+        uses: [
+            "CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
+            "SwiftRaftSupport",
+        ]),
 ]
 
 /// The Raft library, its transports and its simulator. They know nothing of the store.
@@ -197,7 +202,8 @@ let tests: [Target] = [
     suite(
         "PlatformTests",
         uses: [
-            "SwiftRaftHTTPClient", "SwiftRaftObjectStore", "SwiftRaftPlatform", "Certificates",
+            "SwiftRaftHTTPClient", "SwiftRaftObjectStore", "SwiftRaftPlatform", "SwiftRaftSupport",
+            "Certificates",
             "Fuzzing",
         ]),
     suite(

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftSupport
+
 /// A forward proxy. Plain requests go through it as they are, and TLS goes through a `CONNECT` tunnel.
 package struct HTTPProxy: Hashable, Sendable, CustomStringConvertible {
     let endpoint: HTTPEndpoint

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import SwiftRaftPlatform
+import SwiftRaftSupport
 import Testing
 
 @testable import SwiftRaftHTTPClient

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CSwiftRaftChecksum
-internal import SwiftRaftHTTPClient
+internal import SwiftRaftSupport
 
 /// A SHA-256 hash or HMAC, computed by `CSwiftRaftChecksum`.
 struct Digest {

@@ -157,7 +157,7 @@ final class NodeClient: Sendable {
         var timeouts: HTTPClient.Timeouts = HTTPClient.Timeouts()
         (timeouts.connect, timeouts.call) = (2000, timeout)
         for login in logins {
-            let pair: String = SwiftRaftSupport.Base64.encode(
+            let pair: String = Base64.encode(
                 Array("\(login.user):".utf8) + login.password)
             let request: HTTPClientRequest = HTTPClientRequest(
                 "GET", path, headers: ["authorization": "Basic \(pair)"])
