@@ -37,7 +37,7 @@ package struct Timekeeper: Sendable {
 
     /// By how many milliseconds the wall clock is ahead of cluster time; nil if that is not known.
     func wallClockOffset(at now: Moment) -> Int64? {
-        clock.estimate(at: now.monotonic).map { now.wall.milliseconds - $0.milliseconds + lead }
+        reading(at: now).map { now.wall.milliseconds - $0.milliseconds + lead }
     }
 
     /// Returns the timestamp for the next entry.
