@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import Raft
+
+struct ClockOffsetTests {
+    @Test func `the wall clock is compared with the log's time while that is ahead of the clock`() {
+        let now = Moment(
+            monotonic: MonotonicTime(nanoseconds: 1_000_000_000),
+            wall: ClusterTime(milliseconds: 1_800_000_000_000))
+        // A promotion has logged the time of a primary whose clock was two minutes ahead.
+        var timekeeper = Timekeeper(lastStamp: ClusterTime(milliseconds: 1_800_000_120_000))
+        timekeeper.follow(now.wall, at: now.monotonic)
+        #expect(timekeeper.wallClockOffset(at: now) == -120_000)
+
+        timekeeper.lead = 120_000
+        #expect(timekeeper.wallClockOffset(at: now) == 0)
+    }
+}
