@@ -279,7 +279,21 @@ def check_groups(call):
         expect(groups["paused"] and groups["plannedMoves"] == planned, f"the groups are {groups}")
 
 
+def check_unique_keys(node):
+    """PyYAML silently keeps the last of two equal keys."""
+    if isinstance(node, yaml.MappingNode):
+        keys = [key.value for key, _ in node.value]
+        repeated = {key for key in keys if keys.count(key) > 1}
+        expect(not repeated, f"line {node.start_mark.line + 1} of the file repeats {repeated}")
+        for _, value in node.value:
+            check_unique_keys(value)
+    elif isinstance(node, yaml.SequenceNode):
+        for item in node.value:
+            check_unique_keys(item)
+
+
 def body(_):
+    check_unique_keys(yaml.compose(FILE.read_text()))
     document = yaml.safe_load(FILE.read_text())
     validate(document)
     checker = Checker(document)
