@@ -157,18 +157,19 @@ let checking: [Target] = [
 
 /// The parts of kvcli, and the Kubernetes operator. They reach a running kvd only through its ports.
 let tools: [Target] = [
-    module("KVAdmin", in: "Tools/KVAdmin", uses: ["RESP", "SwiftRaftPlatform"], common),
+    module("SwiftRaftAdmin", in: "Tools/Admin", uses: ["RESP", "SwiftRaftPlatform"], common),
     module(
-        "KVTransfer", in: "Tools/KVTransfer",
+        "SwiftRaftTransfer", in: "Tools/Transfer",
         uses: [
-            "KVAdmin", "KVArchive", "KVShipping", "KVStateMachine", "SwiftRaftRDB", "Raft", "RESP",
+            "SwiftRaftAdmin", "KVArchive", "KVShipping", "KVStateMachine", "SwiftRaftRDB", "Raft",
+            "RESP",
             "SwiftRaftNumerics", "SwiftRaftPlatform",
         ], common),
     module("SwiftRaftLineEditor", in: "Tools/LineEditor"),
     module(
         "KVOperator", in: "Tools/KVOperator",
         uses: [
-            "KVAdmin", "RESP", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
+            "SwiftRaftAdmin", "RESP", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
             "SwiftRaftSupport",
         ]),
     program(
@@ -180,13 +181,15 @@ let programs: [Target] = [
     program(
         "kvd",
         uses: [
-            "KVAdmin", "KVArchive", "KVServer", "KVShipping", "KVWeb", "KVStateMachine", "Raft",
+            "SwiftRaftAdmin", "KVArchive", "KVServer", "KVShipping", "KVWeb", "KVStateMachine",
+            "Raft",
             "RaftTransport", "RESP", "SwiftRaftObjectStore", "SwiftRaftPlatform",
         ], common + unchecked),
     program(
         "kvcli",
         uses: [
-            "KVAdmin", "KVTransfer", "SwiftRaftLineEditor", "Linearizability", "KVArchive",
+            "SwiftRaftAdmin", "SwiftRaftTransfer", "SwiftRaftLineEditor", "Linearizability",
+            "KVArchive",
             "KVShipping", "KVClient", "KVStateMachine", "Raft", "RESP", "SwiftRaftJSON",
             "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform",
         ]),
@@ -225,7 +228,8 @@ let tests: [Target] = [
     suite(
         "KVTests",
         uses: [
-            "kvcli", "kvd", "KVAdmin", "KVTransfer", "SwiftRaftLineEditor", "KVArchive", "KVServer",
+            "kvcli", "kvd", "SwiftRaftAdmin", "SwiftRaftTransfer", "SwiftRaftLineEditor",
+            "KVArchive", "KVServer",
             "KVWeb", "KVClient", "KVStateMachine", "SwiftRaftLua", "SwiftRaftRDB",
             "SwiftRaftSearch", "Raft", "RaftSimulation", "RaftTransport", "RESP", "SwiftRaftHTTP",
             "SwiftRaftJSON", "SwiftRaftNumerics", "SwiftRaftObjectStore", "SwiftRaftPlatform",

@@ -2,9 +2,9 @@
 
 import KVClient
 import KVStateMachine
-import KVTransfer
 import RESP
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli export`: saves all data as an RDB file, from the first endpoint that can provide it.
 struct ExportCommand: Equatable {

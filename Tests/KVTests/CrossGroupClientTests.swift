@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
 import KVStateMachine
 import RESP
+import SwiftRaftAdmin
 import SwiftRaftHTTP
 import SwiftRaftJSON
 import Testing
@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test func `the errors of transactions have their outcomes in kvcli and over HTTP`() throws {
-        let cases: [(String, KVAdmin.ExitCode, HTTPStatus, Bool)] = [
+        let cases: [(String, SwiftRaftAdmin.ExitCode, HTTPStatus, Bool)] = [
             ("TRYAGAIN a key is locked by other transactions", .noLeader, .unavailable, false),
             ("INDOUBT the transaction is committed", .outcomeUnknown, .unavailable, true),
             ("TOOLARGE a command across groups", .failure, .contentTooLarge, false),

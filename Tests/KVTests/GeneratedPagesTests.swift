@@ -101,14 +101,20 @@ import Testing
         ("Cluster", .cluster),
     ]
 
-    /// One table row.
+    /// A command's row. A command with many forms continues in further rows.
     private static func row(_ spec: CommandSpec) -> String {
         let forms = spec.forms.map { "`\($0.usage)`" }
-        let cells = [
-            forms.joined(separator: "<br>"), "\(spec.summary)",
-            spec.flags.words.map { "\($0)" }.joined(separator: " "),
-        ]
-        return "| " + cells.map { $0.replacing("|", with: "\\|") }.joined(separator: " | ") + " |"
+        let perRow = forms.count > 14 ? (forms.count + 1) / 2 : forms.count
+        return stride(from: 0, to: forms.count, by: perRow).map { first in
+            let cells = [
+                forms.dropFirst(first).prefix(perRow).joined(separator: "<br>"),
+                first == 0 ? "\(spec.summary)" : "(continued)",
+                spec.flags.words.map { "\($0)" }.joined(separator: " "),
+            ]
+            .map { $0.replacing("|", with: "\\|") }
+            return "| " + cells.joined(separator: " | ") + " |"
+        }
+        .joined(separator: "\n")
     }
 
     private static func read(_ page: String) throws -> String {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
+import SwiftRaftAdmin
 import Testing
 
-@testable import KVTransfer
+@testable import SwiftRaftTransfer
 
 @Suite struct ImportBatchTests {
     /// Semicolons separate the source's transactions, and commas their commands.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
 import KVStateMachine
 import Raft
+import SwiftRaftAdmin
 import Testing
 
-@testable import KVTransfer
+@testable import SwiftRaftTransfer
 
 @Suite struct ImportScratchStoreTests {
     private let newest = KVStore.machineVersions.upperBound

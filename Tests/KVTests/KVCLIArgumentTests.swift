@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
 import KVClient
+import SwiftRaftAdmin
 import Testing
 
 @testable import kvcli

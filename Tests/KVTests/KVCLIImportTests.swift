@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
+import SwiftRaftAdmin
 import SwiftRaftRDB
 import Testing
 
-@testable import KVTransfer
+@testable import SwiftRaftTransfer
 
 @Suite struct `kvcli import` {
     /// A number with an expiry, a compressed string, an intset, and in database 2 a ziplist and a listpack.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
 import RESP
+import SwiftRaftAdmin
 import SwiftRaftPlatform
 import Testing
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
 import KVClient
 import RESP
+import SwiftRaftAdmin
 import Testing
 
 @testable import kvcli

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
 import KVArchive
 import KVShipping
 import Raft
+import SwiftRaftAdmin
 import SwiftRaftJSON
 import SwiftRaftObjectStore
 import SwiftRaftPlatform

@@ -2,9 +2,9 @@
 
 import KVArchive
 import KVStateMachine
-import KVTransfer
 import Raft
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli export` for a sharded cluster: takes a temporary backup, and converts it into one RDB file.
 struct ShardedExport {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVTransfer
+import SwiftRaftTransfer
 
 extension Complaint {
     /// Says why an import has failed, and which option helps.

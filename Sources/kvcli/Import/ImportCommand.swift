@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
-import KVTransfer
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli import`: copies the data of RDB and AOF files, or of a running Redis, which it then follows.
 struct ImportCommand: Equatable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVTransfer
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// Prints an import's progress and the items that it skips.
 final class ImportConsole: ImportReport {

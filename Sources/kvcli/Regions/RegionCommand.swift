@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import KVTransfer
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli region`: the roles of a primary and its standby.
 struct RegionCommand: Equatable {

@@ -2,10 +2,10 @@
 
 import KVShipping
 import KVStateMachine
-import KVTransfer
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli region promote`: makes a standby the primary without the old one's consent.
 struct RegionPromotion {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVShipping
-import KVTransfer
 import RESP
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// Finds out what a standby lacks to do the primary's job, from the replies of both clusters to `KV.REGION CHECK`.
 struct RegionReadiness {

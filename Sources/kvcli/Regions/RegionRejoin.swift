@@ -2,9 +2,9 @@
 
 import KVShipping
 import KVStateMachine
-import KVTransfer
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli region rejoin`: stops an old primary, saves and merges its changes, and makes it the standby.
 struct RegionRejoin {

@@ -2,10 +2,10 @@
 
 import KVShipping
 import KVStateMachine
-import KVTransfer
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// `kvcli region switch`: hands the primary's role to its standby without losing a write.
 struct RegionSwitch {

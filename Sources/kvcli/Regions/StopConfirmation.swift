@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVTransfer
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftTransfer
 
 /// The former primaries that a new primary has yet to stop, after a short wait for the one that it has just replaced.
 struct StopConfirmation {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import KVServer
 internal import KVStateMachine
 internal import RESP
+internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// Sends `KV.SHIP` to the cluster in another region. Each channel that is in use has a thread and a connection.

@@ -22,7 +22,7 @@ from debian_root import call
 from scheduler_checks import EXAMPLE, check_program
 from script import run, say
 
-USER_TARGETS = ("Platform", "HTTP", "Lua")
+USER_TARGETS = ("Platform", "HTTP", "Lua", "KVAdmin", "KVTransfer")
 
 
 def add_target(package, name):

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import RESP
+internal import SwiftRaftAdmin
 internal import SwiftRaftHTTPClient
 internal import SwiftRaftJSON
 internal import SwiftRaftPlatform

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
+internal import SwiftRaftAdmin
 
 struct StoredKey: Hashable, Comparable, CustomStringConvertible {
     let database: UInt8

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import KVArchive
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 
 /// Replays the download of one group, and records its changes in a journal.
 final class ReplayedGroup {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 internal import SwiftRaftNumerics
 
 /// The replayed groups of one cluster, read as one keyspace.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVAdmin
+import SwiftRaftAdmin
 
 /// Reports the databases that a sharded cluster lacks before machine version 16.
 final class DatabaseFilter {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import KVArchive
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 
 /// A snapshot of one group and the log after it, in the files `snapshot` and `log`.
 struct GroupDownload {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import RESP
+internal import SwiftRaftAdmin
 
 /// Writes units to the new primary. Each is one transaction, on the condition that its keys have the replayed revisions.
 final class Merger {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import KVAdmin
 package import KVShipping
 package import KVStateMachine
 package import RESP
 internal import Raft
+package import SwiftRaftAdmin
 
 /// The commands with which kvcli inspects a cluster, changes its role and reads its log.
 package final class RegionLink {

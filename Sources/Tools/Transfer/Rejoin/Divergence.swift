@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 internal import SwiftRaftPlatform
 
 /// The current states of both clusters, and how they got there from the fork: the last state that they shared.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import KVAdmin
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftAdmin
 
 /// The users, function libraries and indexes of a cluster, each as one line of text.
 struct DefinitionList {
