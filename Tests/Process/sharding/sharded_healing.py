@@ -163,6 +163,13 @@ def removal_on_full_nodes() -> None:
     """If the others have no room, only a stopped node is removed. Its groups then wait for room."""
     with Sharded(4, 4, replace_after="off", max_memory="6mb") as cluster:
         fill(cluster.start(), 1700, "v" * 4000)
+
+        def are_sizes_reported() -> bool:
+            sizes = [member.info("memory")["used_memory_dataset"] for member in cluster.members]
+            return sum(map(int, sizes)) >= 3 * 1700 * 4000
+
+        # Replicas report their sizes twice a second.
+        wait_until("the nodes know the sizes of their replicas", are_sizes_reported, TIMEOUT, 0.1)
         text = cluster.kvcli("member", "remove", 4, code=1)
         expect("no other node has room" in text, text)
         cluster.kill(4)
