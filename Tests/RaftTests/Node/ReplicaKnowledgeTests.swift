@@ -119,7 +119,9 @@ import Testing
     @Test func `a leader's reads go by its own clock, whatever a follower's shows`() throws {
         let leader = try HearingReplica.started(isLeader: true)
         let own = leader.replica.clusterTime(at: leader.now)
-        let time = leader.replica.leaderTime(ClusterTime(milliseconds: 5), at: leader.now)
+        let time = ClockHandler.leaderTime(
+            ClusterTime(milliseconds: 5), leader.replica.timekeeper, leader.replica.core,
+            at: leader.now)
         #expect(time == own)
     }
 

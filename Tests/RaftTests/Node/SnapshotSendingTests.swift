@@ -79,7 +79,7 @@ import Testing
         let snapshot = Snapshot(last: member.replica.core.logEnd, byteCount: 100, checksum: 1)
         try member.hear(member.append([(.tick, [])], commit: 1))
         let part = SnapshotPart(term: Term(1), snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
-        member.replica.receive(part, from: HearingReplica.ids[1], at: member.now)
+        try member.receive(.snapshotPart(part), from: HearingReplica.ids[1])
         var written: [[UInt8]] = []
         for case .snapshot(.receive(let bytes, _)) in member.replica.takeOutput().readerJobs {
             written.append(bytes)
@@ -141,13 +141,13 @@ import Testing
         var verified: [Snapshot] = []
         for expected in [[], [snapshot]] {
             let request = SnapshotRequest(term: Term(1), needed: last.index)
-            leader.replica.receive(request, from: peer, at: leader.now)
+            try leader.receive(.snapshotRequest(request), from: peer)
             for case .snapshot(.verify(let its)) in leader.replica.takeOutput().readerJobs {
                 verified.append(its)
             }
             #expect(verified == expected)
             let receipt = SnapshotReceipt(term: Term(1), snapshot: snapshot, byteCount: 100)
-            leader.replica.receive(receipt, from: peer, at: leader.now)
+            try leader.receive(.snapshotReceipt(receipt), from: peer)
         }
         let isTaking = leader.replica.isTakingSnapshot
         #expect(!isTaking)
@@ -204,7 +204,7 @@ import Testing
         let old = Snapshot(last: last, byteCount: 100, checksum: 1)
         let new = Snapshot(last: last, byteCount: 200, checksum: 2)
         leader.pretendSnapshot(old)
-        leader.replica.sendSnapshot(to: peer, at: leader.now)
+        leader.sendSnapshot(to: peer)
         leader.pretendSnapshot(new)
         leader.replica.snapshotRead(old, from: 0, [], for: peer, at: leader.now)
         let sent = leader.replica.snapshots.sender.snapshot(for: peer)
@@ -217,7 +217,7 @@ import Testing
         let last = LogEnd(term: Term(1), index: LogIndex(1))
         let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
         leader.pretendSnapshot(snapshot)
-        leader.replica.sendSnapshot(to: peer, at: leader.now)
+        leader.sendSnapshot(to: peer)
         let receipt = SnapshotReceipt(term: Term(1), snapshot: snapshot, byteCount: 100)
         try leader.hear(.snapshotReceipt(receipt))
         let mode = leader.replica.core.leadership?.progress[0].mode
@@ -228,9 +228,9 @@ import Testing
         var leader = try HearingReplica.started(isLeader: true)
         let last = LogEnd(term: Term(1), index: LogIndex(1))
         leader.pretendSnapshot(Snapshot(last: last, byteCount: 100, checksum: 1))
-        leader.replica.sendSnapshot(to: HearingReplica.ids[1], at: leader.now)
+        leader.sendSnapshot(to: HearingReplica.ids[1])
         let later = Moment(monotonic: leader.now.monotonic + .seconds(1), wall: leader.now.wall)
-        leader.replica.sendSnapshotsAgain(at: later)
+        leader.retransmitSnapshots(at: later)
         var offsets: [Int] = []
         for job in leader.replica.takeOutput().readerJobs {
             if case .snapshot(.read(_, let offset, _, _)) = job { offsets.append(offset) }
@@ -244,7 +244,7 @@ import Testing
         leader.pretendSnapshot(Snapshot(last: last, byteCount: 100, checksum: 1))
         for needed in [UInt64(2), 1] {
             let request = SnapshotRequest(term: Term(1), needed: LogIndex(needed))
-            leader.replica.receive(request, from: HearingReplica.ids[1], at: leader.now)
+            try leader.receive(.snapshotRequest(request), from: HearingReplica.ids[1])
             #expect(leader.replica.snapshots.sender.isSending == (needed == 1))
         }
     }
@@ -252,12 +252,28 @@ import Testing
     @Test func `a log grows to the state that is asked for though nobody writes`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         let request = SnapshotRequest(term: Term(1), needed: LogIndex(5))
-        leader.replica.receive(request, from: HearingReplica.ids[1], at: leader.now)
+        try leader.receive(.snapshotRequest(request), from: HearingReplica.ids[1])
         #expect(leader.replica.core.log.lastIndex == LogIndex(5))
     }
 }
 
 extension HearingReplica {
+    /// Takes a message without ending the iteration.
+    fileprivate mutating func receive(_ message: WireMessage, from peer: MemberID) throws {
+        let frame = Frame(peer: peer, channel: message.channel, bytes: message.encoded(header))
+        try replica.receive(frame, at: now)
+    }
+
+    fileprivate mutating func sendSnapshot(to peer: MemberID) {
+        SnapshotSendHandler.start(
+            to: peer, &replica.snapshots, at: now.monotonic, into: &replica.output)
+    }
+
+    fileprivate mutating func retransmitSnapshots(at time: Moment) {
+        SnapshotSendHandler.retransmit(
+            &replica.snapshots.sender, at: time.monotonic, into: &replica.output)
+    }
+
     /// Makes a snapshot the newest, without a file.
     mutating func pretendSnapshot(_ snapshot: Snapshot) {
         replica.snapshots.local = LocalSnapshots(

@@ -207,8 +207,9 @@ struct `A leader that has lost a value` {
             }
             leader.replica.requestSnapshot(
                 covering: index, from: HearingReplica.ids[1...].reversed(), at: leader.now)
-            sources.append(leader.replica.currentStall?.source)
-            leader.replica.closeTransfers(nil)
+            sources.append(
+                leader.replica.snapshots.stall(after: leader.replica.applyQueue.applied)?.source)
+            _ = leader.replica.transfers.takeCalls()
         }
         return sources
     }
