@@ -103,7 +103,9 @@ private func frame(to peer: UInt64, _ channel: Frame.Channel, _ tail: [UInt8]) t
             { $0.clockEvents = [.cleared] },
             { $0.containment = [.horizon(.zero)] },
         ]
-        #expect(changes.count == Mirror(reflecting: ReplicaOutput()).children.count)
+        // Actions never leave the replica.
+        let parts = Mirror(reflecting: ReplicaOutput()).children.filter { $0.label != "actions" }
+        #expect(changes.count == parts.count)
         #expect(ReplicaOutput().isEmpty)
         for change in changes {
             var output = ReplicaOutput()
