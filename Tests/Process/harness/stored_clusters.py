@@ -16,6 +16,8 @@ FIXTURES = Path(__file__).parents[1] / "operations/stored_data"
 FIRST_RELEASE = "79f2fa9"
 #: The fixtures of this release have a script that it stopped halfway, after their snapshots.
 WITH_STOPPED_SCRIPT = "0.3.0"
+#: The releases without Bloom filters, and with only database 0 in a sharded cluster.
+WITHOUT_FILTERS = (FIRST_RELEASE, "ff76d86", "762ec3ee", "0.3.0")
 #: Peer addresses are part of the stored data. These are below the range of `free_ports`.
 PEER_PORTS = (14701, 14702, 14703)
 TAGS = ("snapshotted", "logged")

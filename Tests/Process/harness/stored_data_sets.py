@@ -157,6 +157,27 @@ def documents(tag):
     ]
 
 
+def filters(tag):
+    """What release 0.4.0 added: a Bloom filter that has grown twice, and one that cannot grow."""
+    return [
+        ["BF.RESERVE", f"{tag}:filter", 0.01, 50],
+        ["BF.MADD", f"{tag}:filter", *range(200)],
+        ["BF.INSERT", f"{tag}:fixed-filter", "CAPACITY", 5000, "NONSCALING", "ITEMS", "tea"],
+        ["BF.ADD", "snapshotted:fixed-filter", tag],
+    ]
+
+
+def other_databases(tag):
+    """Since release 0.4.0, a sharded cluster has them too."""
+    return words(f"""
+        SELECT 1
+        RPUSH {tag}:in-1 a b
+        SELECT 15
+        SET {tag}:in-15 c
+        SELECT 0
+    """)
+
+
 #: `loadstring` is charged for its whole text, but fails at the first byte. That uses most of the
 #: steps in little time. The length of the list then depends on what the release charges for a call.
 STOPPED_SCRIPT = """
@@ -232,6 +253,8 @@ def value(call, key):
             return [call("XRANGE", key, "-", "+"), call("XPENDING", key, "group")]
         case "ReJSON-RL":
             return call("JSON.GET", key)
+        case "MBbloom--":
+            return [call("BF.INFO", key), call("BF.MEXISTS", key, "tea", "logged", *range(1000))]
 
 
 def expiry(call, key):

@@ -32,6 +32,7 @@ from stored_clusters import (
     FIXTURES,
     TAGS,
     WITH_STOPPED_SCRIPT,
+    WITHOUT_FILTERS,
     compare,
     compare_through,
     pack,
@@ -52,7 +53,11 @@ EARLY_RELEASES = (FIRST_RELEASE, "ff76d86")
 WITHOUT_DOCUMENTS = (*EARLY_RELEASES, "762ec3ee")
 REQUIRED = (
     *EARLY_RELEASES,
-    *(name + kind for name in ("762ec3ee", "0.3.0") for kind in ("", "-resident", "-sharded")),
+    *(
+        name + kind
+        for name in ("762ec3ee", "0.3.0", "0.4.0")
+        for kind in ("", "-resident", "-sharded")
+    ),
 )
 #: Without a value cache, every value goes to a value file.
 RESIDENT = {"KVD_RESIDENT_MEMORY": "128mi", "KVD_VALUE_CACHE": "0"}
@@ -104,6 +109,8 @@ def write_fixture(release, binaries, folder, settings):
                 pipeline(connection, sets.newer_data(TAGS[0]))
             if release not in WITHOUT_DOCUMENTS:
                 pipeline(connection, sets.documents(TAGS[0]))
+            if release not in WITHOUT_FILTERS:
+                pipeline(connection, sets.filters(TAGS[0]))
         cluster.wait_caught_up()
         for member in cluster.members if settings else []:
             wait_until("cold values", lambda m=member: cold_bytes(m) > 300_000, TIMEOUT)
@@ -125,6 +132,8 @@ def write_fixture(release, binaries, folder, settings):
             if release not in WITHOUT_DOCUMENTS:
                 pipeline(connection, sets.documents(TAGS[1]))
                 expected["searches"] = sets.search(connection, TAGS)
+            if release not in WITHOUT_FILTERS:
+                pipeline(connection, sets.filters(TAGS[1]))
             if release == WITH_STOPPED_SCRIPT:
                 sets.write_stopped_script(connection)
             expected["keys"] = (sets.read_strings if is_first else sets.read_all)(connection)
@@ -154,6 +163,8 @@ def write_sharded_fixture(release, binaries, folder):
                 pipeline(proxy, [*sets.for_shards(sets.collections(tag)), *sets.newer_data(tag)])
                 if release not in WITHOUT_DOCUMENTS:
                     pipeline(proxy, sets.documents(tag))
+                if release not in WITHOUT_FILTERS:
+                    pipeline(proxy, sets.filters(tag) + sets.other_databases(tag))
                 source = cluster.owner(f"{tag}:events")
                 cluster.move(
                     f"{tag}:events", next(g for g in cluster.groups() if g.id != source.id)
@@ -168,9 +179,11 @@ def write_sharded_fixture(release, binaries, folder):
             pipeline(proxy, sets.CHANGES)
             if release == WITH_STOPPED_SCRIPT:
                 sets.write_stopped_script(proxy)
+            databases = 1 if release in WITHOUT_FILTERS else 16
             expected = {
+                "databases": databases,
                 "retries": write_retries(proxy),
-                "keys": sets.read_all(proxy, databases=1),
+                "keys": sets.read_all(proxy, databases),
                 "details": sets.read_details(proxy),
                 "users": sets.text(proxy.call("ACL", "LIST")),
                 "slots": slots(cluster),
@@ -225,7 +238,7 @@ def compare_sharded(cluster, expected):
     cluster.settle()
     expect(slots(cluster) == expected["slots"], f"the groups have the slots {slots(cluster)}")
     with cluster.proxy() as proxy:
-        compare_through(proxy, expected, databases=1)
+        compare_through(proxy, expected, expected.get("databases", 1))
     cluster.wait_replicas_equal()
 
 

@@ -35,6 +35,7 @@ from stored_clusters import (
     PEER_PORTS,
     TAGS,
     WITH_STOPPED_SCRIPT,
+    WITHOUT_FILTERS,
     compare_through,
     pack,
     start,
@@ -44,7 +45,7 @@ from stored_clusters import (
     write_retries,
 )
 
-RELEASES = ("0.3.0",)
+RELEASES = ("0.3.0", "0.4.0")
 #: The number of groups, by the suffix of the fixture's name.
 KINDS = {"": 1, "-sharded": 2}
 #: Those of the primary and of the standby.
@@ -107,7 +108,7 @@ def write_fixture(release: str, kind: str, archive: Archive) -> None:
         with primary.start().proxy() as proxy:
             sets.pipeline(proxy, list(adapt(sets.STRINGS)))
             proxy.call("SCRIPT", "LOAD", sets.SCRIPT)
-            pipeline(proxy, [*adapt(sets.collections(TAGS[0])), *newer_types(TAGS[0])])
+            pipeline(proxy, [*adapt(sets.collections(TAGS[0])), *newer_types(release, TAGS[0])])
         # A restart closes the log segments, so that they can be deleted.
         primary.end()
         primary.start()
@@ -117,7 +118,7 @@ def write_fixture(release: str, kind: str, archive: Archive) -> None:
         wait_archived(archive, primary.start())
         standby.start().wait_for(primary)
         with primary.proxy() as proxy:
-            pipeline(proxy, [*adapt(sets.collections(TAGS[1])), *newer_types(TAGS[1])])
+            pipeline(proxy, [*adapt(sets.collections(TAGS[1])), *newer_types(release, TAGS[1])])
             pipeline(proxy, sets.CHANGES)
             if release == WITH_STOPPED_SCRIPT:
                 sets.write_stopped_script(proxy)
@@ -139,8 +140,9 @@ def write_fixture(release: str, kind: str, archive: Archive) -> None:
     pack(f"regions/{release}{kind}", archive.folder, expected)
 
 
-def newer_types(tag: str) -> list[list[object]]:
-    return sets.newer_data(tag) + sets.documents(tag)
+def newer_types(release: str, tag: str) -> list[list[object]]:
+    filters = [] if release in WITHOUT_FILTERS else sets.filters(tag)
+    return sets.newer_data(tag) + sets.documents(tag) + filters
 
 
 def compare(region: Region, expected: Expected, *later_keys: str) -> None:
