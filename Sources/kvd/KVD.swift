@@ -21,7 +21,8 @@ struct KVD {
                 Log.shared.change(to: options.logLevel, options.logFormat)
                 warn(options.warnings)
                 Server.run(options)
-            case .localCluster(let options):
+            case .localCluster(var options):
+                options.followStoredCluster()
                 warn(options.warnings)
                 LocalCluster.run(options)
             case .recover(let options):

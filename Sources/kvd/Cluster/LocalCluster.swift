@@ -174,7 +174,7 @@ extension LocalCluster: TurnTaker {
 
             \(TextTable.lines(rows).joined(separator: "\n"))
 
-            Connect to any node: redis-cli \(options.groups > 1 ? "-c " : "")-p \(port)\(encryption)\(proxy)
+            Connect to any node: redis-cli \(options.isSharded ? "-c " : "")-p \(port)\(encryption)\(proxy)
             Logs: \(options.dataDirectory)/node-N.log
             Ctrl-C stops the cluster and keeps its data.
             """, to: .standardOutput)

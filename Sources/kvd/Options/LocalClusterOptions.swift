@@ -15,6 +15,8 @@ struct LocalClusterOptions: Equatable {
     var ioThreads: Int?
     var residentMemory: ResidentMemoryOptions?
     var groups: Int
+    /// Whether the cluster is or will be sharded.
+    var isSharded: Bool
     var replicas: Int?
     /// nil for no proxy ports.
     var proxyPort: Int?
@@ -47,6 +49,7 @@ struct LocalClusterOptions: Equatable {
         ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
         residentMemory = try ResidentMemoryOptions(settings)
         (groups, replicas) = try ShardingOptions.layout(settings, nodeCount: nodes)
+        isSharded = groups > 1
         proxyPort = try settings["proxy-port"]?.integer(in: ports)
         if groups > 1, proxyPort == nil, ports.contains(clientPort + 100) {
             proxyPort = clientPort + 100
@@ -61,6 +64,28 @@ struct LocalClusterOptions: Equatable {
                     "--\(other)-port \(otherPort) and --\(name)-port \(port) are too close for \(nodes)"
                         + " nodes; node i uses port + i - 1")
             }
+        }
+    }
+
+    /// Takes the mode from the cluster in the data directory, if there is one. `--groups` applies only to a new cluster.
+    mutating func followStoredCluster() {
+        let directories: [String] = (1...nodes).map { "\(dataDirectory)/node-\($0)" }
+        func anyNodeHas(_ names: String...) -> Bool {
+            directories.contains { node in names.contains { Files.exists("\(node)/\($0)") } }
+        }
+        if anyNodeHas("groups", "restore") {
+            isSharded = true
+            let port: Int = clientPort + 100
+            let isFree: Bool = [peerPort, httpPort ?? peerPort].allSatisfy {
+                abs($0 - port) >= nodes
+            }
+            if proxyPort == nil, isFree, port + nodes - 1 <= UInt16.max { proxyPort = port }
+        } else if isSharded, anyNodeHas("identity", "backup") {
+            isSharded = false
+            warnings.append(
+                LogRecord(
+                    "ignoring --groups because the cluster already exists; use another --data-dir, or kvcli group add",
+                    ["data_dir": dataDirectory]))
         }
     }
 
