@@ -99,6 +99,7 @@ final class MemberActions: GroupPart {
         member.stream = member.replica?.stream
         member.applying.removeAll()
         member.snapshots = [origin.last.index]
+        member.compactingSnapshots = member.snapshots
         member.snapshotBytes = state == nil ? 0 : nil
         group.losses.requireWhole(member)
         if state == nil { group.upgrades.checkBootstrap(of: member, at: origin) }

@@ -93,6 +93,8 @@ final class SimulatedMember {
     var ownSnapshots = 2
     /// What those stand for that it has written since its state began.
     var snapshots: [LogIndex] = []
+    /// Those of ``snapshots`` that could compact the log, because it was on disk beyond the snapshot before.
+    var compactingSnapshots: [LogIndex] = []
     /// How large the newest is; nil if it has only read that.
     var snapshotBytes: Int?
     /// The size of the file of the newest snapshot, if that is a manifest; otherwise 0.

@@ -126,9 +126,15 @@ final class SnapshotChecks: GroupPart {
     /// A member has taken a snapshot: its log is kept for those who are behind, but not for ever.
     func checkCompaction(of member: SimulatedMember, through index: LogIndex, _ byteCount: Int) {
         member.snapshotBytes = byteCount
-        // One of the same entry takes the other's place, and lets go of nothing.
+        // A snapshot at the same index replaces the previous one, and frees no log.
         guard index != member.snapshots.last else { return }
+        // While a full disk holds up the log, snapshots can overtake it. They have no segments to delete yet.
+        let previous: LogIndex = member.snapshots.last ?? .zero
         member.snapshots.append(index)
+        guard let durable = member.replica?.glance().durableIndex, durable > previous else {
+            return
+        }
+        member.compactingSnapshots.append(index)
         // Manifests are frequent, so the log waits for a follower until it is as long as their content.
         let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
         // Before that, a log of up to a 16th of the content stays for members that return.
@@ -136,8 +142,8 @@ final class SnapshotChecks: GroupPart {
         func logBytes(through index: LogIndex) -> Int {
             group.checks.logs.committed[Int(index.rawValue)].mark.logBytes
         }
-        guard let last = member.snapshots.dropLast(count).last,
-            let old = member.snapshots.last(where: {
+        guard let last = member.compactingSnapshots.dropLast(count).last,
+            let old = member.compactingSnapshots.last(where: {
                 logBytes(through: last) - logBytes(through: $0) >= kept
             }),
             member.replica?.glanceAtSegments(before: old) == true

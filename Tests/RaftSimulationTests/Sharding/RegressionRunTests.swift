@@ -29,4 +29,8 @@ import Testing
     @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
         #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }
+
+    @Test(.long) func `snapshots that overtake a stalled log are not expected to compact it`() {
+        #expect(RaftSim.command.run(["replay", "3", "--profile", "hosted"]) == 0)
+    }
 }
