@@ -33,4 +33,8 @@ import Testing
     @Test(.long) func `snapshots that overtake a stalled log are not expected to compact it`() {
         #expect(RaftSim.command.run(["replay", "3", "--profile", "hosted"]) == 0)
     }
+
+    @Test(.long) func `a sole voter may refuse a read of a value that it has lost`() {
+        #expect(RaftSim.command.run(["replay", "270197", "--profile", "tiered"]) == 0)
+    }
 }

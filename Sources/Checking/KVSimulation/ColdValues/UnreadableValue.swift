@@ -11,6 +11,10 @@ extension String {
     /// Any other `TRYAGAIN` is wrong in a cluster that is not sharded. A skipped command counts as refused.
     var refusalCode: Substring {
         if isSkip { return "BUSY" }
-        return utf8.elementsEqual(KVError.valueUnreadable.text) ? "LOADING" : prefix { $0 != " " }
+        // Membership changes can leave a member with damaged values as the only one that has a state.
+        let isUnreadable: Bool = [KVError.valueUnreadable, .valueLost].contains {
+            utf8.elementsEqual($0.text)
+        }
+        return isUnreadable ? "LOADING" : prefix { $0 != " " }
     }
 }

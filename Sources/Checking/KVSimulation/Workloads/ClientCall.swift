@@ -81,10 +81,10 @@ final class Violations {
 }
 
 extension Value {
-    /// The first word of an error; nil for any other reply.
+    /// The ``Swift/String/refusalCode`` of an error; nil for any other reply.
     var errorCode: String? {
         guard case .error(let text) = self else { return nil }
-        return text.isSkip ? "BUSY" : String(text.prefix { $0 != " " })
+        return String(text.refusalCode)
     }
 
     /// The texts of an array's elements.
