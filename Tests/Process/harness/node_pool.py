@@ -69,13 +69,20 @@ def _commit_indexes(cluster, pods):
     return indexes
 
 
-def _expect_majorities(cluster, remaining, indexes):
-    """Two of each group's three replicas remain, vote, and have applied the given indexes."""
-    held = [_replicas(cluster, pod) for pod in remaining]
+def _current_voters(cluster, pods, indexes):
+    """For each group, the number of replicas on the pods that vote and have applied its index."""
+    held = [_replicas(cluster, pod) for pod in pods]
+    counts = {}
     for group, index in indexes.items():
         rows = [replicas[group] for replicas in held if group in replicas]
-        whole = [row for row in rows if row["voter"] and row["appliedIndex"] >= index]
-        expect(len(whole) >= 2, f"group {group} has lost its majority: only {len(whole)} is left")
+        counts[group] = sum(1 for row in rows if row["voter"] and row["appliedIndex"] >= index)
+    return counts
+
+
+def _expect_majorities(cluster, remaining, indexes):
+    """Two of each group's three replicas remain, vote, and have applied the given indexes."""
+    for group, count in _current_voters(cluster, remaining, indexes).items():
+        expect(count >= 2, f"group {group} has lost its majority: only {count} is left")
 
 
 def upgrade_node_pool(cluster):
@@ -96,6 +103,11 @@ def upgrade_node_pool(cluster):
 
     worker.on_exit = lose_volume
     indexes = _commit_indexes(cluster, old.values())
+    # A follower learns of the last commit only with the next heartbeat.
+    bench.wait(
+        "all replicas have applied the values",
+        lambda: min(_current_voters(cluster, old.values(), indexes).values()) == len(old),
+    )
     with _bad_network(cluster), cluster.load():
         # The test decides when a pod returns, so that the others must serve without it.
         worker.unschedulable |= old.keys()
