@@ -22,13 +22,13 @@ def older_program(commit):
     """kvd of a commit. A variable such as KVD_BIN_e80da516 names a folder that has it already."""
     variable = f"KVD_BIN_{commit}"
     if not os.environ.get(variable):
-        return _build(commit)
+        with environment.locked(f"release-{commit}"):
+            return _build(commit)
     program = Path(os.environ[variable]).resolve() / "kvd"
     expect(program.is_file(), f"{program} is missing: set {variable} to the folder with kvd")
     return program
 
 
-@environment.locked("releases")
 def _build(commit):
     """kvd as it was at a commit, kept where the scripts' Python is."""
     program = environment.CACHE / f"kvd-{commit}"
