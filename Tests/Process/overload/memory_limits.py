@@ -12,7 +12,7 @@
 import _harness  # noqa: F401
 import wire
 from cluster import expect, wait_until
-from proxied import any_cluster
+from proxied import IS_SHARDED, any_cluster
 from script import run, say
 
 MIB = 1 << 20
@@ -51,6 +51,9 @@ def main(_):
         with small.connect() as connection:
             connection.call("CONFIG", "SET", "maxmemory", 4 * MIB)
         wait_for_limit(cluster.members, 4 * MIB)
+        if IS_SHARDED:
+            # A group learns its share of the limit from the nodes' next reports.
+            wait_until("the group has the limit", lambda: not is_refused(unlimited, 2 * MIB), 10)
         expect(not is_refused(unlimited, 2 * MIB), "the raised limit does not apply")
 
         small.kill()
