@@ -79,6 +79,7 @@ PORT = 6379
 NEW_NETWORK = 0x40000000
 
 
+@environment.locked("redis-py-suite")
 def fetch_suite(python):
     """The unpacked source distribution of redis-py, downloaded when it is missing."""
     folder = environment.CACHE / f"redis-{VERSION}"
