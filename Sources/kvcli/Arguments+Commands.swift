@@ -312,8 +312,8 @@ extension Arguments {
         options.password = password
         options.tls = tls
         options.findsMembers = false
-        // A load rides out an election; a single command reports a failure at once.
-        options.retries.rounds = protection == .session ? 4 : 1
+        // A load retries until the timeout. A single command tries each endpoint once.
+        options.retries.rounds = protection == .session ? RetryPolicy.untilTimeout : 1
         let isAlone = endpoints.count == 1
         // Leave time for other endpoints. But a member without a majority takes up to 3 seconds to
         // say so: if the timeout allows it, wait for that reply.

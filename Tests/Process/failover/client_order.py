@@ -43,6 +43,8 @@ class Cutter:
         self.target = port
         self.chance = random.Random(seed)
         self.cuts = 0
+        #: So many of the next connections are closed at once.
+        self.refusals = 0
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
@@ -51,6 +53,10 @@ class Cutter:
         with contextlib.suppress(OSError):
             while True:
                 client, _ = self.listener.accept()
+                if self.refusals:
+                    self.refusals -= 1
+                    client.close()
+                    continue
                 threading.Thread(target=self._relay, args=(client,), daemon=True).start()
 
     def _relay(self, client):
@@ -282,10 +288,20 @@ def wait_through_a_kill(cluster):
     say("BLPOP goes on waiting when its member is killed, and takes one element")
 
 
+def retry_until_the_timeout(cluster, cutter):
+    for mode in (["--pipe"], []):
+        cutter.refusals = 8
+        process = start(cluster, [cutter.port], b"GET none\n", "--timeout=60", *mode)
+        code, _, errors = finish(cluster, process)
+        expect(code == 0 and not cutter.refusals, f"kvcli gave up before its timeout: {errors}")
+    say("a load goes on after eight failed attempts in a row")
+
+
 def body(options):
     with any_cluster() as cluster, Redis(cluster.folder, "no") as redis:
         cluster.start(60)
         cutters = [Cutter(member.client_port, n) for n, member in enumerate(cluster.members)]
+        retry_until_the_timeout(cluster, cutters[0])
         for seed in range(options.first, options.first + options.seeds):
             for mode in ("lines", "RESP", "stdin"):
                 compare(cluster, redis, cutters, seed, 1000, mode, "cuts")
