@@ -37,6 +37,8 @@ JSON_FLAGS = {
 }
 #: Only Valkey or a Sentinel has these commands and their subcommands.
 NOT_IN_REDIS = {"sentinel", "commandlog", "delifeq", "client|capa"}
+#: kvd's own commands, and those of the modules that conda-forge's Redis lacks.
+PREFIXES = ("kv.", "json.", "ft.", "bf.")
 #: Words that decide where keys are, and what is done with them.
 WORDS = ["0", "1", "2", "3", "-1", "a", "b", "c", "d"]
 OPTIONS = {
@@ -93,9 +95,7 @@ def is_intended(name, field):
 
 def compare_tables(ours, theirs):
     names = [
-        n
-        for n in ours
-        if not n.startswith(("kv.", "json.", "ft.")) and not {n, n.split("|")[0]} & NOT_IN_REDIS
+        n for n in ours if not n.startswith(PREFIXES) and not {n, n.split("|")[0]} & NOT_IN_REDIS
     ]
     wrong = [
         f"{name} {field}: {value}, but Redis has {theirs[name][field]}"
