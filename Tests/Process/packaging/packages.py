@@ -114,7 +114,7 @@ def check_files(root, prefix, version):
 
 
 class Machine:
-    """A host with its own /etc/kvd and /var/lib/kvd, which runs the unit's commands."""
+    """A host with its own /etc/kvd, /var/lib/kvd and /run/kvd, which runs the unit's commands."""
 
     def __init__(self, root, unit, folder, network):
         self.root, self.folder = root, folder
@@ -125,10 +125,13 @@ class Machine:
         ]
         shutil.copytree(root / "/etc/kvd", folder / "etc")
         (folder / "data").mkdir(mode=int(self.unit["StateDirectoryMode"], 8))
-        shutil.chown(folder / "data", *self.owner)
+        (folder / "run").mkdir()
+        for name in ("data", "run"):
+            shutil.chown(folder / name, *self.owner)
         mounts = {
             "/etc/kvd": folder / "etc",
             f"/var/lib/{self.unit['StateDirectory']}": folder / "data",
+            f"/run/{self.unit['RuntimeDirectory']}": folder / "run",
         }
         self.sandbox = Sandbox(user, mounts=mounts, read_only=("/", "/etc/kvd"), network=network)
 
