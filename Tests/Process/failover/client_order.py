@@ -27,7 +27,7 @@ import threading
 import _harness  # noqa: F401
 import wire
 from cluster import binary, clean_environment, expect, wait_until
-from proxied import any_cluster
+from proxied import IS_SHARDED, any_cluster
 from redis_server import Redis
 from script import run, say
 
@@ -198,6 +198,9 @@ def kill_while_running(cluster, process):
             member.start()
             member.wait_ready(60)
             cluster.leader(60)
+            if IS_SHARDED:
+                # Without leaders in all groups, the load would hardly advance between two kills.
+                cluster.settle()
     return kills
 
 
