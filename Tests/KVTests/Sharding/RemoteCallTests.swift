@@ -95,11 +95,13 @@ private final class Twins {
         ])
     func `a batch of scripts takes few rounds`(script: String, rounds: Int) throws {
         let twins = try Twins()
-        for tag in ["a", "b", "c"] { try twins.fill(tag, count: 200, padding: 100_000) }
+        // The fifth round samples 256 elements from each end. The long element lies between them.
+        for tag in ["a", "b", "c"] { try twins.fill(tag, count: 520, padding: 100_000) }
         let cost = try twins.run(
             KVCommand(
                 atomically: Array(repeating: .script(script, keys: "{a}l {b}z {c}l"), count: 40)))
-        #expect(cost.bytes < 80_000 && cost.rounds <= rounds)
+        #expect(cost.bytes < 80_000)
+        #expect(cost.rounds <= rounds)
         try twins.compare("a", "b", "c")
     }
 
@@ -147,9 +149,11 @@ private final class Twins {
                 fuzzer.chance(2)
                     ? Self.call($0, by: "pcall") : "r[#r + 1] = " + Self.call($0, by: "pcall")
             }.joined(separator: " ")
+            // A copy of a key to itself is refused before it can join a transaction.
             let block =
                 try (fuzzer.chance(2) ? [KVCommand.script("return 1", keys: keys)] : [])
-                + lines.map(KVCommand.line)
+                + lines.filter { $0.words != ["COPY".bytes, $0.words[1], $0.words[1]] }
+                .map(KVCommand.line)
             try twins.run(
                 fuzzer.chance(3)
                     ? KVCommand(atomically: block)

@@ -13,18 +13,21 @@ import Testing
         "spop", "srandmember", "hrandfield", "zrandmember", "memory", "object", "spublish",
     ]
 
+    /// They lock whole databases. The bench has only the hash slots of database 0.
+    private static let flushes = ["flushall", "flushdb"]
+
     private static func randomCommand(_ fuzzer: inout CommandFuzzer) -> KVCommand {
         while true {
             let hasSeveralKeys = fuzzer.chance(2)
             let words = fuzzer.words {
                 ($0.kind == .read || $0.kind == .write) && !$0.isScripting
                     && !(hasSeveralKeys && $0.hasOnlyFirstKey)
-                    && !unpredictable.contains("\($0.name)")
+                    && !(unpredictable + flushes).contains("\($0.name)")
             }
             guard let command = try? KVCommand(words) else { continue }
             let keys = CommandKeys(of: command)
             guard !keys.names.isEmpty, !keys.hasPatterns, keys.refusal == nil,
-                !command.id.name.hasPrefix("georadius")
+                keys.names.allSatisfy({ $0.database == 0 }), !command.id.name.hasPrefix("georadius")
             else { continue }
             guard fuzzer.chance(4) else { return command }
             let head = [
