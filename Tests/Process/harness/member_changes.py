@@ -64,7 +64,8 @@ class Group:
             code = member.terminate()
             expect(code == 0, f"member {member.id} ends with exit code {code}: {member.tail(3)}")
             member.start()
-            member.wait_ready()
+            # It replays all the writes of the test, which takes long if every value is on disk.
+            member.wait_ready(60)
             self.cluster.wait_caught_up()
 
         return self.plan(f"member {member.id} {what}", restart)
