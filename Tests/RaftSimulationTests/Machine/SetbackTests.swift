@@ -47,7 +47,8 @@ import Testing
         profile.options.windowBytes = 1
         // Connections are made again sooner: the first that is up is heard when it campaigns.
         profile.network.isOrdered = false
-        for seed in UInt64(1)...4 {
+        var falls = 0
+        for seed in UInt64(1)...60 where falls < 4 {
             let cluster = Cluster.running(seed: seed, profile)
             let leader = cluster.requireLeader()
             cluster.inject(.partition(.mute(.leader), lasting: .milliseconds(250)))
@@ -60,6 +61,11 @@ import Testing
             let faults = cluster.report.faults
             cluster.inject(.fallReading(within: .seconds(2), reading: .seconds(2)))
             #expect(cluster.report.faults == faults, "it has not come yet")
+            // The random election timeouts decide whether the old leader wins.
+            guard cluster.run(within: .seconds(2), until: { cluster.leader != nil }),
+                cluster.leader == leader
+            else { continue }
+            falls += 1
             #expect(
                 cluster.run(within: .seconds(2)) { cluster.count(of: .fellReading) == 1 },
                 "\(cluster.states)")
@@ -70,5 +76,6 @@ import Testing
             #expect(cluster.report.faults == faults + 3)
             cluster.finish()
         }
+        #expect(falls == 4)
     }
 }

@@ -150,6 +150,9 @@ struct ReplicaScenarios {
         }
         #expect(try script.send("SET k{a} y", on: user)().contains("NOPERM"))
         #expect(try deletion() == "1")
+        // Until the node has taken the users from its replica, it may accept the login, but the group refuses the user.
+        let early = script.call("AUTH app secret", "GET k{a}", on: script.connect(to: far[1]))
+        #expect(early == ["OK", "NOPERM"] || early == ["WRONGPASS", "x"])
         let replies = script.call("AUTH app secret", "GET k{a}", on: script.connect(to: far[1]))
         #expect(replies[0].contains("WRONGPASS") && replies[1] == "x")
     }
