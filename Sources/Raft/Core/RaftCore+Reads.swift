@@ -144,7 +144,7 @@ extension RaftCore {
             leadership.reads.waiting.removeFirst(1)
             answer(read.origin, at: min(index, commitIndex), into: &effects)
         }
-        self.leadership = leadership
+        self.leadership = consume leadership
         startReadRoundIfNeeded(at: now, into: &effects)
     }
 

@@ -114,9 +114,10 @@ extension Replica {
     @inline(never)
     private mutating func drainActions(at now: Moment) {
         var taken: [ReplicaAction] = exchange(&output.actions, with: [])
-        for action in taken { perform(action, at: now) }
+        // Taking them from the end moves each action instead of copying it.
+        taken.reverse()
+        while let action = taken.popLast() { perform(action, at: now) }
         assert(output.actions.isEmpty, "an action has requested more actions")
-        taken.removeAll(keepingCapacity: true)
         output.actions = taken
     }
 

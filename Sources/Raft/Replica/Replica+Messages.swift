@@ -5,7 +5,8 @@ extension Replica {
     /// A frame arrived.
     /// - Throws: If no correct member would send it. The frame has had no effect, and its connection must be closed.
     package mutating func receive(_ frame: Frame, at now: Moment) throws(DecodingFailure) {
-        let (header, message) = try WireMessage.decode(frame.head, frame.tail)
+        var header: FrameHeader = .placeholder
+        let message: WireMessage = try WireMessage.decode(frame.head, frame.tail, header: &header)
         guard header.group == group else { return }
         let peer: MemberID = frame.peer
         let event: Event? = message.event(from: peer)

@@ -134,7 +134,7 @@ package struct Replica: Sendable {
     package mutating func endTurn(at now: Moment) {
         let time: MonotonicTime = now.monotonic
         if time >= core.deadline { step(.deadlinePassed, at: now) }
-        runMembership(at: now)
+        if membership.hasWork(core) { runMembership(at: now) }
         runContainment(at: now)
         if disks.takeTransferRequest() { handOver(at: now) }
         if time >= health.nextCheck {
@@ -256,6 +256,7 @@ package struct Replica: Sendable {
             core, timeout: options.readTimeout, isBusy: isBusy, at: now.monotonic, into: &output)
     }
 
+    @inline(never)
     private mutating func runMembership(at now: Moment) {
         let time: MonotonicTime = now.monotonic
         if !membership.calls.isEmpty {
@@ -290,7 +291,8 @@ package struct Replica: Sendable {
     @inline(__always)
     private mutating func runContainment(at now: Moment) {
         let time: MonotonicTime = now.monotonic
-        if containment.needsHorizon(isLeader: core.role == .leader) {
+        if containment.needsHorizon(leadsDeparted: core.role == .leader && core.departedCount != 0)
+        {
             containment.trackHorizon(core, &reads.pending, options, at: time, into: &output)
             performActions(at: now)
         }

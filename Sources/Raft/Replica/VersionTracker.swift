@@ -27,6 +27,7 @@ struct VersionTracker: Sendable {
     var hasNewerMachine: Bool { active.machine < abilities.machine.upperBound }
 
     /// Whether this program can run newer versions, and this leader has no unapplied entry that raises them.
+    @inline(__always)
     var canRise: Bool {
         abilities.newest.rises(above: active) && survey.rise == nil
             && allowed.newest.rises(above: active)

@@ -8,6 +8,15 @@ extension WireMessage {
     package static func decode(
         _ bytes: [UInt8], _ tail: [UInt8] = []
     ) throws(DecodingFailure) -> (FrameHeader, WireMessage) {
+        var header: FrameHeader = .placeholder
+        let message: WireMessage = try decode(bytes, tail, header: &header)
+        return (header, message)
+    }
+
+    /// Decodes a frame without a tuple, which the runtime would copy and destroy field by field.
+    static func decode(
+        _ bytes: [UInt8], _ tail: [UInt8], header: inout FrameHeader
+    ) throws(DecodingFailure) -> WireMessage {
         var reader = ByteReader(bytes)
         let format = try reader.read(UInt8.self)
         guard format == FrameHeader.format else {
@@ -23,8 +32,7 @@ extension WireMessage {
         guard let wall = try readClock(from: &reader) else {
             throw DecodingFailure("a wall clock", at: reader.position - 8)
         }
-        var header = FrameHeader(
-            group: group, clock: clock, wall: wall, isFull: flags & 1 == 1)
+        header = FrameHeader(group: group, clock: clock, wall: wall, isFull: flags & 1 == 1)
         header.takesHaltReports = flags & 2 == 2
         header.takesHealthReports = flags & 8 == 8
         header.takesSyncNotices = flags & 64 == 64
@@ -34,7 +42,7 @@ extension WireMessage {
             ? try decode(kind, flags: flags, group: header.group, from: &reader)
             : try decodeEntries(group: header.group, from: &reader, tail)
         try reader.finish()
-        return (header, message)
+        return message
     }
 
     private static func readClock(
@@ -218,5 +226,12 @@ extension WireMessage {
             entries.append(entry)
         }
         return .entries(append, entries)
+    }
+}
+
+extension FrameHeader {
+    /// A value for a variable that decoding overwrites.
+    static var placeholder: FrameHeader {
+        FrameHeader(group: GroupID(0), clock: nil, wall: .zero, isFull: false)
     }
 }

@@ -155,9 +155,9 @@ struct ContainmentHandler: Sendable {
     // MARK: The horizon
 
     @inline(__always)
-    func needsHorizon(isLeader: Bool) -> Bool {
+    func needsHorizon(leadsDeparted: Bool) -> Bool {
         guard let horizon else { return false }
-        return horizon.index == nil || isLeader
+        return horizon.index == nil || leadsDeparted
     }
 
     @inline(never)

@@ -9,6 +9,19 @@ struct MembershipHandler: Sendable {
     /// How long a call or a request may wait.
     let timeout: Interval
 
+    /// False if there is no call, request or change in progress, and the peers are current.
+    @inline(__always)
+    func hasWork(_ core: RaftCore) -> Bool {
+        !calls.isEmpty || peers.needsUpdate(departedCount: core.departedCount)
+            || core.role == .leader && (coordinator.hasRequests || Self.isChanging(core))
+    }
+
+    @inline(__always)
+    private static func isChanging(_ core: RaftCore) -> Bool {
+        core.configuration.change != nil || !core.configuration.joining.isEmpty
+            || !core.configuration.mayKeepLeading(core.id)
+    }
+
     mutating func receive(
         _ message: MembershipMessage, from peer: MemberID, _ core: RaftCore, at now: MonotonicTime,
         into output: inout ReplicaOutput
@@ -44,7 +57,6 @@ struct MembershipHandler: Sendable {
     }
 
     /// The members that the transport must reach; nil if they have not changed.
-    @inline(__always)
     mutating func takePeers(_ core: RaftCore) -> [Peer]? {
         guard peers.needsUpdate(departedCount: core.departedCount) else { return nil }
         return peers.update(to: core.configurations.newest, departedCount: core.departedCount) {
@@ -110,14 +122,10 @@ struct MembershipHandler: Sendable {
     }
 
     /// Takes the next step of a change in progress.
-    @inline(__always)
     mutating func continueChange(
         _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
-        guard
-            core.configuration.change != nil || !core.configuration.joining.isEmpty
-                || !core.configuration.mayKeepLeading(core.id)
-        else { return }
+        guard Self.isChanging(core) else { return }
         switch coordinator.nextStep(core, at: now) {
         case .append(let configuration): output.request(Self.append(configuration))
         case .transferLeadership: output.request(.handOver)

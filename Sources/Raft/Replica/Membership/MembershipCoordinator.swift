@@ -45,6 +45,8 @@ struct MembershipCoordinator: Sendable {
     /// Drops the queued requests. Their callers notice the change of term or time out.
     mutating func stepDown() { (queue, seenIDs) = ([], [:]) }
 
+    var hasRequests: Bool { !queue.isEmpty }
+
     /// Removes and returns the next request whose caller still waits, if a change may begin now.
     @inline(__always)
     mutating func nextRequest(

@@ -102,6 +102,7 @@ struct ReplyOutput {
     }
 
     /// Calls `body` with the next contiguous bytes.
+    @inline(__always)
     private func withNext<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result? {
         if let next = externals.first, next.offset == sentBytes {
             switch next.reply {
