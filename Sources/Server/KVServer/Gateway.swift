@@ -161,7 +161,7 @@ package final class Gateway {
     package var nextDeadline: MonotonicTime? {
         var next: MonotonicTime? = backEnd.nextDeadline
         if let other = inlineFrontEnd?.nextDeadline { next = min(other, next ?? other) }
-        if let other = activeAgent?.nextDeadline { next = min(other, next ?? other) }
+        if let other = agent?.nextDeadline { next = min(other, next ?? other) }
         return next
     }
 

@@ -168,9 +168,7 @@ final class GroupService {
         case .requests(let id, let batch): receive(batch, on: id)
         case .close(let id): closeLinks { $0 == id }
         case .call(let id, let command): answer(id, command)
-        case .question(let id, let question):
-            if id.node != switchboard.node { backEnd.agent?.expectAnswer() }
-            responder.answer(question, id)
+        case .question(let id, let question): responder.answer(question, id)
         case .result(let id, let reply): calls.finish(id, with: reply)
         case .nodeLost(let node):
             closeLinks { $0.node == node }

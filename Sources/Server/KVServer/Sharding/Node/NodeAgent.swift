@@ -89,12 +89,9 @@ final class NodeAgent {
     /// False while nothing but ``GroupService/receive()`` has to be called.
     @inline(__always)
     var isActive: Bool {
-        nextReview != .max || service.calls.nextTimeout != .max || nextTransmission != .max
-            || answersUntil != 0
+        nextReview != .max || service.calls.nextTimeout != .max || answersUntil != 0
+            || backEnd.member.now >= nextTransmission
     }
-
-    /// Keeps the agent active while the directory answers another node's question.
-    func expectAnswer() { answersUntil = backEnd.member.now + GroupCalls.timeout }
 
     /// True while a new cluster has yet to create its initial groups and give them their slots.
     var awaitsInitialGroups: Bool {
@@ -120,7 +117,15 @@ final class NodeAgent {
         }
     }
 
+    /// An open channel sends keep-alives even while the agent is not active.
+    @inline(__always)
     var nextDeadline: MonotonicTime? {
+        if isActive { return activeDeadline }
+        guard nextTransmission != .max else { return nil }
+        return MonotonicTime(nanoseconds: nextTransmission * 1_000_000)
+    }
+
+    private var activeDeadline: MonotonicTime? {
         let next: UInt64 = min(nextReview, nextTransmission)
         guard next != .max else { return service.nextDeadline }
         let own: MonotonicTime = MonotonicTime(nanoseconds: next * 1_000_000)
@@ -330,6 +335,7 @@ final class NodeAgent {
         body(&channels[node, default: PeerChannel(seed: seed)], &output)
         for packet in output.packets { services.send(packet: packet, to: node) }
         if output.wasReset { switchboard.announceLoss(of: node) }
+        if !output.messages.isEmpty { answersUntil = backEnd.member.now + GroupCalls.timeout }
         for bytes in output.messages {
             do throws(DecodingFailure) {
                 switchboard.deliver(try NodeMessage(bytes, clock: switchboard.clock))
