@@ -23,6 +23,13 @@ package struct TransactionStatistics: Codable, Equatable, Sendable {
 ///
 /// It decides nothing: a lock is released only after the home's log has aborted the transaction.
 final class TransactionResolver {
+    private struct Deadline {
+        var time: UInt64
+        /// What ``LockGrace`` adds to the time; nil for a decision, and for a lock that is abandoned or has timed out.
+        var extra: UInt64?
+        let isDecided: Bool
+    }
+
     /// When to call ``advance(mayAct:)``, in milliseconds.
     private(set) var nextCheck: UInt64 = .max
     private let member: MemberState
@@ -30,7 +37,8 @@ final class TransactionResolver {
     private let locks: LockQueue
     private let calls: GroupCalls
     /// When each open transaction is resolved. Only looked up.
-    private var deadlines: [TransactionID: (time: UInt64, isDecided: Bool)] = [:]
+    private var deadlines: [TransactionID: Deadline] = [:]
+    private var lockGrace: LockGrace = LockGrace()
     private var pipelineLocks: PipelineLockExpiry = PipelineLockExpiry()
     /// True if it could act when it last saw an open transaction.
     private var couldAct: Bool = false
@@ -39,8 +47,8 @@ final class TransactionResolver {
     /// The transactions whose clients have disconnected, and since when. Only looked up.
     private var abandoned: [TransactionID: UInt64] = [:]
 
-    /// The time that a coordinator has for each phase. It gets as much again for each MiB.
-    private static var graceMilliseconds: UInt64 { 1000 }
+    /// The least time that a coordinator has for each phase. It gets as much again for each MiB.
+    private static var graceMilliseconds: UInt64 { LockGrace.baseMilliseconds }
     private static var pollMilliseconds: UInt64 { 100 }
     private static var batchMilliseconds: UInt64 { 20 }
     /// A call to a node that has died takes long to fail, so the next attempt does not wait for that.
@@ -91,8 +99,8 @@ final class TransactionResolver {
         for command in exchange(&finishes, with: []) { writes.append(own: command) }
         // unordered: the result is a dictionary
         abandoned = abandoned.filter { member.now < $0.value + Self.graceMilliseconds }
-        let earlier: [TransactionID: (time: UInt64, isDecided: Bool)] = exchange(
-            &deadlines, with: [:])
+        lockGrace.forgetOldTimeouts(at: member.now)
+        let earlier: [TransactionID: Deadline] = exchange(&deadlines, with: [:])
         guard let table = locks.table, table.hasOpenTransactions else { return nextCheck = .max }
         nextCheck = member.now + Self.pollMilliseconds
         let isNewLeader: Bool = !exchange(&couldAct, with: mayAct) && mayAct
@@ -105,30 +113,57 @@ final class TransactionResolver {
             // A pipeline has had to wait for the election too.
             pipelineLocks = PipelineLockExpiry()
         }
-        func isDue(_ id: TransactionID, since start: Int64, byteCount: Int) -> Bool {
-            let (isDecided, transfer): (Bool, UInt64) = (
-                table.isDecided(id), UInt64(byteCount >> 10)
-            )
-            let known: UInt64? = earlier[id].flatMap { $0.isDecided == isDecided ? $0.time : nil }
-            let time: UInt64 =
-                known ?? abandoned[id] ?? member.now + Self.graceMilliseconds + transfer
-            let isOld: Bool = takeover - start > Self.graceMilliseconds + transfer
-            let isDue: Bool = mayAct && (member.now >= time || isOld)
-            deadlines[id] = (
-                isDue ? member.now + Self.retryMilliseconds + transfer : time, isDecided
-            )
-            return isDue
+        // A backup or a move that waits for the open transactions does not wait for slow ones.
+        let isDraining: Bool = mayAct && (member.now < locks.drainsUntil || isAwaitedByMove(table))
+        func isDue(_ id: TransactionID, since start: Int64, byteCount: Int, lockedSlot: UInt16?)
+            -> Bool
+        {
+            let (isDecided, transfer): (Bool, UInt64) = (lockedSlot == nil, UInt64(byteCount >> 10))
+            var deadline: Deadline =
+                earlier[id].flatMap { $0.isDecided == isDecided ? $0 : nil }
+                ?? firstDeadline(of: id, lockedSlot: lockedSlot, transfer: transfer)
+            defer { deadlines[id] = deadline }
+            let extra: UInt64 = isDraining ? 0 : deadline.extra ?? 0
+            let isOld: Bool = takeover - start > Self.graceMilliseconds + transfer + extra
+            guard mayAct, member.now >= deadline.time + extra || isOld else { return false }
+            if let given = deadline.extra.take(), let lockedSlot {
+                lockGrace.noteTimeout(of: id, slot: lockedSlot, extra: given, at: member.now)
+            }
+            deadline.time = member.now + Self.retryMilliseconds + transfer
+            return true
         }
         for lock in table.locks.all
         where lock.pipeline == nil && !table.isDecided(lock.id)
-            && isDue(lock.id, since: lock.time, byteCount: Int(lock.byteCount))
+            && isDue(
+                lock.id, since: lock.time, byteCount: Int(lock.byteCount), lockedSlot: lock.slot)
         {
             abort(lock.id, homeSlot: lock.homeSlot, slot: lock.slot)
         }
         for decision in table.decisions
-        where isDue(decision.id, since: decision.time, byteCount: decision.byteCount) {
+        where isDue(
+            decision.id, since: decision.time, byteCount: decision.byteCount, lockedSlot: nil)
+        {
             complete(decision)
         }
+    }
+
+    private func isAwaitedByMove(_ table: TransactionTable) -> Bool {
+        guard table.drainingMove != 0, let move = member.node.inspect({ $0.slots?.outgoing }) else {
+            return false
+        }
+        return move.id == table.drainingMove && move.stage == .copying
+    }
+
+    /// - Parameter lockedSlot: nil for a decision.
+    private func firstDeadline(of id: TransactionID, lockedSlot: UInt16?, transfer: UInt64)
+        -> Deadline
+    {
+        let isDecided: Bool = lockedSlot == nil
+        if let time = abandoned[id] { return Deadline(time: time, isDecided: isDecided) }
+        return Deadline(
+            time: member.now + Self.graceMilliseconds + transfer,
+            extra: lockedSlot.map { lockGrace.extraMilliseconds(for: id, slot: $0) },
+            isDecided: isDecided)
     }
 
     private func abort(_ id: TransactionID, homeSlot: UInt16, slot: UInt16) {
