@@ -26,6 +26,15 @@ import Testing
         #expect(ShardedRun.main(["replay", "720955670", "--profile", "commands"]) == 0)
     }
 
+    @Test(.long)
+    func `a transaction commits if a participant needs over a second to read its values`() {
+        #expect(ShardedRun.main(["replay", "270110", "--profile", "commands"]) == 0)
+    }
+
+    @Test(.long) func `an unfit standby is not promoted during the final checks`() {
+        #expect(ShardedRun.main(["replay", "270113", "--profile", "standby-commands"]) == 0)
+    }
+
     @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
         #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }

@@ -64,6 +64,9 @@ final class RegionOperator {
         pause(upTo: duration.nanoseconds / 1_000_000 / UInt64(max(1, plan.count)))
     }
 
+    /// Drops the changes of role that remain if the standby is unfit.
+    func stop() { plan = [] }
+
     /// Sends the next command, if one is due.
     func act() {
         guard connection?.isBusy != true else { return }

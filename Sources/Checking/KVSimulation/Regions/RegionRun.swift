@@ -142,6 +142,7 @@ final class RegionRun {
         run(for: .seconds(2)) { admin.isDone }
         for period in periods { period.stop() }
         require("every change of role completes") { admin.isDone || isBroken }
+        admin.stop()
         for period in periods { period.stop() }
         guard !isBroken, !scheduler.isOver else { return }
 

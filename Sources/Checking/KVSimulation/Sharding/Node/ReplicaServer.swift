@@ -36,6 +36,7 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
     var description: String { "member \(name.member) of group \(name.group) on node \(nodeID)" }
     var status: NodeStatus { group.status(of: name.member) }
     var appliedIndex: LogIndex { group.appliedIndex(of: name.member) }
+    var waitsForValues: Bool { group.waitsForValues(name.member) }
     var disk: SimulatedDisk { group.disk(of: name.member) }
 
     /// Reads the replica's store directly.
