@@ -39,10 +39,11 @@ struct BulkLoad {
     /// malformed, because the commands that follow may depend on it.
     mutating func run() async throws(Complaint) -> ExitCode {
         // Otherwise a wrong password would be reported for every line.
-        if hasPassword, case .failure(let error)? = await sequence.run([["PING".word]]).first,
-            error.description.hasPrefix("WRONGPASS")
-        {
-            throw Complaint(error, endpointCount: endpointCount)
+        if hasPassword, case .failure(let error)? = await sequence.run([["PING".word]]).first {
+            let isUnreachable: Bool = if case .cannotConnect = error { true } else { false }
+            if isUnreachable || error.description.hasPrefix("WRONGPASS") {
+                throw Complaint(error, endpointCount: endpointCount)
+            }
         }
         while await runNextBatch() {}
         await runner.close()
