@@ -13,6 +13,10 @@ Looks at the page in a headless browser: it must draw, say what failed, and repo
 # timeout = 3000
 # cores = 2
 # mode = "unsharded"
+#
+# [variant.sharded]
+# mode = "sharded"
+# arguments.release = "--mutant M1417"
 
 import json
 import os
@@ -53,9 +57,12 @@ def body(options):
     program = str(scratch.build(folder))
     say(f"planted: {mutant.title} ({mutant.name})")
 
+    simulator = [program, "sharded"] if mutant.is_sharded else [program]
+    profile = ["--profile", mutant.profile] if mutant.profile else []
+
     def raftsim(*arguments, active=True, code=None):
         done = subprocess.run(
-            [program, *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            [*simulator, *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True,
             env=dict(os.environ, RAFT_MUTANT=str(mutant.number if active else 0)))
         if code is not None and done.returncode != code:
@@ -63,14 +70,14 @@ def body(options):
                           f"{code}:\n{done.stdout[-3000:]}")
         return done.stdout
 
-    found = raftsim("run", "--seeds", "1..2000", "--fail-fast", code=1)
+    found = raftsim("run", "--seeds", "1..2000", "--fail-fast", *profile, code=1)
     seed, property = re.search(r"FAILED seed=(\d+): (.+)", found).groups()
     say(f"found by seed {seed}: {property}")
-    if property not in raftsim("replay", seed, code=1):
+    if property not in raftsim("replay", seed, *profile, code=1):
         raise Failure("the replay fails otherwise")
     with tempfile.TemporaryDirectory() as name:
         case, page = Path(name) / "case.json", Path(name) / "run.html"
-        raftsim("shrink", seed, "--out", case)
+        raftsim("shrink", seed, *profile, "--out", case)
         small = json.loads(case.read_text())
         say(f"shrunk to {len(small['schedule'])} faults, {case.stat().st_size} bytes: "
             + "; ".join(fault["fault"] for fault in small["schedule"]))
