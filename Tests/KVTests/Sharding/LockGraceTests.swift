@@ -12,7 +12,7 @@ import Testing
 
     @Test func `each timeout doubles the time of the next attempt, up to 4 seconds`() {
         var grace = LockGrace()
-        let times = (1...4).map { number in
+        let times = (UInt64(1)...4).map { number in
             let time = grace.extraMilliseconds(for: attempt(number), slot: 1)
             grace.noteTimeout(of: attempt(number), slot: 1, extra: time, at: 0)
             return time

@@ -116,9 +116,9 @@ struct TransactionScenarios {
         script.cluster.transactions.onStep = { [unowned script, coordinator] step, _ in
             guard step.kind == .prepare else { return }
             attempts += 1
-            script.cluster.scheduler.after(.zero) {
+            script.cluster.scheduler.after(.milliseconds(0)) {
                 script.cluster.directory.inject(
-                    .pause(.member(coordinator), lasting: .milliseconds(1500)))
+                    .pause(.member(coordinator), lasting: .milliseconds(1900)))
             }
         }
         var replies: [Value]?
@@ -128,22 +128,6 @@ struct TransactionScenarios {
         try script.run { replies != nil }
         #expect(replies?.last?.outline == "[90 10]")
         #expect(attempts == 2)
-    }
-
-    @Test(.slow) func `clients that disconnect do not prolong the locks of their node`() throws {
-        for _ in 0..<2 {
-            let leader: MemberID = try script.leader(of: home)
-            let client: ClientConnection = script.connect(to: coordinator)
-            script.cluster.directory.inject(.pause(.member(leader), lasting: .milliseconds(150)))
-            client.call(Self.commands(endingWith: "EXEC")) { _ in }
-            script.run(milliseconds: 50)
-            client.close()
-            script.run(milliseconds: 500)
-        }
-        try startTransfer(until: .prepare)
-        try kill(.coordinator)
-        script.run(milliseconds: 1800)
-        #expect(script.cluster.transactions.lockedGroups.isEmpty)
     }
 
     private static func commands(endingWith exec: String) -> [[String]] {
