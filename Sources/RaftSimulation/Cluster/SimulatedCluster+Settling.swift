@@ -245,7 +245,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     /// Without faults nobody campaigns, whatever those outside shout.
-    private func demandPeace(of core: [SimulatedMember]) {
+    private func demandPeace(of core: [SimulatedMember], areReportsCurrent: Bool = false) {
         let patience = group.profile.options.core.electionTimeoutMaximum * 4
         // Whoever had begun to campaign may be heard only now.
         _ = run(within: patience) { self.isTermNewest && !self.isLeaderTransferring }
@@ -262,6 +262,16 @@ extension SimulatedCluster where Machine: ~Copyable {
             return
         }
         if awaitTransfer(from: term, among: core) { return demandPeace(of: core) }
+        // A control queue without space for two frames drops the health report that follows each heartbeat. A follower then
+        // judges its leader by a delayed report from before healing, until that is outdated.
+        let network: NetworkProfile = group.profile.network
+        if !areReportsCurrent, network.isOrdered, network.controlQueueBytes < 256,
+            group.leader?.standing?.term == term,
+            core.contains(where: { $0.standing?.term == term && $0.standing?.leader == nil })
+        {
+            run(for: group.profile.options.core.electionTimeoutMinimum * 20)
+            return demandPeace(of: core, areReportsCurrent: true)
+        }
         group.fail(
             "without faults a leader stays", found: "term \(term) is over: \(states)",
             expected: "term \(term)")

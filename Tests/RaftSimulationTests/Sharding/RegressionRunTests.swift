@@ -35,6 +35,11 @@ import Testing
         #expect(ShardedRun.main(["replay", "270113", "--profile", "standby-commands"]) == 0)
     }
 
+    @Test(.long) func `a follower returns to its leader although a short queue drops its reports`()
+    {
+        #expect(RaftSim.command.run(["replay", "270400933"]) == 0)
+    }
+
     @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
         #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }
