@@ -40,6 +40,10 @@ import Testing
         #expect(RaftSim.command.run(["replay", "270400933"]) == 0)
     }
 
+    @Test(.long) func `a leader may resign once for links that were blocked until healing`() {
+        #expect(RaftSim.command.run(["replay", "270401406"]) == 0)
+    }
+
     @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
         #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }
