@@ -9,6 +9,8 @@ so that mutants of the same lines don't disturb each other, and a mutant may add
 statements of any kind. An expression becomes `(Mutants.isActive(3) ? … : …)`.
 """
 
+import re
+
 from catalogue import CatalogueError
 from swift_source import blanked, function_body
 
@@ -69,6 +71,10 @@ def rewritten(source, changes):
         if body is None:
             raise CatalogueError(
                 f"{mutant.name}: a place in {change.file} is in no function: {change.original!r}")
+        if re.match(r"\s*[\w, ()]+ in\n", blank[body[0]:body[1]]):
+            raise CatalogueError(
+                f"{mutant.name}: a place in {change.file} is in a closure outside any function; "
+                "use the form 'expression'")
         edits = bodies.setdefault(body, {}).setdefault(mutant.number, [])
         edits.append((start - body[0], end - body[0], change.mutated))
     for (start, end), edits in bodies.items():
