@@ -217,10 +217,13 @@ def drain_backlog(trial: Trial) -> str:
         fcntl.flock(gate, fcntl.LOCK_UN)
         wait_for_jobs(trial, trial.count, workers)
         trial.run("check")
-    runs = Counter(map(int, trial.ledger.read_text().split()))
+    records = [int(record) for record in trial.ledger.read_text().split()]
+    runs = Counter(records)
     wanted = Counter(range(trial.count))
     lost, extra = (wanted - runs).total(), (runs - wanted).total()
-    expect(runs == wanted, f"{lost:,} jobs were lost, and {extra:,} ran again")
+    # The leader is killed after a quarter of the records.
+    places = [place for place, job in enumerate(records) if runs[job] > 1][:40]
+    expect(runs == wanted, f"{lost:,} jobs were lost, and {extra:,} ran again, as records {places}")
     return f"{trial.count:,} jobs ran once each, with {connections} connections"
 
 
