@@ -150,8 +150,12 @@ import Testing
         #expect(message?.contains("create") == true, "\(message ?? "it starts")")
     }
 
-    @Test(arguments: [false, true])
-    func `the snapshot before the newest goes only if the newest is whole`(isDamaged: Bool) throws {
+    /// The last four bytes are the checksum.
+    @Test(arguments: [nil, 20, 2])
+    func `the snapshot before the newest goes only if the newest is whole`(damageFromEnd: Int?)
+        throws
+    {
+        let isDamaged = damageFromEnd != nil
         let disk = StorageDisk()
         var store = SnapshotStore(fileSystem: disk, identity: StorageRig.founding.identity)
         var newest: Snapshot?
@@ -162,9 +166,9 @@ import Testing
             newest = try store.finish()?.0
         }
         let snapshot = try #require(newest)
-        if isDamaged {
+        if let damageFromEnd {
             let file = try disk.open(SnapshotStore.path(snapshot.last.index), .update)
-            try disk.write(file, at: snapshot.byteCount - 20, [0xFF])
+            try disk.write(file, at: snapshot.byteCount - damageFromEnd, [0xFF])
             disk.close(file)
         }
         let read = Result {

@@ -112,17 +112,13 @@ struct SnapshotStore: Sendable {
             }
         }
         let pages: PageChecksums?
-        var checksum: [UInt8] = []
         do throws(FileError) {
             pages = try checksums(of: file, size, in: fileSystem)
-            _ = try fileSystem.read(file, at: max(0, size - 4), count: 4, into: &checksum)
         } catch {
             fileSystem.close(file)
             throw RaftError(.inputOutput, error.description)
         }
-        var writer = ByteWriter()
-        writer.write(pages?.whole ?? 0)
-        guard let pages, pages.count > Snapshot.trailerLength, writer.bytes == checksum else {
+        guard let pages, pages.count > Snapshot.trailerLength else {
             fileSystem.close(file)
             throw .damage(path, at: 0, "its checksum does not match")
         }
@@ -133,8 +129,8 @@ struct SnapshotStore: Sendable {
         return try SavedState(manifest, at: path, of: identity)
     }
 
-    /// Reads a snapshot's file once, but for the checksum at its end.
-    /// - Returns: Nil if it is shorter than it was.
+    /// Reads a snapshot's file once.
+    /// - Returns: The checksums of all but its last four bytes; nil unless those bytes hold the checksum of the rest.
     private static func checksums(
         of file: FileHandle, _ byteCount: Int, in fileSystem: any FileSystem
     ) throws(FileError) -> PageChecksums? {
@@ -146,7 +142,10 @@ struct SnapshotStore: Sendable {
             else { return nil }
             pages.add(bytes)
         }
-        return pages
+        var (stored, expected): ([UInt8], ByteWriter) = ([], ByteWriter())
+        _ = try fileSystem.read(file, at: pages.count, count: 4, into: &stored)
+        expected.write(pages.whole)
+        return stored == expected.bytes ? pages : nil
     }
 }
 

@@ -44,6 +44,11 @@ import Testing
         #expect(RaftSim.command.run(["replay", "270401406"]) == 0)
     }
 
+    @Test(.long)
+    func `a full disk does not cost the older snapshot if the newest has a damaged checksum`() {
+        #expect(RaftSim.command.run(["replay", "270401602"]) == 0)
+    }
+
     @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
         #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }
