@@ -39,6 +39,19 @@ struct DegradedMemberTests {
         #expect(cluster.group.leader !== leader)
     }
 
+    @Test func `probes stop backing off as soon as their link works again`() {
+        var clock = HealthClock(CoreOptions(), at: .zero)
+        var sender = ProbeSender()
+        func probes(isFailing: Bool, after time: Interval) -> Bool {
+            clock.advance(to: clock.now + time, isBusy: false)
+            return sender.takeDue(isFailing: isFailing, clock)
+        }
+        for _ in 0..<6 { #expect(probes(isFailing: true, after: clock.limit * 12)) }
+        #expect(!probes(isFailing: true, after: clock.limit))
+        #expect(probes(isFailing: false, after: clock.quick))
+        #expect(!probes(isFailing: false, after: clock.quick))
+    }
+
     @Test(.slow, arguments: [true, false])
     func `only a member that the simulator leaves broken may stay degraded`(isLeftBroken: Bool)
         throws
