@@ -108,7 +108,7 @@ final class StandbyDirectory: Codable {
     private static func isLocal(_ change: DirectoryChange) -> Bool {
         switch change {
         case .restore, .node, .nodeRemoved, .plan, .replicaAdded, .replicaState, .replicaRemoved,
-            .leader, .replicaVotes,
+            .leader, .replicaVotes, .replicaCreated,
             .nodeOwedVote, .nodeOffline, .prepareCopy:
             true
         case .enable, .groupRemoved, .startMove, .finishMove, .pause, .pauseFor, .repair: false

@@ -43,6 +43,9 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         /// True once the group's leader has reported that the member votes. Until then it is false
         /// for a member that was added at ``StoreFeature/selfHealing``, and otherwise nil.
         var hasVote: Bool?
+        /// A random number that is also stored in an initial member's data directory, and tells it from any other
+        /// with the same name. nil for members that were added, or created before ``StoreFeature/replicaTags``.
+        package var tag: UInt64?
 
         /// False if the member may still be catching up as a learner.
         package var isKnownVoter: Bool { addedAt == 0 || hasVote == true }

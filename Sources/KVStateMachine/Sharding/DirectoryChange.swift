@@ -35,6 +35,8 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
     /// leader with a wrong clock whose entries were never committed.
     case pauseFor(milliseconds: UInt32)
     case nodeOwedVote(MemberID, Bool)
+    /// A planned replica has a data directory, with this ``ClusterMap/Replica/tag``.
+    case replicaCreated(group: GroupNumber, member: MemberID, tag: UInt64)
 
     /// The first machine version that has the change.
     var version: MachineVersion {
@@ -46,6 +48,7 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
         case .prepareCopy: StoreFeature.regions.version
         case .nodeOwedVote: StoreFeature.shardedGuarantees.version
         case .pauseFor: StoreFeature.release4Commands.version
+        case .replicaCreated: StoreFeature.replicaTags.version
         }
     }
 }
@@ -105,6 +108,8 @@ extension ClusterMap {
         case .replicaAdded(let group, let replica): return self.change(group) { $0.add(replica) }
         case .replicaState(let group, let member, let state):
             return self.change(group) { $0.advance(member, to: state) }
+        case .replicaCreated(let group, let member, let tag):
+            return self.change(group) { $0.advance(member, to: .created, tag: tag) }
         case .replicaRemoved(let group, let member):
             return self.change(group) {
                 $0.replicas.removeAll { $0.member == member }
@@ -266,14 +271,15 @@ extension ClusterMap.Group {
         return true
     }
 
-    fileprivate mutating func advance(_ member: MemberID, to state: ClusterMap.Replica.State)
-        -> Bool
-    {
+    fileprivate mutating func advance(
+        _ member: MemberID, to state: ClusterMap.Replica.State, tag: UInt64? = nil
+    ) -> Bool {
         guard let index = replicas.firstIndex(where: { $0.member == member }),
             state.rawValue > replicas[index].state.rawValue
         else { return false }
         replicas[index].state = state
         replicas[index].invitation = []
+        if let tag { replicas[index].tag = tag }
         return true
     }
 }

@@ -96,6 +96,8 @@ package enum StoreFeature: Sendable {
     /// The JSON paths and replies that release 0.4.0 adds or corrects.
     case release4JSON
     case bloomFilters
+    /// The map records which data directory is that of an initial member.
+    case replicaTags
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
@@ -127,7 +129,7 @@ package enum StoreFeature: Sendable {
         case .forwardedShardMessages, .shardedGuarantees,
             .scriptRollback, .scriptSettings, .pipelineLocks, .shortCursors, .clusterWideClients,
             .release4Commands, .release4Replies, .nodeMemory, .transactionBatches,
-            .shardedDatabases, .release4Search, .release4JSON, .bloomFilters,
+            .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
         }

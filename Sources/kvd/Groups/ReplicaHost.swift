@@ -146,6 +146,19 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
 
     func hasReplica(_ name: ReplicaName) -> Bool { Files.exists(directories.path(of: name)) }
 
+    func hasReplica(_ name: ReplicaName, taggedWith tag: UInt64) -> Bool {
+        let file: String = ReplicaDirectories<GroupsFolder>.fileName(ofTag: tag)
+        return Files.exists("\(directories.path(of: name))/\(file)")
+    }
+
+    func tagReplica(
+        _ name: ReplicaName, with tag: UInt64, completion: @escaping (RaftError?) -> Void
+    ) {
+        onWorker(completion) { [directories] () throws(RaftError) in
+            try directories.tag(name, with: tag)
+        }
+    }
+
     func upload(
         _ token: UInt64, at offset: Int, _ bytes: [UInt8],
         completion: @escaping (RaftError?) -> Void

@@ -6,6 +6,19 @@ import Testing
 @testable import KVServer
 @testable import KVStateMachine
 
+@Suite struct `The directory of an initial member` {
+    @Test func `is the first whose tag reaches the map`() throws {
+        var map = try ClusterMap(runningOn: 3)
+        map.groups[0] = ClusterMap.Group(map.groups[0].placement, isRestored: true)
+        let results = [7, 8].map {
+            map.apply(.replicaCreated(group: 1, member: nodeID(1), tag: $0))
+        }
+        #expect(results == [true, false])
+        try map.require(.replicaState(group: 1, member: nodeID(1), .lost))
+        #expect(map.groups[0].replicas.map(\.tag) == [7, nil, nil])
+    }
+}
+
 @Suite struct `Plans while nodes are down` {
     @Test func `give an absent node no replica, and take its replicas first`() throws {
         var map = try ClusterMap(runningOn: 4)

@@ -83,6 +83,7 @@ enum ShardedLog: String, CaseIterable {
         let changes: [DirectoryChange] = [
             .plan(plan), .leader(group: 1, node: ids[0], term: 2), .replicaAdded(group: 1, replica),
             .replicaState(group: 1, member: ids[1], .created),
+            .replicaCreated(group: 2, member: ids[0], tag: .max),
             .replicaRemoved(group: 1, member: ids[0]), .groupRemoved(2), .nodeRemoved(ids[2]),
             .pause(until: 1),
         ]

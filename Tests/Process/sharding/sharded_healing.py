@@ -121,6 +121,23 @@ def broken_replicas() -> None:
         expect_equal(contents(cluster), data, "the keys")
 
 
+def second_directory() -> None:
+    """An initial member does not start from a directory other than the one in the map."""
+    with Sharded(3, 2) as cluster:
+        data, member = fill(cluster.start()), cluster.node(1)
+        member.kill()
+        other, recorded = sorted(member.data.glob("groups/*"))
+        (tag,) = other.glob("tag-*")
+        tag.rename(other / "tag-1")
+        cluster.restart(member)
+        wait_until("a new replica", lambda: not other.exists(), TIMEOUT, interval=0.2)
+        cluster.settle()
+        log = member.log.read_text()
+        expect_equal(log.count("is not the one that the cluster has recorded"), 1, "the warnings")
+        expect(recorded.exists(), "the recorded directory was replaced too")
+        expect_equal(contents(cluster), data, "the keys")
+
+
 def hanging_nodes() -> None:
     """Every node reports nodes that hang as unreachable, and their group as having no leader."""
     with Sharded(5, 2) as cluster:
@@ -187,6 +204,7 @@ def body(options: argparse.Namespace) -> None:
         dead_node_then_lost_group,
         successor,
         broken_replicas,
+        second_directory,
         hanging_nodes,
         full_nodes,
         full_nodes_without_ttls,

@@ -97,6 +97,19 @@ final class NodeProcess: NodeServices, RepairServices {
 
     func hasReplica(_ name: ReplicaName) -> Bool { process.host.volume[name.directory] != nil }
 
+    func hasReplica(_ name: ReplicaName, taggedWith tag: UInt64) -> Bool {
+        let file: String = ReplicaDirectories<SimulatedFolder>.fileName(ofTag: tag)
+        return process.host.volume[name.directory]?.visibleImage(file) != nil
+    }
+
+    func tagReplica(
+        _ name: ReplicaName, with tag: UInt64, completion: @escaping (RaftError?) -> Void
+    ) {
+        changeVolume(then: completion) { [directories] () throws(RaftError) in
+            try directories.tag(name, with: tag)
+        }
+    }
+
     func createReplica(
         _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void
     ) {

@@ -38,6 +38,11 @@ package protocol NodeServices: AnyObject {
     /// Creates a data directory durably, in place of an incomplete one.
     func createReplica(
         _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void)
+    /// Adds a tag to a data directory durably. The directory keeps its earlier tags.
+    func tagReplica(
+        _ name: ReplicaName, with tag: UInt64, completion: @escaping (RaftError?) -> Void)
+    /// True if a data directory exists now, and has the tag.
+    func hasReplica(_ name: ReplicaName, taggedWith tag: UInt64) -> Bool
     /// Runs a replica with a ``GroupServer``, whose `close(because:)` reports the end.
     func startReplica(_ launch: GroupLaunch)
     func stopReplica(_ name: ReplicaName)

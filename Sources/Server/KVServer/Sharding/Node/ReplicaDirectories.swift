@@ -70,6 +70,22 @@ package struct ReplicaDirectories<Folder: ReplicaFolder> {
         try folder.sync()
     }
 
+    /// Adds an empty file whose name holds the tag.
+    package func tag(_ name: ReplicaName, with tag: UInt64) throws(RaftError) {
+        guard try folder.list().contains(name.directory) else {
+            throw RaftError(.directoryUnusable, "the directory \(name.directory) is missing")
+        }
+        let files: any FileSystem = try folder.open(name.directory)
+        do throws(FileError) {
+            files.close(try files.replace(Self.fileName(ofTag: tag)))
+            try files.syncDirectory("")
+        } catch {
+            throw RaftError(.inputOutput, error.description)
+        }
+    }
+
+    package static func fileName(ofTag tag: UInt64) -> String { "tag-" + String(tag, radix: 16) }
+
     package func delete(_ name: ReplicaName) throws(RaftError) {
         let temporary: String = name.directory + ".tmp"
         try folder.rename(name.directory, to: temporary)

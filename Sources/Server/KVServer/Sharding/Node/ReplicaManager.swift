@@ -6,7 +6,8 @@ internal import Raft
 /// Owns this node's replicas of data groups: it creates, starts, stops and deletes them as the map says.
 ///
 /// A member must never start again with an empty directory, because it would forget its votes. So a replica starts only
-/// after the map has recorded its directory, and a recorded directory is never created again.
+/// after the map has recorded its directory, and a recorded directory is never created again. An initial member may get
+/// a second directory before that, if the volume with the first is not mounted. A tag tells which one the map has recorded.
 final class ReplicaManager {
     private enum State: Equatable {
         /// The directory exists. The replica may start from this time on, in milliseconds.
@@ -34,6 +35,8 @@ final class ReplicaManager {
     private let options: NodeOptions
     /// How often each replica has failed in a row, and when last. Only looked up.
     private var failures: [ReplicaName: (count: Int, at: UInt64)] = [:]
+    /// The tags that this process has added to directories. Only looked up.
+    private var tags: [ReplicaName: UInt64] = [:]
     /// True once this process has acted on a current map.
     private var hasReconciled: Bool = false
 
@@ -129,7 +132,12 @@ final class ReplicaManager {
         case (.planned, nil): if isCurrent { create(name, replica, of: group) }
         case (.planned, .missing(.max)): report(.lost)
         case (.planned, .missing(let time)): if member.now >= time { states[name] = nil }
-        case (.planned, .stored): report(.created)
+        case (.planned, .stored(let time)):
+            guard replica.addedAt == 0, member.view.supports(StoreFeature.replicaTags.version)
+            else {
+                return report(.created)
+            }
+            if isCurrent, member.now >= time { reportTag(of: name) }
         case (.planned, _): break
         case (_, .stored(let time)):
             if failures[name]?.count ?? 0 >= Self.maximumFailures, replica.state != .lost {
@@ -140,6 +148,10 @@ final class ReplicaManager {
                 $0.key.group == name.group && ($0.value == .running || $0.value == .stopping)
             }
             if isFree, member.now >= time {
+                guard isRecorded(name, as: replica) else {
+                    if replica.state != .lost { report(.lost) }
+                    return
+                }
                 start(
                     name,
                     restoredWith: (group.isRestored || group.repair != nil) && replica.addedAt == 0
@@ -155,6 +167,41 @@ final class ReplicaManager {
     /// True if no other group could take this one's place, should it never start. A standby's groups have the primary's numbers.
     private func needsInitialMembers(_ group: ClusterMap.Group) -> Bool {
         group.isRestored || group.repair != nil || member.isStandby && group.leader == nil
+    }
+
+    /// Tags a directory, and then has the map record it with that tag.
+    private func reportTag(of name: ReplicaName) {
+        if let tag = tags[name] {
+            changes.propose(.replicaCreated(group: name.group, member: name.member, tag: tag))
+            return
+        }
+        let tag: UInt64 = random.next()
+        states[name] = .changing
+        services.tagReplica(name, with: tag) { [weak self] error in
+            guard let self else { return }
+            states[name] = .stored(from: error == nil ? 0 : member.now + Self.retryMilliseconds)
+            if error == nil {
+                tags[name] = tag
+            } else {
+                log("cannot tag a replica; will try again", name, error)
+            }
+            onChange()
+        }
+    }
+
+    /// False if a directory is not the one that the map has recorded. It is checked again after a while.
+    private func isRecorded(_ name: ReplicaName, as replica: ClusterMap.Replica) -> Bool {
+        guard let tag = replica.tag, !services.hasReplica(name, taggedWith: tag) else {
+            return true
+        }
+        if states[name] == .stored(from: 0) {
+            services.log(
+                "a replica's directory is not the one that the cluster has recorded; check that the right volume is mounted",
+                isWarning: true,
+                ["group": "\(name.group)", "path": "\(options.folder)/\(name.directory)"])
+        }
+        states[name] = .stored(from: member.now + 1000)
+        return false
     }
 
     /// Looks now and then for a directory that the map has recorded.
@@ -249,7 +296,7 @@ final class ReplicaManager {
     }
 
     private func remove(_ name: ReplicaName) {
-        failures[name] = nil
+        (failures[name], tags[name]) = (nil, nil)
         switch states[name] {
         case .running:
             states[name] = .stopping
