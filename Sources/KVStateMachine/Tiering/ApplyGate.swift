@@ -37,6 +37,7 @@ extension KVStore {
         if cache.files.hasFailed { return !cache.gate.mayWait }
         if !cache.gate.isWaiting { cache.gate.reset() }
         cache.revision = databases.first.revision
+        cache.workingSet.follow(clock.index)
         cache.gate.unreportedCount += 1
         if cache.gate.unreportedCount > 1024 { reportMemory(to: cache) }
         if cache.isOverAllowance, !cache.makeRoom() { return false }
@@ -45,11 +46,15 @@ extension KVStore {
         if cache.coldBytes > 0, cache.gate.mayWait, needsValues {
             var (logged, lease): (CommandCall, ValueLease?) = (call, cache.gate.lease)
             logged.follow(version)
+            if cache.workingSet.isActive, !cache.gate.isWaiting {
+                cache.loadCached { LoadPlan.probe(logged, in: self) }
+            }
             let isReady: Bool = cache.isReady(&lease, isUrgent: true) {
                 LoadPlan.probe(logged, in: self)
             }
             (cache.gate.lease, cache.gate.isPartlyLoaded) = (lease, cache.probe.isPartial)
             guard isReady else {
+                if !cache.gate.isWaiting { cache.workingSet.notePause() }
                 cache.gate.isWaiting = true
                 cache.files.suspendApplying()
                 return false

@@ -51,6 +51,7 @@ extension KVStore: TieredStateMachine {
     public mutating func maintain(_ steps: Int) -> Bool {
         guard let cache = allocator.cache else { return false }
         cache.gate.reset()
+        cache.workingSet = WorkingSet()
         reportMemory(to: cache)
         let pressure: ValueCache.Pressure = cache.evict(steps: 16 * steps)
         let hasMore: Bool =

@@ -39,6 +39,7 @@ internal import Raft
     var moveCount: Int = 0
     @safe @exclusivity(unchecked) var probe: ValueProbe = ValueProbe()
     @safe @exclusivity(unchecked) var gate: ApplyGate = ApplyGate()
+    @safe @exclusivity(unchecked) var workingSet: WorkingSet = WorkingSet()
     var compaction: ValueCompaction?
     /// The store's revision at the latest command.
     @safe @exclusivity(unchecked) var revision: UInt32 = 0
@@ -200,7 +201,10 @@ internal import Raft
 
     // MARK: Evicting
 
-    var isOverAllowance: Bool { cachedBytes &- graceBytes > min(files.allowance, restoreBytes) }
+    var isOverAllowance: Bool {
+        let extraBytes: Int = graceBytes &+ (workingSet.isActive ? wholeCollectionBytes : 0)
+        return cachedBytes &- extraBytes > min(files.allowance, restoreBytes)
+    }
 
     /// Evicts items until the rest fits. No pointer into a value may be in use, except into `pages`.
     /// - Parameter steps: The number of items to look at.

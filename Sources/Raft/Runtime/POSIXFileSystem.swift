@@ -216,6 +216,10 @@ extension POSIXFileSystem: BulkFileSystem {
         Files.evict(FileDescriptor(rawValue: file.rawValue), part)
     }
 
+    func readIfCached(_ file: FileHandle, _ part: Range<Int>) -> [UInt8]? {
+        Files.readIfCached(FileDescriptor(rawValue: file.rawValue), part)
+    }
+
     func uncachedWriter(for file: FileHandle) -> (any UncachedWriter)? {
         DirectWriter(FileDescriptor(rawValue: file.rawValue), blockBytes: Storage.bytesPerSync)
             .map { Uncached(fileSystem: self, file: file, writer: $0) }

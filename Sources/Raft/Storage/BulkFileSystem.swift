@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A file system that can make large sequential writes cheaper. None of this changes what is durable.
+/// A file system that can control the page cache, and make large sequential writes cheaper. None of this changes what is durable.
 protocol BulkFileSystem: FileSystem {
     /// Extends a file by a range that reads as zeros, and that later writes find space for.
     /// - Returns: False if that has failed, so that the caller has to write zeros.
@@ -8,6 +8,10 @@ protocol BulkFileSystem: FileSystem {
 
     /// Removes a synced range from the page cache.
     func evict(_ file: FileHandle, _ part: Range<Int>)
+
+    /// Reads a range without waiting for the disk.
+    /// - Returns: nil unless all of it is in the page cache.
+    func readIfCached(_ file: FileHandle, _ part: Range<Int>) -> [UInt8]?
 
     /// Returns a writer for an empty file that bypasses the page cache, or nil if that is not supported.
     func uncachedWriter(for file: FileHandle) -> (any UncachedWriter)?

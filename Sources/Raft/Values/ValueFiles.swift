@@ -197,6 +197,16 @@ public final class ValueFiles {
         }
     }
 
+    /// Reads a value at once if it is in the write buffer or the page cache.
+    /// - Returns: nil if it is not, or if it is damaged. Load it then.
+    package func readIfCached(_ address: ValueAddress) -> [UInt8]? {
+        guard failure == nil, damaged[address] == nil,
+            let bytes = buffer.bytes(at: address) ?? owner.directory.readIfCached(address)
+        else { return nil }
+        statistics.loadTimes.add(.seconds(0))
+        return bytes
+    }
+
     /// Whether this is the only member of its group, and has a damaged value that it cannot repair.
     public var hasLostValues: Bool { isAlone && damaged.lostCount > 0 }
 

@@ -86,6 +86,28 @@ struct ColdSliceTests {
         #expect(try bench.ask("LLEN list") == .integer(100))
     }
 
+    @Test func `a script that loops over cold keys keeps the collections that it changes`() throws {
+        let (disk, count) = (ValueDisk(), 1000)
+        let benches = [StoreBench(), StoreBench(on: disk)]
+        func run(_ body: String) throws -> [KVReply] {
+            let script = "for i = 1, \(count) do \(body) end return redis.call('LLEN', 'waiting')"
+            return try benches.map { bench in
+                defer { bench.settle() }
+                return bench.apply(
+                    try KVCommand(["EVAL", script, "0"].map { Array($0.utf8) }), steps: 256)
+            }
+        }
+        _ = try run("redis.call('HSET', 'job' .. i, 'delay', 1)")
+        let before = disk.statistics.loadTimes.count
+        let replies = try run(
+            "redis.call('LPUSH', 'waiting', redis.call('HGET', 'job' .. i, 'delay')) redis.call('HSET', 'job' .. i, 'delay', 0)"
+        )
+        #expect(replies == [.integer(1000), .integer(1000)])
+        #expect(benches[0].stateHash == benches[1].stateHash)
+        #expect((count..<count + 100).contains(Int(disk.statistics.loadTimes.count - before)))
+        #expect(benches[1].store.allocator.cache?.cachedBytes == 0)
+    }
+
     @Test func `a small input stays in memory while a large one is evicted`() throws {
         let replies = try [StoreBench(), StoreBench(on: ValueDisk())].map { bench in
             let members = (0..<600).map { "member\($0)" }

@@ -23,6 +23,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/types.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -53,6 +54,12 @@ static inline int clinux_accept4(int fd, struct sockaddr *address, socklen_t *le
 // The flag is MFD_CLOEXEC.
 static inline int clinux_memfd_create(const char *name) {
     return (int)syscall(SYS_memfd_create, name, 1u);
+}
+
+// The flag is RWF_NOWAIT. The kernel takes the offset in two halves, and ignores the upper one on 64-bit systems.
+static inline long clinux_pread_nowait(int fd, void *buffer, size_t count, off_t offset) {
+    struct iovec part = {buffer, count};
+    return syscall(SYS_preadv2, (long)fd, &part, 1l, (long)offset, 0l, 8l);
 }
 
 static inline int clinux_pipe2(int *fds, int flags) { return pipe2(fds, flags); }

@@ -63,6 +63,15 @@ public enum Files {
         return done
     }
 
+    /// Reads a range if all of it is in the page cache, and the file system can tell.
+    public static func readIfCached(_ fd: FileDescriptor, _ part: Range<Int>) -> [UInt8]? {
+        let bytes: [UInt8] = [UInt8](unsafeUninitializedCapacity: part.count) { buffer, count in
+            let offset: off_t = off_t(part.lowerBound)
+            count = max(0, clinux_pread_nowait(fd.rawValue, buffer.baseAddress, part.count, offset))
+        }
+        return bytes.count == part.count ? bytes : nil
+    }
+
     /// Reads up to `count` bytes at a position; fewer only where the file ends.
     public static func pread(
         _ fd: FileDescriptor, count: Int, at offset: Int

@@ -151,6 +151,19 @@ package final class ValueDirectory: Sendable {
         }
     }
 
+    /// Reads a value without waiting for the disk.
+    /// - Returns: nil unless its file is open, and it is intact and in the page cache.
+    func readIfCached(_ address: ValueAddress) -> [UInt8]? {
+        guard let bulk = fileSystem as? any BulkFileSystem,
+            let handle = takeIdleHandle(address.file)
+        else { return nil }
+        defer { keep(handle, of: address.file) }
+        guard let bytes = bulk.readIfCached(handle, address.range), address.matches(bytes) else {
+            return nil
+        }
+        return bytes
+    }
+
     /// Returns a value as it is on disk, or with one bit corrected, if it then matches its address.
     func guess(_ address: ValueAddress) -> [UInt8]? {
         guard let bytes = try? readUnverified(address) else { return nil }
@@ -183,12 +196,7 @@ package final class ValueDirectory: Sendable {
     private func withHandle<Result>(
         _ number: UInt32, _ body: (FileHandle) throws(FileError) -> Result
     ) throws(RaftError) -> Result {
-        let idle: FileHandle? = state.withLock { state in
-            guard let index = state.idle.lastIndex(where: { $0.number == number }) else {
-                return nil
-            }
-            return state.idle.remove(at: index).handle
-        }
+        let idle: FileHandle? = takeIdleHandle(number)
         var handle: FileHandle?
         do throws(FileError) {
             let open: FileHandle =
@@ -203,6 +211,15 @@ package final class ValueDirectory: Sendable {
                 throw RaftError(.inputOutput, error.description)
             }
             throw .damage(Self.path(number), at: 0, "it is missing")
+        }
+    }
+
+    private func takeIdleHandle(_ number: UInt32) -> FileHandle? {
+        state.withLock { state in
+            guard let index = state.idle.lastIndex(where: { $0.number == number }) else {
+                return nil
+            }
+            return state.idle.remove(at: index).handle
         }
     }
 

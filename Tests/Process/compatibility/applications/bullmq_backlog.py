@@ -2,21 +2,15 @@
 """BullMQ: a backlog for backlogs.py."""
 
 import asyncio
-import os
 import time
 
 from backlog import COUNT, TIMEOUT, WORKERS, batches, record, run_phase
 from bullmq import Queue, Worker
 from common import URL
 
-# Without a value cache, the first calls read 1,000 delayed jobs each from disk, and the others
-# wait for many seconds. After its timeout of 5 s, the client would send a script a second time.
-IS_UNCACHED = os.environ.get("KVD_VALUE_CACHE") == "0"
-CONNECTION = f"{URL}?socket_timeout={TIMEOUT}" if IS_UNCACHED else URL
-
 
 async def fill():
-    queue = Queue("backlog", {"connection": CONNECTION})
+    queue = Queue("backlog", {"connection": URL})
     delayed = {"timestamp": int(time.time() * 1000), "delay": 1}
     for batch in batches():
         await queue.addBulk(
@@ -31,12 +25,12 @@ async def work():
     async def process(job, _token):
         return await asyncio.to_thread(record, job.data["n"])
 
-    options = {"connection": CONNECTION, "autorun": False}
+    options = {"connection": URL, "autorun": False}
     await asyncio.gather(*(Worker("backlog", process, options).run() for _ in range(WORKERS)))
 
 
 async def check():
-    queue = Queue("backlog", {"connection": CONNECTION})
+    queue = Queue("backlog", {"connection": URL})
     wanted = {"completed": COUNT, "waiting": 0, "delayed": 0, "active": 0, "failed": 0}
     deadline = time.monotonic() + TIMEOUT
     while not wanted.items() <= (counts := await queue.getJobCounts(*wanted)).items():

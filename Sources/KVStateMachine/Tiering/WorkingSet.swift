@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Recognizes a log entry that waits for one value after the other, as a script in a loop over keys does.
+///
+/// Each pause costs far more than a read from the page cache. Without a cache, each command would also evict the
+/// collections that the next one changes again. So such an entry gets some memory, and reads cached values without a pause.
+struct WorkingSet {
+    private var entry: LogIndex = .zero
+    private var pauseCount: Int = 0
+    /// The bytes that have been read since the last pause.
+    private var readBytes: Int = 0
+
+    /// True once the current entry has paused often.
+    var isActive: Bool { pauseCount >= 64 }
+
+    @inline(__always)
+    mutating func follow(_ index: LogIndex) {
+        if index != entry { (entry, pauseCount) = (index, 0) }
+    }
+
+    mutating func notePause() { (pauseCount, readBytes) = (pauseCount + 1, 0) }
+
+    /// Whether a value may be read without a pause. The event loop runs again after 64 values or 1 MiB.
+    mutating func admits(_ address: ValueAddress) -> Bool {
+        readBytes += max(Int(address.length), 16 << 10)
+        return readBytes <= 1 << 20
+    }
+}
+
+extension ValueCache {
+    /// Loads the values that `body` reaches for, as far as that needs no disk.
+    func loadCached(_ body: () -> Void) {
+        guard !probing(body) else { return }
+        defer { probe.clear() }
+        for item in probe.wanted where item.isCold && item.pendingLoad == nil {
+            guard let address = item.address, workingSet.admits(address),
+                let bytes = files.readIfCached(address)
+            else { return }
+            item.install(bytes)
+            item.slot = CacheSlot(index: item.slot.index, heat: 0, awaitsFirstUse: true)
+        }
+    }
+}
