@@ -202,8 +202,7 @@ internal import Raft
     // MARK: Evicting
 
     var isOverAllowance: Bool {
-        let extraBytes: Int = graceBytes &+ (workingSet.isActive ? wholeCollectionBytes : 0)
-        return cachedBytes &- extraBytes > min(files.allowance, restoreBytes)
+        cachedBytes &- graceBytes > min(max(files.allowance, workingSet.minimumBytes), restoreBytes)
     }
 
     /// Evicts items until the rest fits. No pointer into a value may be in use, except into `pages`.

@@ -5,7 +5,7 @@ internal import Raft
 /// Recognizes a log entry that waits for one value after the other, as a script in a loop over keys does.
 ///
 /// Each pause costs far more than a read from the page cache. Without a cache, each command would also evict the
-/// collections that the next one changes again. So such an entry gets some memory, and reads cached values without a pause.
+/// collections that the next one changes again. So such an entry gets a small cache, and reads cached values without a pause.
 struct WorkingSet {
     private var entry: LogIndex = .zero
     private var pauseCount: Int = 0
@@ -14,6 +14,9 @@ struct WorkingSet {
 
     /// True once the current entry has paused often.
     var isActive: Bool { pauseCount >= 64 }
+
+    /// What values may take even if the allowance is lower. It is small, because all groups of a node may use it at once.
+    var minimumBytes: Int { isActive ? 128 << 10 : 0 }
 
     @inline(__always)
     mutating func follow(_ index: LogIndex) {

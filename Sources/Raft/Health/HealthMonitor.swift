@@ -179,6 +179,8 @@ struct HealthMonitor: Sendable {
         for index in peers.indices where peers[index].takesReports {
             guard let report = peers[index].report else { continue }
             let isFailing: Bool = report.awaitsProbe || report.state(from: own) == .blocked
+            // The backoff ends with the fault, but not at once: a congested link seems to work after each arrival.
+            if !isFailing { peers[index].outgoing.expedite(to: clock.now + clock.limit * 3) }
             // A degraded member needs its own links to recover, and those between the others to give up its role.
             guard isProbing || report.awaitsProbe || isFailing && !summary.degradedMembers.isEmpty
             else { continue }

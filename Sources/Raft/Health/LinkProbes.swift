@@ -51,16 +51,13 @@ struct ProbeReceiver: Sendable {
 struct ProbeSender: Sendable {
     private(set) var number: UInt32 = 0
     private var pause: Interval = .seconds(0)
-    private var last: MonotonicTime = .zero
     private var next: MonotonicTime = .zero
 
     /// - Returns: Whether to send a probe with the new ``number``.
     mutating func takeDue(isFailing: Bool, _ clock: HealthClock) -> Bool {
-        // The backoff ends with the fault. Otherwise the link would stay unverified during the next one.
-        if !isFailing { expedite(to: last + clock.quick * 2) }
         guard clock.now >= next else { return false }
         pause = max(clock.quick * 2, isFailing ? min(pause * 2, clock.limit * 12) : .seconds(0))
-        (last, next, number) = (clock.now, clock.now + pause, max(1, number &+ 1))
+        (next, number) = (clock.now + pause, max(1, number &+ 1))
         return true
     }
 

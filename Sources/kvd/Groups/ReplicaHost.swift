@@ -147,8 +147,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     func hasReplica(_ name: ReplicaName) -> Bool { Files.exists(directories.path(of: name)) }
 
     func hasReplica(_ name: ReplicaName, taggedWith tag: UInt64) -> Bool {
-        let file: String = ReplicaDirectories<GroupsFolder>.fileName(ofTag: tag)
-        return Files.exists("\(directories.path(of: name))/\(file)")
+        Files.exists("\(directories.folder.root)/\(name.path(ofTag: tag))")
     }
 
     func tagReplica(

@@ -134,6 +134,7 @@ def second_directory() -> None:
         cluster.settle()
         log = member.log.read_text()
         expect_equal(log.count("is not the one that the cluster has recorded"), 1, "the warnings")
+        expect(f"{other.name}/{tag.name}" in log, "the warning does not name the recorded tag")
         expect(recorded.exists(), "the recorded directory was replaced too")
         expect_equal(contents(cluster), data, "the keys")
 

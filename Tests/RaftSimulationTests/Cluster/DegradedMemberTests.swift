@@ -39,17 +39,24 @@ struct DegradedMemberTests {
         #expect(cluster.group.leader !== leader)
     }
 
-    @Test func `probes stop backing off as soon as their link works again`() {
-        var clock = HealthClock(CoreOptions(), at: .zero)
-        var sender = ProbeSender()
-        func probes(isFailing: Bool, after time: Interval) -> Bool {
-            clock.advance(to: clock.now + time, isBusy: false)
-            return sender.takeDue(isFailing: isFailing, clock)
+    @Test func `a link whose probes have backed off is verified again when the leader is cut off`()
+        throws
+    {
+        let (world, leader) = (cluster.world, try #require(cluster.group.leader))
+        cluster.run(for: .seconds(3))
+        let link = world.network.link(followers[0].position, followers[1].position)
+        world.network.links[link].bottleneck = LinkBottleneck(
+            kind: .size(limit: 1400), until: cluster.group.now + .seconds(25))
+        for tick in 0..<400 where tick < 240 || !health.missingLinks.isEmpty {
+            if tick == 239 { try #require(health.missingLinks.count == 1) }
+            leader.replica?.health.suspectNetwork()
+            cluster.run(for: .milliseconds(100))
         }
-        for _ in 0..<6 { #expect(probes(isFailing: true, after: clock.limit * 12)) }
-        #expect(!probes(isFailing: true, after: clock.limit))
-        #expect(probes(isFailing: false, after: clock.quick))
-        #expect(!probes(isFailing: false, after: clock.quick))
+        try #require(health.missingLinks.isEmpty)
+        cluster.run(for: .seconds(3))
+        SickHostDrill(world: world).run(.dropsLongMessages, on: leader.host)
+        #expect(cluster.failure == nil, "\(cluster.report)")
+        #expect(cluster.group.leader !== leader)
     }
 
     @Test(.slow, arguments: [true, false])

@@ -98,8 +98,7 @@ final class NodeProcess: NodeServices, RepairServices {
     func hasReplica(_ name: ReplicaName) -> Bool { process.host.volume[name.directory] != nil }
 
     func hasReplica(_ name: ReplicaName, taggedWith tag: UInt64) -> Bool {
-        let file: String = ReplicaDirectories<SimulatedFolder>.fileName(ofTag: tag)
-        return process.host.volume[name.directory]?.visibleImage(file) != nil
+        process.host.volume[name.directory]?.visibleImage(ReplicaName.fileName(ofTag: tag)) != nil
     }
 
     func tagReplica(

@@ -77,14 +77,12 @@ package struct ReplicaDirectories<Folder: ReplicaFolder> {
         }
         let files: any FileSystem = try folder.open(name.directory)
         do throws(FileError) {
-            files.close(try files.replace(Self.fileName(ofTag: tag)))
+            files.close(try files.replace(ReplicaName.fileName(ofTag: tag)))
             try files.syncDirectory("")
         } catch {
             throw RaftError(.inputOutput, error.description)
         }
     }
-
-    package static func fileName(ofTag tag: UInt64) -> String { "tag-" + String(tag, radix: 16) }
 
     package func delete(_ name: ReplicaName) throws(RaftError) {
         let temporary: String = name.directory + ".tmp"
@@ -99,4 +97,9 @@ extension ReplicaDirectories: Sendable where Folder: Sendable {}
 extension ReplicaName {
     /// The name of the replica's data directory.
     package var directory: String { "\(group)-\(member)" }
+
+    /// The path of a tag's file within the folder of the replicas.
+    package func path(ofTag tag: UInt64) -> String { "\(directory)/\(Self.fileName(ofTag: tag))" }
+
+    package static func fileName(ofTag tag: UInt64) -> String { "tag-" + String(tag, radix: 16) }
 }

@@ -198,7 +198,7 @@ final class ReplicaManager {
             services.log(
                 "a replica's directory is not the one that the cluster has recorded; check that the right volume is mounted",
                 isWarning: true,
-                ["group": "\(name.group)", "path": "\(options.folder)/\(name.directory)"])
+                ["group": "\(name.group)", "missing": "\(options.folder)/\(name.path(ofTag: tag))"])
         }
         states[name] = .stored(from: member.now + 1000)
         return false
