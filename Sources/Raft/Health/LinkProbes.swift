@@ -12,7 +12,10 @@ struct ProbeReceiver: Sendable {
     private var verifiedUntil: MonotonicTime = .zero
     private var blockedUntil: MonotonicTime = .zero
 
-    var isWaiting: Bool { measurement != nil }
+    /// True until the newest probe has arrived. Otherwise a link that passes with older ones would get more than it carries.
+    var isWaiting: Bool {
+        measurement != nil || Int32(truncatingIfNeeded: (announced ?? arrived) &- arrived) > 0
+    }
 
     func state(_ clock: HealthClock) -> LinkState {
         clock.running < blockedUntil ? .blocked : clock.running < verifiedUntil ? .verified : .open
@@ -20,6 +23,7 @@ struct ProbeReceiver: Sendable {
 
     mutating func announce(_ number: UInt32, grace: Interval, _ clock: HealthClock) {
         // The probe of the first report may have gone to an earlier incarnation.
+        if announced == nil, arrived == 0 { arrived = number }
         guard let previous = exchange(&announced, with: number), number != previous, number != 0
         else { return }
         if measurement == nil {

@@ -59,6 +59,18 @@ struct DegradedMemberTests {
         #expect(cluster.group.leader !== leader)
     }
 
+    @Test func `a receiver waits for the newest probe although an older one has passed the link`() {
+        let clock = HealthClock(CoreOptions(), at: .zero)
+        var receiver = ProbeReceiver()
+        receiver.announce(5, grace: .seconds(0), clock)
+        #expect(!receiver.isWaiting)
+        for number: UInt32 in [6, 7] { receiver.announce(number, grace: .seconds(0), clock) }
+        receiver.arrive(6, clock)
+        #expect(receiver.state(clock) == .verified && receiver.isWaiting)
+        receiver.arrive(7, clock)
+        #expect(!receiver.isWaiting)
+    }
+
     @Test(.slow, arguments: [true, false])
     func `only a member that the simulator leaves broken may stay degraded`(isLeftBroken: Bool)
         throws
