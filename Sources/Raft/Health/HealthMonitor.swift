@@ -163,7 +163,11 @@ struct HealthMonitor: Sendable {
             \.link)
         if let cause { new.degradedMembers = [DegradedMember(member: map.own, cause: cause)] }
         for index in peers.indices {
-            guard let cause = peers[index].report?.cause else { continue }
+            // A member whose reports do not get through cannot say that it is degraded.
+            let isCutOff: Bool =
+                peers[index].report == nil && peers[index].link == .blocked
+                && map.isCutOff(peers[index].id)
+            guard let cause = isCutOff ? .network : peers[index].report?.cause else { continue }
             new.degradedMembers.append(DegradedMember(member: peers[index].id, cause: cause))
         }
         new.lostEntry = lostEntry

@@ -89,7 +89,10 @@ struct PeerHealth: Sendable {
     private func currentLink(_ clock: HealthClock) -> LinkState {
         guard let lastFrame, clock.now - lastFrame <= clock.limit * 3 else { return .silent }
         if isDelayed { return .blocked }
-        guard let lastSign, clock.now - lastSign <= clock.limit * 2 else { return .unknown }
+        guard let lastSign, clock.now - lastSign <= clock.limit * 2 else {
+            // On a congested link, other frames can crowd out the reports for seconds.
+            return link == .blocked && lastSign != nil ? .blocked : .unknown
+        }
         let probed: LinkState = incoming.state(clock)
         return probed == .verified && roundTrip > clock.quick ? .open : probed
     }

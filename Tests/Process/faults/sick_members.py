@@ -39,12 +39,20 @@ def expect_takeover(cluster, sick, cause, commands, start):
         expect(degraded == f"{sick.id}:{cause}", f"member {member.id} reports {degraded}")
         expect(not why_not_ready(member), f"a healthy member: {why_not_ready(member)}")
     expect("degraded" in (why_not_ready(sick) or ""), f"/readyz: {why_not_ready(sick)}")
-    health = kvcli(healthy[0], "endpoint", "health", code=1)
-    expect(f"member {sick.id} is degraded" in health, f"endpoint health: {health}")
+
+    # The check must fail every time. While no frame of the member gets through, it names the link instead.
+    def await_diagnosis(text, *options):
+        wait_until(
+            f"endpoint health says '{text}'",
+            lambda: text in kvcli(healthy[0], *options, "endpoint", "health", code=1),
+            60,
+            0.1,
+        )
+
+    await_diagnosis(f"member {sick.id} is degraded")
     # The peer port stands for a client port whose replies are lost.
     endpoints = f"{healthy[0].host}:{healthy[0].client_port},{sick.host}:{sick.peer_port}"
-    health = kvcli(healthy[0], "--endpoints", endpoints, "endpoint", "health", code=1)
-    expect(f"reports that member {sick.id} is degraded: {cause}" in health, health)
+    await_diagnosis(f"reports that member {sick.id} is degraded: {cause}", "--endpoints", endpoints)
     cluster.leader(20, healthy)
 
 

@@ -71,6 +71,24 @@ struct DegradedMemberTests {
         #expect(!receiver.isWaiting)
     }
 
+    @Test func `a blocked link stays blocked while its frames crowd out the reports`() {
+        var clock = HealthClock(CoreOptions(), at: .zero)
+        var peer = PeerHealth(.highest)
+        func link(after count: Int, greets: Bool) -> LinkState {
+            for _ in 0..<count {
+                clock.advance(to: clock.now + clock.quick, isBusy: false)
+                peer.lastFrame = clock.now
+                if greets { peer.greet(at: clock.now) }
+                _ = peer.check(clock)
+            }
+            return peer.link
+        }
+        for number: UInt32 in [1, 2] { peer.incoming.announce(number, grace: .seconds(0), clock) }
+        #expect(link(after: 4, greets: true) == .blocked)
+        #expect(link(after: 30, greets: false) == .blocked)
+        #expect(link(after: 1, greets: true) == .open)
+    }
+
     @Test(.slow, arguments: [true, false])
     func `only a member that the simulator leaves broken may stay degraded`(isLeftBroken: Bool)
         throws
