@@ -247,6 +247,12 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Without faults nobody campaigns, whatever those outside shout.
     private func demandPeace(of core: [SimulatedMember], areReportsCurrent: Bool = false) {
         let patience = group.profile.options.core.electionTimeoutMaximum * 4
+        // A shutdown that began before healing may still be waiting for one of the host's replicas.
+        let stopping: [HostProcess] = core.compactMap(\.host.process).filter(\.isStopping)
+        if !stopping.isEmpty {
+            _ = run(within: .seconds(10)) { stopping.allSatisfy { $0.host.process !== $0 } }
+            demand("a leader is found after a late shutdown", of: core, .seconds(10))
+        }
         // Whoever had begun to campaign may be heard only now.
         _ = run(within: patience) { self.isTermNewest && !self.isLeaderTransferring }
         guard failure == nil, let first = group.leader, let term = first.standing?.term else {

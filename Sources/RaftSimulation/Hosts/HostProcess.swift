@@ -24,7 +24,7 @@ package final class HostProcess: @unchecked Sendable {
     private var volumeJobs: [() -> Void] = []
     /// When the frame was sent that the router is distributing.
     private var sentAt: MonotonicTime?
-    private var isStopping: Bool = false
+    private(set) var isStopping: Bool = false
 
     init(on host: SimulatedHost, in world: World, _ hosting: Hosting) {
         self.host = host

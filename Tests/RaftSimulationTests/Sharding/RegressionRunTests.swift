@@ -49,6 +49,10 @@ import Testing
         #expect(RaftSim.command.run(["replay", "270401602"]) == 0)
     }
 
+    @Test(.long) func `a shutdown that began before healing may end a term`() {
+        #expect(RaftSim.command.run(["replay", "270124", "--profile", "hosted"]) == 0)
+    }
+
     @Test(.long) func `a disk error during a start is not reported as lasting damage`() {
         #expect(RaftSim.command.run(["replay", "463680230"]) == 0)
     }
