@@ -64,7 +64,7 @@ internal
         }
     }
 
-    private var isReadingValues: Bool {
+    var isReadingValues: Bool {
         ([.directory] + (cluster.groups.map?.groups.map(\.id) ?? [])).contains {
             cluster.replicas(of: $0).contains(where: \.waitsForValues)
         }

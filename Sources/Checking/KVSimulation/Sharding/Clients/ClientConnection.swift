@@ -71,8 +71,20 @@ final class ClientConnection {
                 if isOpen { socket?.send(bytes) }
             }
         }
-        scheduler.after(timeout) { [weak self, callCount] in
+        expireCall(after: timeout, extensions: 30, wasDelayed: false)
+    }
+
+    /// While this is true, and for a little longer, a call waits for up to a minute beyond its timeout.
+    var isClusterDelayed: () -> Bool = { false }
+
+    private func expireCall(after time: Interval, extensions: Int, wasDelayed: Bool) {
+        scheduler.after(time) { [weak self, callCount] in
             guard let self, isBusy, self.callCount == callCount else { return }
+            let isDelayed: Bool = isClusterDelayed()
+            if extensions > 0, isDelayed || wasDelayed {
+                return expireCall(
+                    after: .seconds(2), extensions: extensions - 1, wasDelayed: isDelayed)
+            }
             hasTimedOut = true
             close()
         }
