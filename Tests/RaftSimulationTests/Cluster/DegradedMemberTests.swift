@@ -84,7 +84,8 @@ struct DegradedMemberTests {
             return peer.link
         }
         for number: UInt32 in [1, 2] { peer.incoming.announce(number, grace: .seconds(0), clock) }
-        #expect(link(after: 4, greets: true) == .blocked)
+        #expect(link(after: 1, greets: true) == .open)
+        #expect(link(after: 3, greets: false) == .blocked)
         #expect(link(after: 30, greets: false) == .blocked)
         #expect(link(after: 1, greets: true) == .open)
     }
