@@ -198,8 +198,8 @@ public final class ValueFiles {
     }
 
     /// Reads a value at once if it is in the write buffer or the page cache.
-    /// - Returns: nil if it is not, or if it is damaged. Load it then.
-    package func readIfCached(_ address: ValueAddress) -> [UInt8]? {
+    /// - Returns: The value, or `nil` if it is in neither or is damaged. Use ``load(_:_:)`` then.
+    public func readIfCached(_ address: ValueAddress) -> [UInt8]? {
         guard failure == nil, damaged[address] == nil,
             let bytes = buffer.bytes(at: address) ?? owner.directory.readIfCached(address)
         else { return nil }

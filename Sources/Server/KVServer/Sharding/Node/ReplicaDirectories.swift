@@ -77,7 +77,7 @@ package struct ReplicaDirectories<Folder: ReplicaFolder> {
         }
         let files: any FileSystem = try folder.open(name.directory)
         do throws(FileError) {
-            files.close(try files.replace(ReplicaName.fileName(ofTag: tag)))
+            files.close(try files.open(ReplicaName.fileName(ofTag: tag), .create))
             try files.syncDirectory("")
         } catch {
             throw RaftError(.inputOutput, error.description)
