@@ -3,8 +3,27 @@
 
 import PackageDescription
 
-/// Set by the scripts in `.ci`. It makes warnings errors.
+/// Set by the nightly and release tiers. It makes warnings errors.
 let isCI = Context.environment["SWIFT_RAFT_CI"] == "1"
+
+/// Set it to see variables in a debugger. Otherwise a build has only the line tables for backtraces and profiles.
+let hasFullDebugInfo = Context.environment["SWIFT_RAFT_DEBUG_INFO"] == "1"
+
+#if compiler(<6.4)
+    /// Options that shorten debug builds. They are internal to the compiler, so only a tested version gets them.
+    let fastDebugBuild: [String] =
+        // The compiler's checks of its own output. Release builds keep them.
+        [
+            "-disable-ast-verifier", "-sil-verify-none", "-disable-sil-ownership-verifier",
+            "-disable-verify-exclusivity", "-disable-llvm-verify", "-disable-llvm-value-names",
+            "-disable-round-trip-debug-types", "-disable-experimental-parser-round-trip",
+            "-validate-tbd-against-ir=none",
+        ].flatMap { ["-Xfrontend", $0] }
+        // This pass walks the whole module once for each file, to find an attribute that the package does not use.
+        + ["-Xllvm", "-sil-disable-pass=preserve-always-emit-conformance-metadata"]
+#else
+    let fastDebugBuild: [String] = []
+#endif
 
 /// Settings for every target.
 let common: [SwiftSetting] =
@@ -12,9 +31,10 @@ let common: [SwiftSetting] =
         .enableUpcomingFeature("ExistentialAny"),
         .enableUpcomingFeature("InternalImportsByDefault"),
         .enableUpcomingFeature("MemberImportVisibility"),
-        // Enough for backtraces and profiles. Full debug information takes a fifth of the code generation time.
+        // Full debug information takes a fifth of the code generation time.
         // SwiftPM appends `-g`, which would override the flag in the driver.
-        .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .release)),
+        .unsafeFlags(hasFullDebugInfo ? [] : ["-Xfrontend", "-gline-tables-only"]),
+        .unsafeFlags(fastDebugBuild, .when(configuration: .debug)),
         // Every batch parses its whole module again, so fewer and larger batches halve the time of a debug build.
         .unsafeFlags(["-driver-batch-size-limit", "100"], .when(configuration: .debug)),
     ] + (isCI ? [.treatAllWarnings(as: .error)] : [])
@@ -132,12 +152,14 @@ let server: [Target] = [
         "KVServer", in: "Server/KVServer",
         uses: ["KVShipping", "KVStateMachine", "Raft", "RESP", "SwiftRaftNumerics"],
         strict + unchecked),
+    // The dashboard's files as C arrays. `embedInCode` would write Swift array literals, which compile very slowly.
+    .target(name: "CKVWebAssets", path: "Sources/Server/KVWeb/Assets", sources: ["assets.c"]),
     module(
         "KVWeb", in: "Server/KVWeb",
         uses: [
-            "KVServer", "KVShipping", "KVStateMachine", "Raft", "RaftTransport", "RESP",
-            "SwiftRaftHTTP", "SwiftRaftJSON", "SwiftRaftNumerics",
-        ], resources: [.embedInCode("Assets")]),
+            "CKVWebAssets", "KVServer", "KVShipping", "KVStateMachine", "Raft", "RaftTransport",
+            "RESP", "SwiftRaftHTTP", "SwiftRaftJSON", "SwiftRaftNumerics",
+        ], exclude: ["Assets"]),
     module(
         "KVArchive", in: "Server/KVArchive",
         uses: ["KVShipping", "KVStateMachine", "Raft", "SwiftRaftObjectStore", "SwiftRaftPlatform"]),
@@ -176,8 +198,11 @@ let tools: [Target] = [
         "kvd-operator", in: "Tools/kvd-operator", uses: ["KVOperator", "Raft", "SwiftRaftPlatform"]),
 ]
 
-/// The server and its command-line client.
+/// The server, its command-line client, and the README's first example.
 let programs: [Target] = [
+    .executableTarget(
+        name: "start", dependencies: ["Raft", "RaftTransport"], path: "Examples/Start",
+        swiftSettings: common),
     program(
         "kvd",
         uses: [
@@ -256,23 +281,22 @@ let package = Package(
 )
 
 // The program that Tests/Process/failover/swift_client.py runs against a cluster.
-if isCI || Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
+if Context.environment["SWIFT_RAFT_CLIENT_CHECKS"] == "1"
+    || Context.environment["SWIFT_RAFT_EXAMPLES"] == "1"
+{
     package.targets.append(
         .executableTarget(
             name: "KVClientChecks", dependencies: ["KVClient"], path: "Tests/KVClientChecks",
             swiftSettings: common))
 }
 
-// The examples are left out of ordinary builds, so that they cost users no build time.
+// The other examples are left out of ordinary builds, so that they cost users no build time.
 if Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
     package.targets += [
         // Programs that show how the libraries are used.
         .executableTarget(
             name: "exactly-once-counter", dependencies: ["KVClient"],
             path: "Examples/ExactlyOnceCounter", swiftSettings: common),
-        .executableTarget(
-            name: "start", dependencies: ["Raft", "RaftTransport"], path: "Examples/Start",
-            swiftSettings: common),
         .executableTarget(
             name: "readme-examples",
             dependencies: ["KVClient", "Raft", "RaftSimulation"],

@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 exec </dev/null
-export CI=true SWIFT_RAFT_CI=1 PYTHONDONTWRITEBYTECODE=1
+export CI=true PYTHONDONTWRITEBYTECODE=1
 scratch=()
 if [[ -n ${CI_SCRATCH:-} ]]; then scratch=(--scratch-path "$CI_SCRATCH"); fi
 

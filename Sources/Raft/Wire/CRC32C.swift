@@ -69,7 +69,9 @@ public enum CRC32C {
         for sum in 0..<4 {
             var part: UInt64 = 0
             for shift in 0..<4 {
-                part ^= (UInt64(a) & mask &<< shift) &* (UInt64(b) & mask &<< ((sum &- shift) & 3))
+                let otherShift: Int = (sum &- shift) & 3
+                let left: UInt64 = UInt64(a) & mask &<< shift
+                part ^= left &* (UInt64(b) & mask &<< otherShift)
             }
             wide |= part & mask &<< sum
         }

@@ -64,8 +64,9 @@ import Testing
 
     @Test(arguments: [SearchRules.release3, .current])
     func `matches a fuzzy word exactly within its edit distance`(rules: SearchRules) {
-        let words = (1..<128).filter { $0 < 8 || $0 % 5 == 0 }.map { number in
-            String(number, radix: 2).dropFirst().flatMap { ($0 == "0" ? "a" : "é").bytes }
+        let numbers: [Int] = (1..<128).filter { (number: Int) in number < 8 || number % 5 == 0 }
+        let words: [[UInt8]] = numbers.map { number in
+            String(number, radix: 2).dropFirst().flatMap { $0 == "0" ? "a".bytes : "é".bytes }
         }
         let characters = words.map { rules == .current ? $0.codePoints : $0.map(UInt32.init) }
         for (word, a) in zip(words, characters) {

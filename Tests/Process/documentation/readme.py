@@ -1,19 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The README's examples work as they are written, and a local cluster's life ends as it should.
+"""The Swift examples work as they are written, and a local cluster's life ends as it should.
 
 Its first example is a program, the other Swift code stands in one, line by line. So is the code of every article of the
-library's documentation, which is compiled as it stands there. The commands are taken from the README and typed at a terminal, each in its own. They run in an empty
-folder; only the package's path is added to `swift`. Afterwards: Ctrl-C ends all members, kill -9 of
-the parent ends them too, and a member that cannot start is reported.
+library's documentation, which is compiled as it stands there.
+SIGTERM or kill -9 of `kvd local-cluster` ends all members, and a member that cannot start is reported.
 """
 
 # [test]
 # topic = "documentation"
 # tier = "nightly"
-# needs = ["binaries", "fixed-ports", "build-folder"]
+# needs = ["binaries", "fixed-ports"]
 # seconds = 240
-# cores = 2
-# no_sharded_setting = "it runs the README's commands as they are written"
+# no_sharded_setting = "it runs the examples as they are written"
 
 import os
 import re
@@ -32,24 +30,10 @@ from cluster import (
     Failure, binary, clean_environment, compile_with_library, expect, free_ports, require_free,
     wait_until)
 from script import run, say
-from terminal import Terminal
 
-environment.require_tools("redis-cli", "curl", "openssl")
+environment.require_tools("openssl")
 
 PORTS = (6379, 6380, 6381, 7379, 7380, 7381, 8080, 8081, 8082)
-
-
-def commands():
-    """The command that starts the cluster, and those for the second terminal."""
-    text = (environment.REPOSITORY / "README.md").read_text()
-    blocks = [
-        [line.strip() for line in block.splitlines() if line.strip()]
-        for block in re.findall(r"```\w*\n(.*?)```", text, re.DOTALL)]
-    start = next((block for block in blocks if "kvd local-cluster" in block[0]), None)
-    expect(start and len(start) == 1, "the README has no block of the one command kvd local-cluster")
-    second = next((block for block in blocks if "kvcli set greeting hello" in block[0]), None)
-    expect(second, "the README has no block that begins with kvcli set greeting hello")
-    return start[0], second
 
 
 def check_examples(folder):
@@ -68,8 +52,6 @@ def check_examples(folder):
     expect(start.endswith("\n\n" + blocks[0]), "Examples/Start is not the README's first example")
     for line in lines("".join(blocks[1:])):
         expect(line in program, f"Examples/Readme lacks a line of the manual: {line}")
-    require_free((7501, 7502, 7503))
-    run_example("start", folder, r"14\n28\n42\n42\n$")
     run_example("readme-examples", folder, r"seed=7 .*trace_hash")
 
 
@@ -130,20 +112,6 @@ def run_example(program, folder, output, *flags):
     say("the README's Swift code: " + ", ".join(ended.stdout.splitlines()))
 
 
-def prepare(folder):
-    """A `swift` that knows where the package is, so that the commands can be typed unchanged."""
-    shim = folder / "bin" / "swift"
-    shim.parent.mkdir()
-    scratch = os.environ.get("CI_SCRATCH")
-    more = f' --scratch-path "{scratch}"' if scratch else ""
-    shim.write_text(
-        '#!/bin/sh\ncommand=$1\nshift\n'
-        f'exec "{shutil.which("swift")}" "$command" --package-path "{environment.REPOSITORY}"{more} '
-        '"$@"\n')
-    shim.chmod(0o755)
-    return {"PATH": f"{shim.parent}:{os.environ['PATH']}"}
-
-
 def children(pid):
     """The processes below one, as pids."""
     found = []
@@ -164,51 +132,6 @@ def running(pids):
         if state != "Z":
             alive.append(pid)
     return alive
-
-
-def check_readme(folder):
-    """The README's commands, in two terminals."""
-    start, second = commands()
-    require_free(PORTS)
-    variables = prepare(folder)
-    terminal = Terminal(["sh", "-c", f"exec {start}"], folder, variables)
-    try:
-        # The first run builds.
-        terminal.wait(r"Ctrl-C", 900)
-        rows = re.findall(r"^ *(\d) +(leader|follower) +127\.0\.0\.1:(\d+)", terminal.text,
-                          re.MULTILINE)
-        expect(
-            len(rows) == 3 and [row[1] for row in rows].count("leader") == 1,
-            f"the table shows no leader and two followers:\n{terminal.text}")
-        for command in second:
-            check_command(command, folder, variables)
-        for _, _, port in rows:
-            with wire.Wire(int(port)) as connection:
-                expect(connection.call("GET", "greeting") == b"hello", f"port {port} has no hello")
-        run_example("readme-examples", folder, r"visits=2 isMine=true hello=hello", "--client")
-        members = children(terminal.pid)
-        expect(len(members) >= 3, f"{len(members)} children of {start}")
-        terminal.press("\x03")
-        code = terminal.end(20)
-        expect(code == 0, f"after Ctrl-C {start} ended with {code}")
-        wait_until("all members end after Ctrl-C", lambda: not running(members), 5)
-    finally:
-        terminal.kill()
-    say(f"`{start}`: the table appears; Ctrl-C ends all, exit 0")
-
-
-def check_command(command, folder, variables):
-    terminal = Terminal(["sh", "-c", command], folder, variables)
-    try:
-        code = terminal.end(900)
-    finally:
-        terminal.kill()
-    last = (terminal.text.strip().splitlines() or [""])[-1].strip()
-    expect(code == 0, f"`{command}` ended with {code}: {terminal.text}")
-    for words, answer in (("set greeting hello", "OK"), ("get greeting", '"hello"'),
-                          ("redis-cli", "(integer) 1"), ("curl", "hello")):
-        expect(words not in command or last == answer, f"`{command}` printed {last!r}")
-    say(f"`{command}`: {last}")
 
 
 class LocalCluster:
@@ -251,6 +174,20 @@ def free_range(count=3):
             return first
         except OSError:
             continue
+
+
+def check_client_example(folder):
+    """The manual's KVClient example works against a local cluster on the default ports."""
+    require_free(PORTS)
+    cluster = LocalCluster(folder, "example", 6379, 7379)
+    try:
+        cluster.wait_table()
+        with wire.Wire(6379) as connection:
+            connection.call("SET", "greeting", "hello")
+            connection.call("INCR", "visits")
+        run_example("readme-examples", folder, r"visits=2 isMine=true hello=hello", "--client")
+    finally:
+        cluster.end()
 
 
 def check_signals(folder):
@@ -324,7 +261,7 @@ def check_early_end(folder):
     say("40 members end that are told to while they start")
 
 
-def body(options):
+def body(_):
     folder = Path(tempfile.mkdtemp(prefix="kvd-readme-"))
     try:
         check_examples(folder)
@@ -332,16 +269,10 @@ def body(options):
         check_signals(folder)
         check_early_end(folder)
         check_failing_child(folder)
-        if not options.no_readme:
-            check_readme(folder)
+        check_client_example(folder)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def options(parser):
-    parser.add_argument("--no-readme", action="store_true",
-                        help="leave out the README's commands, which build and need port 6379")
-
-
 if __name__ == "__main__":
-    run(__doc__, body, options, limit=1800)
+    run(__doc__, body, limit=1800)

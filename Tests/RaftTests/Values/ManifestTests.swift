@@ -101,8 +101,8 @@ import Testing
 
     @Test func `a manifest of format 3 opens`() throws {
         let digits = Self.format3.compactMap(\.hexDigitValue)
-        let bytes = stride(from: 0, to: digits.count, by: 2).map {
-            UInt8(digits[$0] * 16 + digits[$0 + 1])
+        let bytes = stride(from: 0, to: digits.count, by: 2).map { (index: Int) -> UInt8 in
+            UInt8(digits[index] * 16 + digits[index + 1])
         }
         let rig = BlobRig()
         try rig.directory.write([ValueChunk(file: 7, offset: 0, bytes: Array("..valueindex".utf8))])

@@ -17,8 +17,9 @@ struct PeerTarget: FuzzTarget {
 
     /// For each kind of message, the shortest body of equal bytes that decodes.
     var derivedSeeds: [[UInt8]] {
-        (1...UInt8.max).filter { WireMessage.Kind(rawValue: $0) != nil }.flatMap { kind in
-            [0, 1].compactMap { (byte: UInt8) in
+        let kinds: [UInt8] = (1...UInt8.max).filter { WireMessage.Kind(rawValue: $0) != nil }
+        return kinds.flatMap { (kind: UInt8) -> [[UInt8]] in
+            [0, 1].compactMap { (byte: UInt8) -> [UInt8]? in
                 (0..<100).lazy.map { [kind] + [UInt8](repeating: byte, count: $0) }
                     .first { (try? WireMessage.decode(message($0))) != nil }
                     .map { "frame ".bytes + message($0) }
