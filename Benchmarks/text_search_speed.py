@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares text search with that of the last release, and KNN with exact faiss, on one member.
+"""Compares text search with that of release 0.3.0, and KNN with exact faiss, on one member.
 
 Each document has 40 words, a tag and a number. The words follow Zipf's law over a vocabulary of
 50,000. Times are the CPU time of the server's process, except for the latency of SET.
@@ -126,7 +126,7 @@ def measure_text(program: str, texts: list[str]) -> dict[str, float]:
 def compare_text(count: int) -> None:
     weights = list(accumulate(1 / rank for rank in range(1, len(WORDS) + 1)))
     texts = [" ".join(CHOOSER.choices(WORDS, cum_weights=weights, k=40)) for _ in range(count)]
-    programs = (releases.older_program(releases.LAST_RELEASE), binary("kvd"))
+    programs = (releases.older_program(releases.RELEASE_3), binary("kvd"))
     old, new = (measure_text(str(program), texts) for program in programs)
 
     def both(name: str) -> str:

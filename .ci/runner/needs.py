@@ -12,7 +12,7 @@ _PROBES: dict[str, Callable[[], bool]] = {
 }
 #: Only one test at a time can use each of these.
 EXCLUSIVE = frozenset({"fixed-ports", "build-folder"})
-NEEDS = ("binaries", "debug-binaries", *_PROBES, *sorted(EXCLUSIVE))
+NEEDS = ("binaries", "debug-binaries", "unit-tests", "last-release", *_PROBES, *sorted(EXCLUSIVE))
 
 
 def missing(needs: Iterable[str]) -> list[str]:

@@ -51,6 +51,7 @@ class Subject:
 
     def build(self, tests: Iterable[Test]) -> None:
         """Builds the binaries that the tests need, unless the environment names others."""
+        tests = list(tests)
         needed = {self._kind(test) for test in tests} - self._folders.keys()
         if "binaries" in needed:
             # The flags of `swift test`, or those of packaging/build-binaries.
@@ -60,6 +61,12 @@ class Subject:
         if "debug-binaries" in needed:
             for product in ("kvd", "kvcli"):
                 self._folders["debug-binaries"] = self._swift_build("--product", product)
+        needs = {need for test in tests for need in test.needs}
+        if "unit-tests" in needs:
+            self._swift_build("--build-tests")
+        if "last-release" in needs:
+            builder = ["python3", "Tests/Process/harness/releases.py"]
+            subprocess.run(builder, cwd=self.root, check=True)
 
     def binaries(self, test: Test) -> Path | None:
         return self._folders.get(self._kind(test))

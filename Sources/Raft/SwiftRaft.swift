@@ -3,5 +3,5 @@
 /// Information about this package.
 public enum SwiftRaft {
     /// The release version of the libraries, kvd and kvcli, such as `1.2.0`.
-    public static let version = "0.4.0"
+    public static let version = "0.5.0"
 }

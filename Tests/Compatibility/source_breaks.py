@@ -7,7 +7,8 @@ give them. These are breaks: a declaration or conformance that is gone or change
 released enum, and a new protocol requirement without a default. A new parameter with a default
 value is not a break. api/known-breaks.txt lists the exceptions, each with its reason.
 
-The releases are commits 79f2fa9 and ff76d86 (both 0.1.0), 762ec3ee (0.2.0), e80da516 (0.3.0), and 0.4.0.
+The releases are commits 79f2fa9 and ff76d86 (both 0.1.0), 762ec3ee (0.2.0), e80da516 (0.3.0), and
+5dc453d2 (0.4.0).
 After a release, record its declarations with `--record api/NAME.txt`.
 """
 

@@ -98,9 +98,11 @@ package enum StoreFeature: Sendable {
     case bloomFilters
     /// The map records which data directory is that of an initial member.
     case replicaTags
+    /// The commands that are new in release 0.5.0.
+    case release5Commands
 
     /// The machine versions that this program can run.
-    static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
+    static var supportedVersions: ClosedRange<MachineVersion> { .first...release5Commands.version }
 
     package var version: MachineVersion { MachineVersion(versionNumber) }
 
@@ -132,6 +134,7 @@ package enum StoreFeature: Sendable {
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
+        case .release5Commands: 17
         }
     }
 }

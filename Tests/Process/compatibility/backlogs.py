@@ -17,7 +17,7 @@ lock until it has killed the leader, so the workers cannot finish before the fai
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "micromamba"]
 # seconds = 240
 # release_seconds = 2400

@@ -7,7 +7,7 @@ DUMP and BF.SCANDUMP with equal bits. No package has that module, so build it fr
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 15
 # settings = ["io-threads", "cold", "sharded"]

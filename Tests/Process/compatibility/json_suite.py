@@ -13,7 +13,7 @@ The paths select no value twice, and none within another.
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "micromamba"]
 # seconds = 30
 # settings = ["io-threads", "cold", "sharded"]

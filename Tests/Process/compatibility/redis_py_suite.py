@@ -8,7 +8,7 @@ to fixed ports, so it runs in a network namespace. That needs root.
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "root", "micromamba"]
 # seconds = 600
 # release_seconds = 1200

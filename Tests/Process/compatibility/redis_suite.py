@@ -8,7 +8,7 @@ failed; it is listed with its reasons in redis_suite.skip, and not run.
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 300
 # timeout = 3600

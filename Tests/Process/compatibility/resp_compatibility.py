@@ -7,7 +7,7 @@ and name the folder with --suite or KVD_RESP_COMPATIBILITY.
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 5
 # cores = 0.5

@@ -6,7 +6,7 @@ The tests run in RESP2 and RESP3. Each one that fails must need a feature that k
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 500
 # settings = ["io-threads", "cold"]

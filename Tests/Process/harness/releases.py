@@ -12,10 +12,12 @@ import environment
 from cluster import expect
 from script import Skipped
 
+#: The commit of release 0.4.0. The nightly tier builds no other release.
+LAST_RELEASE = "5dc453d2"
 #: The commit of release 0.3.0.
-LAST_RELEASE = "e80da516"
-#: Releases 0.3.0, 0.2.0 and 0.1.0, and the first commit with today's peer protocol and file formats, which has no hashes yet.
-COMMITS = (LAST_RELEASE, "762ec3ee", "ff76d86", "022ab0df3cff")
+RELEASE_3 = "e80da516"
+#: All releases, and the first commit with today's peer protocol and file formats, which has no hashes yet.
+COMMITS = (LAST_RELEASE, RELEASE_3, "762ec3ee", "ff76d86", "022ab0df3cff")
 
 
 def older_program(commit):
@@ -50,3 +52,7 @@ def _build(commit):
         shutil.copy(Path(folder) / "build/release/kvd", partial)
         partial.rename(program)
     return program
+
+
+if __name__ == "__main__":
+    older_program(LAST_RELEASE)

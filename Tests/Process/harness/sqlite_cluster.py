@@ -56,19 +56,22 @@ class Member:
         self.await_ready()
         expect(self.has_logged("installed a snapshot"), "the new member got no snapshot")
 
+    def snapshots(self):
+        return list(self.data.glob("snapshots/*.state"))
+
     def statistic(self, file, name):
         words = Path(f"/proc/{self.process.pid}/{file}").read_text().split()
         return int(words[words.index(f"{name}:") + 1])
 
 
 class Cluster(contextlib.AbstractContextManager):
-    def __init__(self, program, directories):
+    def __init__(self, program, directories, ports=None):
         self.program, self.acknowledged, self.sent = program, [], 0
-        self.env = os.environ | {"RSQLITE_PORTS": ",".join(map(str, free_ports(6)))}
+        self.env = os.environ | {"RSQLITE_PORTS": ",".join(map(str, ports or free_ports(6)))}
         self.members = [Member(self, n, data) for n, data in enumerate(directories, 1)]
 
     def __enter__(self):
-        self.call("execute", "CREATE TABLE rows (name, padding)")
+        self.call("execute", "CREATE TABLE IF NOT EXISTS rows (name, padding)")
         return self
 
     def __exit__(self, *_):

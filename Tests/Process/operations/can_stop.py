@@ -12,6 +12,10 @@ The causes are a node that is down or hangs, replicas that are still owed, and s
 # timeout = 3600
 # settings = ["io-threads"]
 # no_sharded_setting = "it starts sharded clusters itself"
+#
+# [variant.release_3]
+# tier = "release"
+# arguments.release = "release_3"
 
 import json
 import os
@@ -28,7 +32,7 @@ import _harness  # noqa: F401
 import mishaps
 from cluster import Cluster, binary, clean_environment, expect, free_ports, wait_until
 from relay import reroute
-from releases import LAST_RELEASE, older_program
+from releases import RELEASE_3, older_program
 from script import run, say
 from sharded import (
     TIMEOUT,
@@ -248,13 +252,13 @@ def joining_member():
         await_yes(leader, leader.id)
 
 
-def last_release():
-    """An upgraded member answers for members of the last release."""
+def release_3():
+    """An upgraded member answers for members of release 0.3.0."""
     for cluster in (Cluster(), Sharded()):
         with with_http(cluster):
             new, *old = cluster.members
             for member in old:
-                member.command = [str(older_program(LAST_RELEASE))]
+                member.command = [str(older_program(RELEASE_3))]
             cluster.start(TIMEOUT)
             await_ready(new)
             await_yes(new, 1, 2, 3)
@@ -264,11 +268,12 @@ def last_release():
             expect_no(new, old[1].id, f"{old[0].id} does not answer")
 
 
-CHECKS = [one_down, too_small, stale_name, empty_volume, other_groups, joining_member, last_release]
+CHECKS = [one_down, too_small, stale_name, empty_volume, other_groups, joining_member]
 
 
 def body(options):
-    run_checks(select_checks(CHECKS, options.names))
+    # Release 0.3.0 has to be built first, so its check runs only by name.
+    run_checks(select_checks([*CHECKS, release_3] if options.names else CHECKS, options.names))
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ Afterwards it follows the Unicode rules, without being created again.
 
 # [test]
 # topic = "operations"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 30
 # timeout = 3600
@@ -14,11 +14,10 @@ Afterwards it follows the Unicode rules, without being created again.
 
 import _harness  # noqa: F401
 from cluster import Cluster, binary, wait_until
-from releases import older_program
+from releases import RELEASE_3, older_program
 from script import run, say
 from sharded import TIMEOUT, Sharded, expect_equal, pipeline
 
-RELEASE_3 = "e80da516"
 COUNT = 3000
 QUERIES = [
     "FT.SEARCH i tea SORTBY n DESC LIMIT 0 3 RETURN 2 n t",

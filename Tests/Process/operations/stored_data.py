@@ -2,7 +2,8 @@
 """Data directories and backups that earlier releases wrote open with all their data.
 
 The fixtures are in Tests/Process/operations/stored_data. Each holds the directories of three members and
-what the release itself answered about its data. Commit e80da516 wrote those of 0.3.0.
+what the release itself answered about its data. Commits e80da516 and 5dc453d2 wrote those of
+0.3.0 and 0.4.0.
 To add those of a release:
 
     python3 Tests/Process/operations/stored_data.py --write RELEASE --binaries FOLDER

@@ -2,7 +2,8 @@
 """Archives and standbys that earlier releases wrote open with all their data, and continue.
 
 The fixtures are in Tests/Process/operations/stored_data/regions. Each holds a primary, its archive,
-and a standby that lacks the last write. Commit e80da516 wrote those of 0.3.0.
+and a standby that lacks the last write. Commits e80da516 and 5dc453d2 wrote those of 0.3.0 and
+0.4.0.
 To add those of a release:
 
     KVD_BIN=FOLDER python3 Tests/Process/operations/stored_regions.py --write RELEASE

@@ -9,18 +9,18 @@ has it, and then works by itself.
 # [test]
 # topic = "operations"
 # tier = "nightly"
-# needs = ["binaries"]
+# needs = ["binaries", "last-release"]
 # seconds = 20
 # timeout = 3600
 # cores = 2
 # settings = ["io-threads"]
-# arguments.nightly = "--commit e80da516 --commit 762ec3ee"
-# arguments.release = "--commit e80da516 --commit 762ec3ee"
+# arguments.nightly = "--commit 5dc453d2"
+# arguments.release = "--commit 5dc453d2 --commit e80da516 --commit 762ec3ee"
 # no_sharded_setting = "sharded_upgrade.py upgrades a sharded cluster"
 #
 # [variant.cold]
-# arguments.nightly = "--commit e80da516 --commit 762ec3ee --cold"
-# arguments.release = "--commit e80da516 --commit 762ec3ee --cold"
+# arguments.nightly = "--commit 5dc453d2 --cold"
+# arguments.release = "--commit 5dc453d2 --commit e80da516 --commit 762ec3ee --cold"
 #
 # [variant.ff76d86]
 # tier = "release"

@@ -3,7 +3,7 @@
 
 # [test]
 # topic = "operator"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "root", "micromamba"]
 # seconds = 400
 
@@ -14,7 +14,7 @@ from debian_root import call, make_certificates
 from managed_cluster import CLAIMS, ManagedCluster
 from operator_bench import IMAGE, NEXT_IMAGE, run_checks, runtime_mounts
 from plain_releases import apply_manifest, helm
-from releases import LAST_RELEASE, older_program
+from releases import RELEASE_3, older_program
 from worker import LATE_CLASS
 
 PODS = ["kvd-0", "kvd-1", "kvd-2"]
@@ -55,12 +55,12 @@ def upgrade_with_a_pending_pod(cluster, upgrade):
     expect(sorted(stops) == PODS[1:], f"the rollout stopped {stops}")
 
 
-def last_release(bench):
-    """Makes the last release's image available, and returns its deploy folder."""
-    program = older_program(LAST_RELEASE)
+def release_3(bench):
+    """Makes release 0.3.0's image available, and returns its deploy folder."""
+    program = older_program(RELEASE_3)
     bench.worker.images[OLD_IMAGE] = {"/usr/local/bin/kvd": program} | runtime_mounts(program)
     tar = bench.folder / "release.tar"
-    call("git", "archive", "-o", tar, LAST_RELEASE, "deploy", cwd=environment.REPOSITORY)
+    call("git", "archive", "-o", tar, RELEASE_3, "deploy", cwd=environment.REPOSITORY)
     call("tar", "-xf", tar, cwd=bench.folder)
     return bench.folder / "deploy"
 
@@ -73,17 +73,17 @@ def chart(bench):
     )
 
 
-def chart_of_the_last_release(bench):
+def chart_of_the_release_3(bench):
     """So does the first upgrade of a release whose pods lack can-stop."""
-    helm(bench, "--wait", *SHARDED, "--set", "image.tag=old", deploy=last_release(bench))
+    helm(bench, "--wait", *SHARDED, "--set", "image.tag=old", deploy=release_3(bench))
     upgrade_with_a_pending_pod(
         ManagedCluster(bench), lambda: helm(bench, "--reuse-values", "--set", "image.tag=next")
     )
 
 
 def manifest(bench):
-    """So does `kubectl apply` of the plain manifest, over that of the last release."""
-    old = apply_manifest(bench, lambda text: text.replace(IMAGE, OLD_IMAGE), last_release(bench))
+    """So does `kubectl apply` of the plain manifest, over that of release 0.3.0."""
+    old = apply_manifest(bench, lambda text: text.replace(IMAGE, OLD_IMAGE), release_3(bench))
     upgrade_with_a_pending_pod(
         old.wait_for_pods(),
         lambda: apply_manifest(bench, lambda text: text.replace(IMAGE, NEXT_IMAGE)),
@@ -134,7 +134,7 @@ def late_backup_volume(bench):
 
 CHECKS = [
     chart,
-    chart_of_the_last_release,
+    chart_of_the_release_3,
     manifest,
     repair,
     single_pod_and_tls,
@@ -142,4 +142,4 @@ CHECKS = [
 ]
 
 if __name__ == "__main__":
-    run_checks(__doc__, CHECKS, lambda: older_program(LAST_RELEASE))
+    run_checks(__doc__, CHECKS, lambda: older_program(RELEASE_3))

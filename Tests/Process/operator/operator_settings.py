@@ -3,7 +3,7 @@
 
 # [test]
 # topic = "operator"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "root", "micromamba"]
 # seconds = 300
 

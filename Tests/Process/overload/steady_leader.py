@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Under overload, three equal members change leaders no more often than in the last release.
+"""Under overload, three equal members change leaders no more often than in release 0.3.0.
 
 Both clusters run at the same time, so they get the same share of the machine.
 """
@@ -20,7 +20,7 @@ from contextlib import ExitStack
 import _harness  # noqa: F401
 import environment
 from cluster import Cluster, expect
-from releases import LAST_RELEASE, older_program
+from releases import RELEASE_3, older_program
 from script import run, say
 
 environment.require_tools("redis-benchmark")
@@ -50,17 +50,17 @@ def overload(members, seconds):
 def body(options):
     with Cluster() as old, Cluster() as new:
         for member in old.members:
-            member.command = [str(older_program(LAST_RELEASE))]
+            member.command = [str(older_program(RELEASE_3))]
         overload(old.start().members + new.start().members, options.seconds)
         changes = []
-        for name, cluster in (("last release", old), ("this build", new)):
+        for name, cluster in (("release 0.3.0", old), ("this build", new)):
             expect(len(cluster.alive) == 3, f"{name}: a member has exited")
             log = "".join(member.log.read_text() for member in cluster.members)
             changes.append(log.count("became leader") - 1)
             entries = cluster.leader(60).info(timeout=30)["raft_commit_index"]
             reports = log.count("a member is degraded")
             say(f"{name}: {changes[-1]} changes, {entries} entries, {reports} degradation reports")
-        expect(changes[1] <= changes[0], "leaders change more often than in the last release")
+        expect(changes[1] <= changes[0], "leaders change more often than in release 0.3.0")
 
 
 def add_options(parser):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A sharded cluster continues its archive during and after a rolling upgrade from release 0.3.0."""
+"""A sharded cluster continues its archive during and after a rolling upgrade from an earlier release."""
 
 # [test]
 # topic = "regions"
@@ -8,21 +8,24 @@
 # seconds = 90
 # cores = 1
 # no_sharded_setting = "it is always sharded"
+#
+# [variant.e80da516]
+# arguments.release = "--commit e80da516"
 
 import argparse
 
 import _harness  # noqa: F401
 from archives import Archive, eventually, metric
 from cluster import binary
-from releases import older_program
+from releases import LAST_RELEASE, older_program
 from script import run
 from sharded import expect_equal
 
 
-def body(_: argparse.Namespace) -> None:
+def body(options: argparse.Namespace) -> None:
     with Archive() as archive, archive.cluster(3, 3) as cluster:
         for member in cluster.members:
-            member.command = [older_program("e80da516")]
+            member.command = [older_program(options.commit)]
         archive.catch_up(cluster.start())
         states = []
         for member in cluster.members:
@@ -41,5 +44,9 @@ def body(_: argparse.Namespace) -> None:
             archive.expect_restore(wanted, "--to-time", moment)
 
 
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--commit", default=LAST_RELEASE, help="the commit of the earlier release")
+
+
 if __name__ == "__main__":
-    run(__doc__, body, limit=3600)
+    run(__doc__, body, add_options, limit=3600)

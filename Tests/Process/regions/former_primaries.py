@@ -9,10 +9,10 @@
 # cores = 0.5
 # settings = ["sharded"]
 #
-# [variant.last_release]
+# [variant.release_3]
 # tier = "release"
 # timeout = 3600
-# arguments.release = "records_of_the_last_release"
+# arguments.release = "records_of_release_3"
 
 import argparse
 import json
@@ -26,7 +26,7 @@ from debian_root import call
 from proxied import group_count
 from regions import Region, pair, standby_of
 from rejoins import Report
-from releases import LAST_RELEASE, older_program
+from releases import RELEASE_3, older_program
 from script import run, say
 from sharded import TIMEOUT, add_check_names, expect_equal, expect_error, select_checks
 
@@ -186,11 +186,11 @@ def same_names_behind_balancers() -> None:
         east.kvcli("region", "switch")
 
 
-def records_of_the_last_release() -> None:
+def records_of_release_3() -> None:
     """That release has promoted B, and A still runs it."""
     with Region(1, group_count(), **QUICK) as a, standby_of(a.addresses, 1, **QUICK) as b:
         for region in (a, b):
-            region.node(1).command = [str(older_program(LAST_RELEASE))]
+            region.node(1).command = [str(older_program(RELEASE_3))]
             region.start()
         b.wait_for(a)
         for region, old in ((b, a), (a, b)):
@@ -225,8 +225,8 @@ CHECKS = [
 
 
 def body(options: argparse.Namespace) -> None:
-    # The last release has to be built first, so its check runs only by name.
-    known = [*CHECKS, records_of_the_last_release] if options.names else CHECKS
+    # Release 0.3.0 has to be built first, so its check runs only by name.
+    known = [*CHECKS, records_of_release_3] if options.names else CHECKS
     for check in select_checks(known, options.names):
         check()
         say(f"ok: {check.__name__}")

@@ -8,7 +8,7 @@
 # seconds = 60
 # settings = ["io-threads"]
 # timed = true
-# arguments.nightly = "health_gate stock_clients upgrade removal_during_upgrade"
+# arguments.nightly = "health_gate stock_clients"
 # arguments.release = "health_gate stock_clients upgrade removal_during_upgrade"
 #
 # [variant.ruby]

@@ -4,13 +4,17 @@
 # [test]
 # topic = "sharding"
 # tier = "nightly"
-# needs = ["binaries"]
+# needs = ["binaries", "last-release"]
 # seconds = 60
 # timeout = 3600
 # cores = 2
 #
+# [variant.e80da516]
+# tier = "release"
+# arguments.release = "--commit e80da516"
+#
 # [variant.762ec3ee]
-# arguments.nightly = "--commit 762ec3ee"
+# tier = "release"
 # arguments.release = "--commit 762ec3ee"
 
 import argparse
