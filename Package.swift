@@ -113,10 +113,12 @@ let framework: [Target] = [
         "Raft", uses: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftSupport"],
         strict + unchecked),
     module(
-        "RaftTransport", uses: ["Raft", "CSwiftRaftChecksum", "SwiftRaftPlatform"],
+        "RaftTransport",
+        uses: ["Raft", "CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftSupport"],
         strict + unchecked),
     module(
-        "RaftSimulation", uses: ["Raft", "RaftTransport", "SwiftRaftJSON", "SwiftRaftPlatform"],
+        "RaftSimulation",
+        uses: ["Raft", "RaftTransport", "SwiftRaftJSON", "SwiftRaftPlatform", "SwiftRaftSupport"],
         strict + unchecked, resources: [.embedInCode("Picture/Page/Assets")]),
 ]
 
@@ -142,7 +144,11 @@ let store: [Target] = [
             "Raft", "SwiftRaftLua", "SwiftRaftDocuments", "SwiftRaftSearch", "SwiftRaftRDB",
             "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftNumerics",
         ], strict + unchecked + profiled),
-    module("KVClient", uses: ["RESP", "SwiftRaftJSON", "SwiftRaftNumerics", "SwiftRaftPlatform"]),
+    module(
+        "KVClient",
+        uses: [
+            "RESP", "SwiftRaftJSON", "SwiftRaftNumerics", "SwiftRaftPlatform", "SwiftRaftSupport",
+        ]),
 ]
 
 /// The parts of kvd: log shipping, the Redis protocol, the HTTP API, and backups.
@@ -150,7 +156,9 @@ let server: [Target] = [
     module("KVShipping", in: "Server/KVShipping", uses: ["KVStateMachine", "Raft"]),
     module(
         "KVServer", in: "Server/KVServer",
-        uses: ["KVShipping", "KVStateMachine", "Raft", "RESP", "SwiftRaftNumerics"],
+        uses: [
+            "KVShipping", "KVStateMachine", "Raft", "RESP", "SwiftRaftNumerics", "SwiftRaftSupport",
+        ],
         strict + unchecked),
     // The dashboard's files as C arrays. `embedInCode` would write Swift array literals, which compile very slowly.
     .target(name: "CKVWebAssets", path: "Sources/Server/KVWeb/Assets", sources: ["assets.c"]),
@@ -172,7 +180,7 @@ let checking: [Target] = [
         "KVSimulation", in: "Checking/KVSimulation",
         uses: [
             "Linearizability", "KVServer", "KVShipping", "KVClient", "KVStateMachine", "Raft",
-            "RaftSimulation", "RESP", "SwiftRaftNumerics",
+            "RaftSimulation", "RESP", "SwiftRaftNumerics", "SwiftRaftSupport",
         ], common + unchecked),
     program("raftsim", in: "Checking/raftsim", uses: ["KVSimulation", "SwiftRaftPlatform"]),
 ]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Raft
+internal import SwiftRaftSupport
 
 /// A deterministic simulation of a cluster, generated from a seed.
 ///
@@ -150,6 +151,21 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
 
     /// Runs the simulation on a newly created cluster.
     public func run(on cluster: SimulatedCluster<Machine>) {
+        Coverage.observe { [world = cluster.world, target = workload.targetPoint] point in
+            world.tally.points[point, default: 0] += 1
+            world.scheduler.log("coverage point \(point)")
+            world.scheduler.onCoveragePoint(point)
+            guard point == target else { return }
+            world.scheduler.fail(
+                SimulationFailure(
+                    property: "the run does not reach \(point)", found: "that coverage point",
+                    expected: "no such branch"))
+        } during: {
+            runPhases(on: cluster)
+        }
+    }
+
+    private func runPhases(on cluster: SimulatedCluster<Machine>) {
         if let script = workload.script {
             let result: ScriptResult = script(cluster, schedule)
             cluster.world.tally.script = result

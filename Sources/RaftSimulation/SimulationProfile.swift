@@ -155,6 +155,10 @@ public struct SimulationProfile: Sendable {
     /// These sequences run after the cluster has healed. They change the membership, and they can damage
     /// one member beyond the ``FaultBudget``. They are skipped if the profile has no fault rates.
     public var drills = false
+    /// The most ``LogHold``s that simulated receivers place on each member.
+    package var receivers: Int = 0
+    /// How often the files of a healed cluster are damaged in ways that its members have to repair. It needs ``drills``.
+    package var repairRounds: Int = 0
     /// The most commands that crash all members, or some of them, when they are applied.
     ///
     /// The simulator chooses them among your clients' commands, and plays the supervisor and the operator. Your checks

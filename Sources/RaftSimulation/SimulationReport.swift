@@ -33,6 +33,8 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     package var valueMarks: [Int] = []
     /// The same for each ``CrashMark``; empty in a run without crashing commands.
     package var crashMarks: [Int] = []
+    /// How often each named coverage point was reached.
+    package var points: [String: Int] = [:]
     /// nil unless the workload is a script.
     package var script: ScriptResult?
     /// The group that ``recording`` shows.

@@ -28,6 +28,8 @@ public struct SimulationWorkload<Machine: StateMachine & ~Copyable>: Sendable {
     var script: Script?
     /// The names that ``SimulationProfile/features`` may have. The first names the script itself.
     var features: [String] = []
+    /// A coverage point that counts as a failure, so that a run which reaches it can be found, traced and shrunk.
+    var targetPoint: String?
     var answerCheck: AnswerCheck<Machine>?
     var makeFront: (@Sendable (SplitMix64) -> SimulatedFront<Machine>)?
     /// The workload of session clients, if the profile has any.

@@ -24,6 +24,6 @@ package enum RaftSim {
     {
         SimulationCommand(
             name: "raftsim", environment: (), workload: workload,
-            profiles: NamedProfile.withWorkloads)
+            profiles: NamedProfile.withWorkloads.map(\.requiringPoints))
     }
 }

@@ -111,6 +111,7 @@ extension ClientCore {
         let error = ClientError.outcomeUnknown(
             endpoint: endpoint,
             reason: "the script or the server returned this error: \(reply.text)")
+        cover(.clientScriptInDoubt)
         let mayPass = reply.isTemporaryRefusal || reply.code == "INDOUBT" && !reply.hasSessionEnded
         retry(id, after: error, isFinal: !mayPass, on: lane, at: now)
     }
@@ -230,6 +231,7 @@ extension ClientCore {
     mutating func delay(of id: UInt64, after error: ClientError, isFinal: Bool) -> Int? {
         guard var call = calls[id] else { return nil }
         if case .outcomeUnknown = error, call.effect == .write {
+            cover(.clientWriteInDoubt)
             call.inDoubtSince = call.inDoubtSince ?? call.sentAt
             call.mayHaveRunSharded = routes.isSharded
         }
@@ -252,6 +254,7 @@ extension ClientCore {
 
     private static func doubt(_ endpoint: String, _ error: ClientError) -> ClientError {
         if case .outcomeUnknown = error { return error }
+        cover(.clientFailedAfterDoubt)
         return .outcomeUnknown(
             endpoint: endpoint,
             reason: "an earlier attempt got no reply, and the last one failed: \(error)")

@@ -70,6 +70,7 @@ extension ClientCore {
     private func timeoutError(of call: ClientCall) -> ClientError {
         let late = "no reply within \(call.milliseconds) ms"
         if mayRun(call) {
+            cover(.clientTimedOutInDoubt)
             let reason = call.lastError.map { "\(late); last: \($0)" } ?? late
             return .outcomeUnknown(
                 endpoint: endpoint(of: call), reason: "\(call.name) was sent, but \(reason)")
@@ -111,6 +112,7 @@ extension ClientCore {
                 continue
             }
             if let obstacle = call.obstacleToRetry(at: now, isSharded: routes.isSharded) {
+                cover(.clientRetryUnsafe)
                 let reason = "\(call.name) was sent, and a retry is unsafe because \(obstacle)"
                 finish(id, .failure(.outcomeUnknown(endpoint: endpoint(of: call), reason: reason)))
                 continue

@@ -131,6 +131,11 @@ package struct ClientCore: Sendable {
         submit(id, ClientRequest(arguments), timeout: timeout, at: now)
     }
 
+    /// Takes the commands of a transaction.
+    package mutating func submit(_ id: UInt64, transaction commands: [[[UInt8]]], at now: UInt64) {
+        submit(id, ClientRequest(transaction: commands), timeout: nil, at: now)
+    }
+
     /// Takes a request.
     /// - Parameter timeout: For a blocking command, the time that it has in addition to its wait.
     mutating func submit(
@@ -193,6 +198,7 @@ package struct ClientCore: Sendable {
             ? .outcomeUnknown(
                 endpoint: endpoint(of: call), reason: "cancelled after \(call.name) was sent")
             : .cancelled
+        if mayRun(call) { cover(.clientCancelledInDoubt) }
         abandon(id, with: error, at: now)
         pump(at: now)
     }
@@ -222,6 +228,7 @@ package struct ClientCore: Sendable {
                     endpoint: endpoint(of: call),
                     reason: "the client was closed after \(call.name) was sent")
                 : .notExecuted(endpoint: "", message: "the client was closed")
+            if mayRun(call) { cover(.clientClosedInDoubt) }
             finish(id, .failure(error))
         }
         // KV.SESSION CLOSE must not wait behind a blocking command or land in a transaction.

@@ -142,6 +142,7 @@ struct HealthMonitor: Sendable {
             map.isCutOff(leader),
             map.hasHealthyMajority(without: leader, where: { $0 == .verified })
         else { return }
+        cover(.delayedLeaderIgnored)
         ignored = (leader, core.term)
     }
 

@@ -41,6 +41,7 @@ package struct LogRepair: Sendable {
         else { return false }
         let start: LogIndex = origin.last.index
         let needed: [LogEntry] = entries.filter { $0.index > start }
+        if needed.first?.index == start.next, start > .zero { cover(.repairedAfterSnapshot) }
         pieces.append(.fetched(needed))
         fetchedBytes += needed.reduce(0) { $0 + $1.bytes.count }
         missing =

@@ -12,6 +12,11 @@ package struct LogMap: Sendable, Equatable {
     /// Creates the map of an empty log.
     package init() {}
 
+    /// Where the batch with an entry starts.
+    package func position(of index: LogIndex) -> LogPosition? {
+        placements.last { $0.index <= index }?.position
+    }
+
     /// Creates a map from the placements of another.
     init(_ placements: [LogPlacement]) { self.placements = placements }
 

@@ -244,6 +244,7 @@ package struct LogReader: Sendable {
         case .keepOnly(let snapshot):
             scrub.releaseDeletedFiles()
             do throws(RaftError) { try snapshots.keepOnly(snapshot) } catch {
+                if error.code == .logDamaged { cover(.olderSnapshotSpared) }
                 return .keptOnly(snapshot, error)
             }
             return .keptOnly(snapshot, nil)

@@ -277,6 +277,7 @@ package struct LogWriter: Sendable {
                     try? SnapshotStore.removeAll(before: newest, in: fileSystem)
                 }
             }
+            if error.code == .inputOutput, !damage.isEmpty { cover(.diskErrorBesideDamage) }
             // The next start may succeed, so the operator must not be told to replace the member.
             if error.code == .noSpace || error.code == .inputOutput { throw error }
             // What the log lacks would have stood in the snapshot.

@@ -25,6 +25,7 @@ final class ClientDriver: GroupPart {
         haveStarted = true
         for client in all.indices { planClient(client) }
         group.sessions.startSessions()
+        group.snapshots.retention.start()
         if profile.drills { group.schedule(.maintenance, at: now + .seconds(1)) }
     }
 

@@ -10,6 +10,8 @@ public struct NamedProfile: Sendable {
     public let summary: String
     /// Generates the profile for a seed. The result must depend only on the seed.
     public let draw: @Sendable (_ seed: UInt64) -> SimulationProfile
+    /// The named coverage points that a sweep of this profile has to reach.
+    package var requiredPoints: [String] = []
 
     /// Creates a named profile.
     public init(
@@ -70,6 +72,27 @@ public struct NamedProfile: Sendable {
         var profile: SimulationProfile = .swarm(seed: seed)
         profile.hostedGroups = 2 + Int(seed % 3)
         profile.duration = .seconds(15)
+        return profile
+    }
+
+    /// Has several holds on every member, frequent compaction, and many rounds of damage and repair.
+    package static let upkeep: NamedProfile = NamedProfile(
+        "upkeep", summary: "like swarm, with holds on the log and many repairs"
+    ) { seed in
+        var profile: SimulationProfile = seed % 3 == 0 ? tiered.draw(seed) : .swarm(seed: seed)
+        var random: SplitMix64 = SplitMix64(seed: seed).split("upkeep profile")
+        (profile.receivers, profile.repairRounds) = (2 + random.below(3), 8)
+        profile.members = max(3, profile.members)
+        profile.duration = .seconds(20)
+        profile.member.segmentBytes = min(profile.member.segmentBytes, 8 << 10)
+        profile.options.snapshotLogBytes = min(profile.options.snapshotLogBytes, 16 << 10)
+        // The drills at the end need members that have lost nothing.
+        profile.faults.budget = .none
+        profile.faults.rates.removeAll { [.membership, .kill, .powerCut].contains($0.kind) }
+        profile.faults.rates += [
+            .init(.kill, perTenSeconds: 2), .init(.powerCut, perTenSeconds: 2),
+        ]
+        profile.spares = 0
         return profile
     }
 

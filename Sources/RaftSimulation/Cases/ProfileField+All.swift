@@ -16,6 +16,8 @@ extension ProfileField {
             ProfileField("traceLines", \.traceLines),
             ProfileField("probes", \.probes),
             ProfileField("drills", \.drills),
+            ProfileField("receivers", \.receivers),
+            ProfileField("repairRounds", \.repairRounds),
             ProfileField("crashingCommands", \.crashingCommands),
         ] + network + member + clients + sessions + versions + valueFiles + faults + options
 

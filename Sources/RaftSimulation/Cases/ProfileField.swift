@@ -72,6 +72,10 @@ extension SimulationProfile: JSONConvertible {
         guard 0...64 ~= hostedGroups else {
             throw json.error("expected 0 to 64 hosted groups, got \(hostedGroups)")
         }
+        guard 0...LogHold.maximumCount ~= receivers, repairRounds >= 0 else {
+            throw json.error(
+                "expected 0 to \(LogHold.maximumCount) receivers, and no negative repairRounds")
+        }
         if let problem = options.core.problem { throw json.error(problem) }
     }
 

@@ -245,19 +245,18 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     /// Without faults nobody campaigns, whatever those outside shout.
-    private func demandPeace(of core: [SimulatedMember], areReportsCurrent: Bool = false) {
+    private func demandPeace(of core: [SimulatedMember]) {
         let patience = group.profile.options.core.electionTimeoutMaximum * 4
         // A shutdown that began before healing may still be waiting for one of the host's replicas.
         let stopping: [HostProcess] = core.compactMap(\.host.process).filter(\.isStopping)
         if !stopping.isEmpty {
+            cover(.lateShutdown)
             _ = run(within: .seconds(10)) { stopping.allSatisfy { $0.host.process !== $0 } }
             demand("a leader is found after a late shutdown", of: core, .seconds(10))
         }
         // Whoever had begun to campaign may be heard only now.
         _ = run(within: patience) { self.isTermNewest && !self.isLeaderTransferring }
-        guard failure == nil, let first = group.leader, let term = first.standing?.term else {
-            return
-        }
+        guard failure == nil, let term = group.leader?.standing?.term else { return }
         let successorsTold = group.checks.logs.successorsTold
         run(for: patience)
         guard failure == nil else { return }
@@ -270,29 +269,9 @@ extension SimulatedCluster where Machine: ~Copyable {
             return
         }
         if awaitTransfer(from: term, among: core) { return demandPeace(of: core) }
-        if !areReportsCurrent, mayBlameOldFault(on: first, in: term, among: core) {
-            let timeout: Interval = group.profile.options.core.electionTimeoutMinimum * 20
-            run(for: timeout)
-            demand("a leader is found after a bad link has healed", of: core, timeout)
-            return demandPeace(of: core, areReportsCurrent: true)
-        }
         group.fail(
             "without faults a leader stays", found: "term \(term) is over: \(states)",
             expected: "term \(term)")
-    }
-
-    /// Whether the members may have judged a leader's links by probes and reports from before healing.
-    private func mayBlameOldFault(
-        on leader: SimulatedMember, in term: Term, among core: [SimulatedMember]
-    ) -> Bool {
-        let degraded: [DegradedMember] = leader.replica?.glanceAtHealth().degradedMembers ?? []
-        if degraded.contains(where: { $0.member == leader.id && $0.cause == .network }) {
-            return true
-        }
-        // A control queue without space for two frames drops the report that follows each heartbeat.
-        let network: NetworkProfile = group.profile.network
-        return network.isOrdered && network.controlQueueBytes < 256 && group.leader === leader
-            && core.contains { $0.standing?.term == term && $0.standing?.leader == nil }
     }
 
     /// Waits for the next leader, if a leadership transfer has ended a term.

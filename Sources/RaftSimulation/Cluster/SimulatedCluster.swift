@@ -131,9 +131,6 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     /// Returns the index of the last entry that a member has applied.
     public func appliedIndex(of id: MemberID) -> LogIndex { machines.applied(position(id)).index }
 
-    /// Whether a member cannot apply its next entry until a job of its value files has finished.
-    package func waitsForValues(_ id: MemberID) -> Bool { machines.waitsForValues(position(id)) }
-
     /// Returns the cluster time of the last entry that a member has applied.
     public func clusterTime(of id: MemberID) -> ClusterTime { machines.applied(position(id)).time }
 
@@ -238,7 +235,8 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
             },
             marks: world.tally.marks,
             valueMarks: group.profile.valueFiles.isEnabled ? world.tally.valueMarks : [],
-            crashMarks: group.crashes?.marks ?? [], script: world.tally.script)
+            crashMarks: group.crashes?.marks ?? [], points: world.tally.points,
+            script: world.tally.script)
     }
 
     /// Calls `body` with every line of the trace from now on.

@@ -22,6 +22,8 @@ extension CommandOption {
     static let profile = CommandOption(
         "--profile", "NAME", "Cluster and fault profile (listed below).")
     static let failFast = CommandOption("--fail-fast", nil, "Stop at the first failure.")
+    static let failAt: CommandOption = CommandOption(
+        "--fail-at", "POINT", "Count it as a failure if a run reaches this coverage point.")
     static let trace = CommandOption("--trace", nil, "Print every event.")
     static let html = CommandOption(
         "--html", "FILE", "Write an interactive timeline as an HTML file.")
@@ -35,6 +37,8 @@ extension CommandOption {
         "--effort", "N", "Search budget in millions of events (default: 15).")
     static let marks = CommandOption(
         "--marks", nil, "Also fail if a coverage point is never reached.")
+    static let points: CommandOption = CommandOption(
+        "--points", nil, "Like --marks, for only the points that the profile names.")
     static let allowMissing = CommandOption(
         "--allow-missing", nil, "Do not fail if a coverage point is never reached.")
 }

@@ -21,7 +21,7 @@ extension SimulationCommand where Machine: ~Copyable {
         }
         progress.clear()
         let sum = tally.withLock { $0 }
-        console.output(Self.table(sum))
+        console.output(Self.table(sum, profile))
         if let script = sum.script {
             console.output(script.pairsText)
         }
@@ -30,7 +30,7 @@ extension SimulationCommand where Machine: ~Copyable {
             console.output(
                 "\(sum.failures.count) seeds failed; to replay the first: \(replay)\n")
         }
-        let missing = sum.missingMarks
+        let missing = sum.missing(in: profile)
         if !missing.isEmpty { console.output(Self.text(ofMissing: missing, in: sum)) }
         let isComplete = missing.isEmpty || arguments.has(.allowMissing)
         return isComplete && sum.failures.isEmpty ? 0 : 1
@@ -41,12 +41,14 @@ extension SimulationCommand where Machine: ~Copyable {
         return "coverage points not reached in \(sum.seeds) seeds: \(names)\n"
     }
 
-    private static func table(_ sum: SweepTally) -> String {
+    private static func table(_ sum: SweepTally, _ profile: NamedProfile) -> String {
         var text = ""
         let general: [(name: String, found: (count: Int, seeds: Int))] = zip(
             SimulationMark.allCases, sum.marks
         ).map { ("\($0)", $1) }
-        for (name, found) in sum.script?.points ?? general + sum.optionalMarks {
+        for (name, found) in (sum.script?.points ?? general + sum.optionalMarks)
+            + sum.namedPoints(of: profile)
+        {
             let space = String(repeating: " ", count: max(1, 26 - name.count))
             let count = Figures.grouped(found.count)
             let padding = String(repeating: " ", count: max(1, 14 - count.count))

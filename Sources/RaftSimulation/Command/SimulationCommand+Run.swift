@@ -10,7 +10,7 @@ extension SimulationCommand where Machine: ~Copyable {
 
     /// `run FILE…`: stored cases, one after the other.
     func runCases(_ arguments: CommandArguments) throws(UsageError) -> Int32 {
-        for option in Subcommand.run.options where option != .failFast {
+        for option in Subcommand.run.options where option != .failFast && option != .failAt {
             guard !arguments.has(option) else {
                 throw UsageError("\(option.name) applies only to seeds, not to case files")
             }
@@ -61,7 +61,10 @@ extension SimulationCommand where Machine: ~Copyable {
         progress.clear()
         let wall = SystemClock.monotonicNanoseconds() - start
         let sum = tally.withLock { $0 }
-        let missing = arguments.has(.marks) ? sum.missingMarks : []
+        let missing =
+            arguments.has(.marks)
+            ? sum.missing(in: profile)
+            : arguments.has(.points) ? sum.missingPoints(of: profile) : []
         if !missing.isEmpty { console.output(Self.text(ofMissing: missing, in: sum)) }
         console.output(summary(sum, wall, jobs: sweep.jobs))
         return sum.failures.isEmpty && missing.isEmpty ? 0 : 1

@@ -19,7 +19,7 @@ internal import SwiftRaftPlatform
 public struct SimulationCommand<Machine: StateMachine & ~Copyable>: Sendable {
     let name: String
     let environment: Machine.Environment
-    let workload: SimulationWorkload<Machine>
+    private(set) var workload: SimulationWorkload<Machine>
     let profiles: [NamedProfile]
     var console = CommandConsole.standard
 
@@ -70,6 +70,14 @@ public struct SimulationCommand<Machine: StateMachine & ~Copyable>: Sendable {
             throw UsageError("unknown command '\(first)'")
         }
         let arguments = try CommandArguments(rest, options: subcommand.options)
+        var command: SimulationCommand = self
+        command.workload.targetPoint = arguments.text(.failAt)
+        return try command.perform(subcommand, arguments)
+    }
+
+    private func perform(_ subcommand: Subcommand, _ arguments: CommandArguments) throws(UsageError)
+        -> Int32
+    {
         switch subcommand {
         case .run: return try arguments.operands.isEmpty ? runSeeds(arguments) : runCases(arguments)
         case .replay: return try replay(arguments)

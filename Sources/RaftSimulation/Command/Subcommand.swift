@@ -12,9 +12,9 @@ enum Subcommand: String, CaseIterable {
 
     var options: [CommandOption] {
         switch self {
-        case .run: [.seeds, .minutes, .jobs, .profile, .failFast, .marks]
-        case .replay: [.trace, .html, .group, .json, .profile]
-        case .shrink: [.out, .any, .effort, .profile]
+        case .run: [.seeds, .minutes, .jobs, .profile, .failFast, .marks, .points, .failAt]
+        case .replay: [.trace, .html, .group, .json, .profile, .failAt]
+        case .shrink: [.out, .any, .effort, .profile, .failAt]
         case .coverage: [.seeds, .minutes, .jobs, .profile, .allowMissing]
         case .listProfiles: []
         }

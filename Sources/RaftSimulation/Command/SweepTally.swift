@@ -46,6 +46,8 @@ struct SweepTally: Sendable {
     private(set) var valueMarks: [(count: Int, seeds: Int)] = []
     /// The same for each ``CrashMark``; empty unless a run had crashing commands.
     private var crashMarks: [(count: Int, seeds: Int)] = []
+    /// The same for each named coverage point that some run has reached.
+    private var points: [String: (count: Int, seeds: Int)] = [:]
     /// nil unless the workload is a script.
     private(set) var script: ScriptTally?
     private var samples: [Sample] = []
@@ -73,6 +75,10 @@ struct SweepTally: Sendable {
         Self.add(report.marks, to: &marks)
         Self.add(report.valueMarks, to: &valueMarks)
         Self.add(report.crashMarks, to: &crashMarks)
+        for (name, count) in report.points {  // unordered: sums
+            points[name, default: (0, 0)].count += count
+            points[name]?.seeds += 1
+        }
         if let result = report.script {
             script = script ?? ScriptTally(like: result)
             script?.add(result)
@@ -99,7 +105,22 @@ struct SweepTally: Sendable {
             + zip(CrashMark.allCases, crashMarks).map { ("\($0)", $1) }
     }
 
-    /// What no seed has reached, but for what so few need not reach.
+    /// The named coverage points that were reached or are required, sorted by name.
+    func namedPoints(of profile: NamedProfile) -> [(name: String, found: (count: Int, seeds: Int))]
+    {
+        Set(profile.requiredPoints).union(points.keys).sorted().map { ($0, points[$0] ?? (0, 0)) }
+    }
+
+    /// The required coverage points that no seed has reached.
+    func missing(in profile: NamedProfile) -> [String] {
+        missingMarks + missingPoints(of: profile)
+    }
+
+    func missingPoints(of profile: NamedProfile) -> [String] {
+        profile.requiredPoints.filter { points[$0] == nil }
+    }
+
+    /// Rare marks count only in a sweep of thousands of seeds.
     var missingMarks: [String] {
         if let script { return script.missing }
         let general: [String] = zip(SimulationMark.allCases, marks)

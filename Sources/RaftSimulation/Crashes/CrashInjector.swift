@@ -168,6 +168,11 @@ final class CrashInjector {
             guard let index, commands.bugs[index].isInert, random.below(8) > 0 else { break }
             commands.bugs[index].wasRequested = true
             try? member.process.skipCommand(at: halt.position, at: member.moment(group.now))
+            if !group.world.isSettling, random.below(4) == 0 {
+                // The operator then gets no outcome.
+                group.faults.strike(
+                    .partition(.isolate(.member(member.id)), lasting: .seconds(4)), for: group)
+            }
             return group.loops.plan(member, after: Interval(nanoseconds: 0))
         case .cannotSkip: guard isOverdue else { return }
         case .noLeader, .waiting, .retrying, .installingSnapshot, .skipping:

@@ -14,6 +14,7 @@ extension SimulatedDisk {
         state.locks.removeAll()
         state.stopsAfter = nil
         state.failures.removeAll()
+        state.earlierFaults = faultHistory
         incidents = DiskIncidents()
         state.forgetUnnamed()
     }

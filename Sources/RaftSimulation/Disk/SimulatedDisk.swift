@@ -45,7 +45,18 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
     /// The bytes that all files may have together; nil for no limit.
     package var capacity: Int? {
         get { state.capacity }
-        set { state.capacity = newValue }
+        set {
+            state.capacity = newValue
+            state.earlierFaults.shortages += 1
+        }
+    }
+
+    /// How often an operation has failed, and how often space was limited or refused, in all incarnations.
+    var faultHistory: (errors: Int, shortages: Int) {
+        (
+            state.earlierFaults.errors + incidents.failedOperations + incidents.failedReads,
+            state.earlierFaults.shortages + incidents.refusedForSpace
+        )
     }
 
     /// The bytes of all files that have a name.

@@ -21,12 +21,16 @@ struct SimulatedDiskState {
     var counts = Array(repeating: 0, count: SimulatedDisk.Operation.allCases.count)
     var stopsAfter: Int?
     var failures: [SimulatedDiskFailure] = []
-    var fullness: FullDisk?
+    var fullness: FullDisk? {
+        didSet { if fullness != oldValue { earlierFaults.shortages += 1 } }
+    }
     var capacity: Int?
     /// Whether the page cache may show other bytes than what is on the medium or on its way there.
     var hidesSomething = false
     /// What came of failures since the process began.
     var incidents = DiskIncidents()
+    /// The part of ``SimulatedDisk/faultHistory`` that ``incidents`` does not count.
+    var earlierFaults: (errors: Int, shortages: Int) = (0, 0)
     private var lastHandle: Int32 = 0
 
     /// What a path names; mutating as ``opened(_:_:)`` is.

@@ -27,8 +27,11 @@ package struct DamageDrill {
 
     /// Stops all members, and damages the logs or snapshots of all but one. Mostly no leader is left to repair them.
     package func damageLogs() {
-        if drill.random.below(4) == 0, let member = drill.random.pick(members) {
-            drill.snapshot(member)
+        // The members' snapshots then end at different entries, and short logs of several terms follow them.
+        for _ in 0..<drill.random.below(4) {
+            for member in members where drill.flip() { drill.snapshot(member) }
+            for _ in 0...drill.random.below(3) { drill.appendEntry() }
+            if drill.flip() { drill.transfer() }
         }
         // The end of each log has to be marked as durable.
         group.scheduler.run(for: .milliseconds(200))
@@ -36,6 +39,7 @@ package struct DamageDrill {
         let intact: SimulatedMember? = drill.random.pick(mostCurrent)
         for member in members where member !== intact && drill.random.below(8) > 0 {
             member.disk.dropCaches()
+            if drill.flip(), damageBesideSnapshot(member), drill.flip() { continue }
             for _ in 0...drill.random.below(2) { damageRepairably(member) }
         }
         startAll()
@@ -129,6 +133,29 @@ package struct DamageDrill {
             _ = group.troubles.damage(member, damage)
             return
         }
+    }
+
+    /// Damages the write that holds the last entry of the newest snapshot, or one of the two entries after it.
+    /// - Returns: False if no such damage can be repaired.
+    private func damageBesideSnapshot(_ member: SimulatedMember) -> Bool {
+        guard let log = trialStart(member, member.disk.clone()) else { return false }
+        let index: LogIndex = log.origin.last.index + (drill.flip() ? 1 : drill.random.below(3))
+        guard let position = log.map.position(of: index) else { return false }
+        let atlas: LogAtlas = LogAtlas(member.disk)
+        guard
+            let write = atlas.writes.first(where: {
+                UInt64($0.path.dropFirst(4).prefix { $0 != "." }) == position.segment
+                    && $0.range.contains(position.offset)
+            })
+        else { return false }
+        let offset: Int = position.offset + drill.random.below(64)
+        let copy: SimulatedDisk = member.disk.clone()
+        copy.flipBit(write.path, at: offset)
+        guard trialStart(member, copy) != nil else { return false }
+        group.scheduler.log("member \(member.id): damage to entry \(index), beside its snapshot")
+        member.disk.flipBit(write.path, at: offset)
+        member.trouble.noteDamage(to: [write.path])
+        return true
     }
 
     private func damageLiveValues(of member: SimulatedMember) {

@@ -74,6 +74,17 @@ final class Drill {
         converge("a leader is found after a transfer", without: absent)
     }
 
+    /// Has the leader append an entry without a command, and waits until the healthy members have it on disk.
+    func appendEntry() {
+        guard let leader, leader.replica?.core.mayAppend == true else { return }
+        leader.replica?.append(.tick, commands: [], at: leader.moment(group.now))
+        group.loops.wake(leader)
+        let last: LogIndex = leader.replica?.glance().log.lastIndex ?? .zero
+        wait(.seconds(1)) {
+            healthy.allSatisfy { $0.replica?.glance().durableIndex ?? last >= last }
+        }
+    }
+
     func restart(_ member: SimulatedMember, without absent: SimulatedMember? = nil) {
         group.supervisor.crash(member, flip() ? .kill : .powerCut(.draw(&random)))
         group.supervisor.start(member)
@@ -99,6 +110,8 @@ extension SimulatedCluster where Machine: ~Copyable {
             configuration.change == nil, configuration.joining.isEmpty
         else { return }
         drill.converge("a healed majority elects a leader, ends every call, and converges")
+        runRepairRounds(drill)
+        guard drill.healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil }) else { return }
         switch drill.random.below(3) {
         case 0: MembershipDrills(drill).overwriteChange()
         case 1: MembershipDrills(drill).demoteAndPromote()
@@ -124,6 +137,27 @@ extension SimulatedCluster where Machine: ~Copyable {
             runHostDrills()
             drill.converge("a sick member catches up once it is well")
             IdentityDrills(group: group).wipeInitialMembers()
+        }
+    }
+
+    private func runRepairRounds(_ drill: Drill) {
+        // A machine that reads its state from the snapshot would go down with that file.
+        guard Machine._disk == nil, !group.profile.valueFiles.damagesMajority else { return }
+        var random: SplitMix64 = SplitMix64(seed: seed).split("repair rounds")
+        for round in 0..<group.profile.repairRounds {
+            guard let damage = DamageDrill(self, random: random.split("round", UInt64(round)))
+            else { return }
+            switch random.below(4) {
+            case 0: damage.damageOpenFiles()
+            case 1 where group.profile.valueFiles.isEnabled: damage.damageValues(use: nil)
+            case _: damage.damageLogs()
+            }
+            let count: Int = drill.healthy.count
+            drill.converge("damaged files are repaired")
+            guard drill.healthy.count < count else { continue }
+            group.fail(
+                "damaged files are repaired", found: "a member has stopped for good: \(states)",
+                expected: "all members serve")
         }
     }
 }

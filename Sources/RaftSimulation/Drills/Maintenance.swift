@@ -25,7 +25,6 @@ struct Maintenance {
         let chosen = group.members[random.below(group.members.count)]
         let member = random.below(3) == 0 ? group.leader ?? chosen : chosen
         if random.below(4) == 0 { group.snapshots.checkBackup(of: member, &random) }
-        for member in group.members { group.snapshots.retention.visit(member) }
         if member.isServing {
             group.snapshots.requestSnapshot(on: member)
             group.loops.plan(member, after: .milliseconds(0))

@@ -2,96 +2,91 @@
 
 internal import Raft
 
-/// Plays a slow receiver in some runs: it holds the members' logs, and checks the compacted entries that they ship.
+/// Plays slow receivers of the log. They place, advance and release holds on every member, and check each hold by itself.
 final class RetentionDrill: GroupPart {
-    /// What one member has promised since it last loaded its state.
-    private struct Promise {
-        let start: (life: Int, origin: LogIndex, lossCount: Int)
-        var index: LogIndex
-        /// When entries were first missing. The report of their loss may still be on its way.
-        var missingSince: MonotonicTime?
-    }
-
     private lazy var random: SplitMix64 = group.random.split("retention")
-    private lazy var isEnabled: Bool = random.below(3) == 0
-    /// Only looked up.
-    private var promises: [MemberID: Promise] = [:]
+    /// By member. Only looked up.
+    private var checkers: [MemberID: RetentionChecker] = [:]
+    private var lastNumber: Int = 0
 
-    private static var name: String { "receiver" }
-
-    func visit(_ member: SimulatedMember) {
-        // A server has its own holds.
-        guard isEnabled, member.nodeCalls == nil, member.isServing, member.readerJobs.isEmpty,
-            let applied = member.replica?.glance().applied
-        else { return }
-        let status: LogRetentionStatus = member.process.status(
-            appliedIndex: applied, stateHash: nil, at: member.moment(now)
-        ).retention
-        let start = (
-            life: member.life, origin: member.rules.originIndex, lossCount: status.lossCount
-        )
-        guard var promise = promises[member.id], promise.start == start, !member.hadDiskTrouble
-        else {
-            // The files of an earlier life may have gaps, but no wrong entries.
-            if let hold = status.holds.first { _ = read(after: hold.index, from: member) }
-            promises[member.id] = Promise(start: start, index: applied)
-            return hold(after: applied, on: member)
+    func start() {
+        // The servers of a script have holds of their own, and a skipped command deletes snapshots.
+        guard profile.receivers > 0, !machines.isScripted, profile.crashingCommands == 0 else {
+            return
         }
-        let missing: LogIndex? = read(after: promise.index, from: member)
-        promise.missingSince = missing == nil ? nil : promise.missingSince ?? now
-        if let missing, let since = promise.missingSince, now > since + .seconds(1) {
-            fail(
-                "a member keeps the entries that are held, or reports their loss",
-                found: "\(member.id) lacks entry \(missing)", expected: "all after \(promise.index)"
-            )
-        }
-        if missing == nil, applied > promise.index, random.below(8) == 0 {
-            promise.index = promise.index + random.below(applied - promise.index)
-            hold(after: promise.index, on: member)
-        }
-        promises[member.id] = promise
+        planVisits(remaining: 120)
     }
 
-    private func hold(after index: LogIndex, on member: SimulatedMember) {
-        member.process.changeHold(
-            .advance(LogHold(Self.name, after: index, needsState: random.below(2) == 0)),
-            at: member.moment(now))
+    /// Takes a member's report that it has deleted what a hold needs.
+    func noteLoss(of name: String, isOnlyState: Bool, on member: SimulatedMember) {
+        guard !world.isSettling else { return }
+        checkers[member.id]?.noteLoss(of: name, isOnlyState: isOnlyState)
+    }
+
+    /// A snapshot from a peer leaves a gap in a member's log.
+    func noteInstall(on member: SimulatedMember) { checkers[member.id]?.forgetClaims() }
+
+    private func planVisits(remaining: Int) {
+        guard remaining > 0, !world.isSettling else { return releaseAll() }
+        for member in members { visit(member) }
+        scheduler.after(.milliseconds(50 + random.next(below: 400))) { [weak self] in
+            self?.planVisits(remaining: remaining - 1)
+        }
+    }
+
+    /// Keeps releasing all holds, so that the final checks find no files that only a hold needs. A restart can bring one back.
+    private func releaseAll() {
+        checkers = [:]
+        for member in members where member.isServing {
+            let status: NodeStatus = member.process.status(
+                appliedIndex: .zero, stateHash: nil, at: member.moment(now))
+            for hold in status.retention.holds { change(.release(hold.name), on: member) }
+        }
+        scheduler.after(.milliseconds(300)) { [weak self] in self?.releaseAll() }
+    }
+
+    private func change(_ change: LogHoldChange, on member: SimulatedMember) {
+        member.process.changeHold(change, at: member.moment(now))
         group.loops.plan(member, after: .milliseconds(0))
     }
 
-    /// Compares the compacted entries with the committed ones.
-    /// - Returns: The first that the member does not have.
-    private func read(after index: LogIndex, from member: SimulatedMember) -> LogIndex? {
-        var decoder: ShipmentDecoder = ShipmentDecoder(after: index)
-        while decoder.index < member.replica?.core.log.base.index ?? .zero {
-            let request: ShippingRequest = .entries(
-                after: decoder.index, offset: decoder.offset, count: 1 + random.below(64 << 10))
-            let work: ShippingWork = member.process.ship(request, at: member.moment(now)) { _ in nil
-            }
-            var answer: ShippingWork.Answer = .failure(.unavailable)
-            if case .done(let result) = work { answer = result }
-            if case .read(let job, let finish) = work,
-                case .snapshotLent(let bytes)? = member.reader?.run(.snapshot(job))
-            {
-                answer = finish(bytes)
-            }
-            guard case .success(let shipment) = answer else {
-                return answer == .failure(.compacted) ? decoder.index.next : nil
-            }
-            let expected: LogIndex = decoder.index.next
-            let entries: [LogEntry]? = try? decoder.decode(shipment.bytes).map(\.entry)
-            guard let entries, !shipment.bytes.isEmpty,
-                entries.allSatisfy({
-                    group.checks.logs.committed[Int($0.index.rawValue)].checksum == $0.checksum
-                })
-            else {
-                fail(
-                    "a retained entry is the committed one",
-                    found: "\(member.id) ships other bytes from entry \(expected) on",
-                    expected: "the committed entries")
-                return nil
+    private func visit(_ member: SimulatedMember) {
+        let checker: RetentionChecker =
+            checkers[member.id] ?? RetentionChecker(of: member, in: group)
+        checkers[member.id] = checker
+        checker.noteFaults()
+        guard member.isServing, member.readerJobs.isEmpty, member.host.pausedUntil <= now,
+            member.host.stalledUntil <= now, let applied = member.replica?.glance().applied
+        else { return }
+        for change in checker.check(&random) + drawChanges(of: checker, applied: applied) {
+            self.change(change, on: member)
+        }
+    }
+
+    private func drawChanges(of checker: RetentionChecker, applied: LogIndex) -> [LogHoldChange] {
+        var changes: [LogHoldChange] = []
+        for hold in checker.holds {
+            switch random.below(32) {
+            case 0: changes.append(checker.release(hold.name))
+            case 1, 2:
+                // A report that was delayed must not take the hold back.
+                let earlier: LogIndex = LogIndex(hold.index.rawValue / 2)
+                changes.append(
+                    .advance(LogHold(hold.name, after: earlier, needsState: hold.needsState)))
+            case 3..<9 where applied > hold.index:
+                let index: LogIndex = hold.index + (1 + random.below(applied - hold.index))
+                changes.append(
+                    checker.claim(LogHold(hold.name, after: index, needsState: hold.needsState)))
+            case _: break
             }
         }
-        return nil
+        if checker.holds.count < profile.receivers, random.below(3) == 0 {
+            lastNumber += 1
+            // The names are not in the order of the indexes.
+            let name: String = "receiver \(random.below(10))-\(lastNumber)"
+            changes.append(
+                checker.claim(LogHold(name, after: applied, needsState: random.below(2) == 0)))
+        }
+        return changes
     }
 }

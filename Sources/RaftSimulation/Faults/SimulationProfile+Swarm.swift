@@ -20,6 +20,9 @@ extension SimulationProfile {
         profile.drawPatience(random.split("patience"))
         profile.probes = true
         profile.drills = true
+        var upkeep: SplitMix64 = random.split("upkeep")
+        if upkeep.below(3) == 0 { profile.receivers = 1 + upkeep.below(4) }
+        if upkeep.below(3) == 0 { profile.repairRounds = 2 }
         var checks = random.split("state checks")
         if checks.next(below: 3) > 0 {
             profile.options.stateCheckInterval = .milliseconds(500 << checks.next(below: 2))

@@ -24,6 +24,15 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     package var isIdle: Bool { proposals.isEmpty && calls.isEmpty }
 
     /// Makes the event loop run an iteration, as another thread would.
+    /// True if the simulator has damaged values of this member, and its log makes it the only voter.
+    package var isDamagedSoleVoter: Bool {
+        guard let member = calls.member, !member.trouble.damagedValues.isEmpty else { return false }
+        let logs: LogJudge = member.group.checks.logs
+        return (logs.ghosts[member.position].electorates.last ?? logs.electorate).sets.last == [
+            member.id
+        ]
+    }
+
     package func wake() { calls.wake() }
 
     package func glance(_ body: (borrowing Machine) -> Void) {

@@ -88,6 +88,7 @@ final class DiskThreads: GroupPart {
     func submit(_ job: LogReader.Job, to member: SimulatedMember) {
         if case .snapshot(let job) = job {
             member.rules.snapshots.submitted(job)
+            if case .adopt = job { group.snapshots.retention.noteInstall(on: member) }
             if group.clients.haveStarted, !world.isSettling,
                 let fault = group.maintenance?.fault(during: job, on: member.host.id)
             {

@@ -140,10 +140,14 @@ final class MemberActions: GroupPart {
                 found: "on member \(member.id), \(problem)", expected: "a snapshot")
         case .diskTrouble(let text) where text.hasPrefix(NodeEvent.valuesRepaired):
             mark(.valueRepairedInPlace)
-        case .diskTrouble(let text)
-        where text.hasPrefix(NodeEvent.heldEntriesDeleted)
-            || text.hasPrefix(NodeEvent.heldStateDeleted):
-            break
+        case .diskTrouble(let text) where text.hasPrefix(NodeEvent.heldEntriesDeleted):
+            group.snapshots.retention.noteLoss(
+                of: String(text.dropFirst(NodeEvent.heldEntriesDeleted.count)), isOnlyState: false,
+                on: member)
+        case .diskTrouble(let text) where text.hasPrefix(NodeEvent.heldStateDeleted):
+            group.snapshots.retention.noteLoss(
+                of: String(text.dropFirst(NodeEvent.heldStateDeleted.count)), isOnlyState: true,
+                on: member)
         case .diskTrouble(let text):
             member.hadDiskTrouble = true
             guard text.contains(".values is damaged at byte ") else { break }
@@ -154,7 +158,9 @@ final class MemberActions: GroupPart {
             if index != member.snapshots.last { member.ownSnapshots += 1 }
             group.snapshots.checkCompaction(of: member, through: index, byteCount)
         case .snapshotGivenUp: break
-        case .snapshotInstalled: mark(.snapshotInstalled)
+        case .snapshotInstalled:
+            mark(.snapshotInstalled)
+            group.snapshots.retention.noteInstall(on: member)
         case .stateMissing(let index):
             mark(.stateMissing)
             member.rules.snapshots.beganRepair(needing: index)

@@ -132,7 +132,7 @@ final class SnapshotChecks: GroupPart {
         let previous: LogIndex = member.snapshots.last ?? .zero
         member.snapshots.append(index)
         guard let durable = member.replica?.glance().durableIndex, durable > previous else {
-            return
+            return cover(.snapshotOvertookLog)
         }
         member.compactingSnapshots.append(index)
         // Manifests are frequent, so the log waits for a follower until it is as long as their content.

@@ -14,6 +14,8 @@ package final class Scheduler {
     var handler: (WorldEvent) -> Void = { _ in }
     /// Called before time advances to the next event.
     var beforeEvent: (() -> Void)?
+    /// Called in the middle of the code that reaches a coverage point, so it may only schedule events.
+    package var onCoveragePoint: (String) -> Void = { _ in }
 
     private struct Joined { weak var scheduler: Scheduler? }
 

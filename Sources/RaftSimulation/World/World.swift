@@ -123,6 +123,8 @@ final class World {
 struct RunTally {
     var marks: [Int] = Array(repeating: 0, count: SimulationMark.allCases.count)
     var valueMarks: [Int] = Array(repeating: 0, count: ValueMark.allCases.count)
+    /// Only looked up.
+    var points: [String: Int] = [:]
     var faultCount: Int = 0
     var script: ScriptResult?
 }

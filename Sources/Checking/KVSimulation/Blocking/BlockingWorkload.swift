@@ -128,10 +128,16 @@ final class BlockingWorkload {
         for target: WaitTarget, milliseconds: UInt64, _ context: CallContext,
         _ random: inout SplitMix64
     ) -> ClientCall {
-        let (wait, finish) =
-            Self.queueTargets.contains(target)
-            ? queues.pop(target, milliseconds: milliseconds, at: context.now, &random)
-            : streams.read(target, milliseconds: milliseconds, context, &random)
+        let wait: Wait
+        let finish: (CallResult, PopEvidence?) -> ClientCall?
+        if Self.queueTargets.contains(target) {
+            (wait, finish) = queues.pop(
+                target, milliseconds: milliseconds, at: context.now, &random)
+        } else {
+            let read: (Wait, (CallResult) -> ClientCall?) = streams.read(
+                target, milliseconds: milliseconds, context, &random)
+            (wait, finish) = (read.0, { result, _ in read.1(result) })
+        }
         let replyTimeout =
             random.isOne(in: 10)
             ? random.next(below: 500) : (milliseconds == 0 ? 5000 : milliseconds) + 1500
@@ -143,7 +149,7 @@ final class BlockingWorkload {
         ) { [self] result in
             waits.removeAll { $0.user == context.user }
             if let record { context.monitor?.finish(record, result) }
-            return finish(result)
+            return finish(result, record?.evidence)
         }
     }
 

@@ -30,14 +30,20 @@ struct QueueChecker {
         var received = MonotonicTime(nanoseconds: .max)
     }
 
+    /// A pop whose client got no outcome.
+    struct UnknownPop {
+        let targets: [WaitTarget]
+        let evidence: PopEvidence
+    }
+
     static let property = "each element is popped once, from the right key and end"
     /// The destination of `BLMOVE` in each database.
     static let processingKey = "processing"
 
     private var pushes: [Int: Push] = [:]
     private var pops: [Pop] = []
-    /// How many elements each database may have lost to pops with an unknown outcome.
-    private var allowedLosses: [UInt8: Int] = [:]
+    /// Once for each element that the pop asked for.
+    private var unknownPops: [UnknownPop] = []
     private var hasFinalState = false
 
     /// Adds a push that was or may have been executed.
@@ -47,8 +53,8 @@ struct QueueChecker {
 
     mutating func add(_ pop: Pop) { pops.append(pop) }
 
-    mutating func allowLoss(of count: Int, in database: UInt8) {
-        allowedLosses[database, default: 0] += count
+    mutating func add(_ pop: UnknownPop, count: Int) {
+        unknownPops += repeatElement(pop, count: count)
     }
 
     /// Adds the elements that are left at the end of the run.
@@ -103,18 +109,18 @@ struct QueueChecker {
     }
 
     private func loss(_ byElement: [Int: [Pop]]) -> String? {
-        var lost: [UInt8: [Int]] = [:]
-        for (element, push) in pushes.sorted(by: { $0.key < $1.key }) where push.acknowledged != nil
-        {
-            if byElement[element]?.contains(where: { !$0.isMove }) == true { continue }
-            lost[push.target.database, default: []].append(element)
+        let lost: [(key: Int, value: Push)] = pushes.sorted { $0.key < $1.key }.filter {
+            element, push in
+            push.acknowledged != nil && byElement[element]?.contains { !$0.isMove } != true
         }
-        for (database, elements) in lost.sorted(by: { $0.key < $1.key }) {
-            let allowed = allowedLosses[database] ?? 0
-            guard elements.count > allowed else { continue }
-            return "database \(database) lost the elements \(elements), "
-                + "but pops with an unknown outcome explain only \(allowed)"
+        let unexplained: [(key: Int, value: Push)] = LossAccounting.unexplained(
+            lost, by: unknownPops
+        ) { pop, lost in
+            pop.evidence.mayHaveTaken(lost.key)
+                && pop.targets.contains { $0 == lost.value.target || isMoved(lost.value, to: $0) }
         }
-        return nil
+        return unexplained.first.map { element, push in
+            "element \(element) of '\(push.target.key)' in database \(push.target.database) is lost, and no pop with an unknown outcome can have taken it"
+        }
     }
 }

@@ -90,7 +90,7 @@ final class QueueWorkload {
     func pop(
         _ target: WaitTarget, milliseconds: UInt64, at now: MonotonicTime,
         _ random: inout SplitMix64
-    ) -> (Wait, (CallResult) -> ClientCall?) {
+    ) -> (Wait, (CallResult, PopEvidence?) -> ClientCall?) {
         let (isList, isLeft) = (target.kind == .list, random.isOne(in: 2))
         let isMove = isList && random.isOne(in: 5)
         var targets = [target]
@@ -118,9 +118,11 @@ final class QueueWorkload {
             timeout: milliseconds > 0 ? .milliseconds(milliseconds) : nil)
         return (
             wait,
-            { [self] result in
-                if result.outcome == .unknown, !isMove {
-                    checker.allowLoss(of: count ?? 1, in: target.database)
+            { [self] result, evidence in
+                if result.outcome == .unknown, !isMove, let evidence {
+                    checker.add(
+                        QueueChecker.UnknownPop(targets: wait.targets, evidence: evidence),
+                        count: count ?? 1)
                 }
                 guard case .reply(let reply) = result.outcome, reply != .null else { return nil }
                 let key = isMove ? target.key : reply[position: 0].outline

@@ -11,6 +11,7 @@ import Raft
 final class WaitMonitor {
     /// The observations about one blocking command.
     final class Record {
+        let evidence: PopEvidence
         fileprivate var wait: Wait
         fileprivate let clientID: UInt64
         /// An index that was committed before the command was sent.
@@ -38,6 +39,7 @@ final class WaitMonitor {
 
         fileprivate init(_ wait: Wait, clientID: UInt64, floor: LogIndex) {
             (self.wait, self.clientID, self.floor) = (wait, clientID, floor)
+            evidence = PopEvidence(for: wait.targets)
             let zeros = wait.targets.map { _ in 0 }
             (available, most, least, reserved) = (zeros, zeros, zeros, zeros)
         }
@@ -56,6 +58,10 @@ final class WaitMonitor {
     private let violations: Violations
     /// In the order in which the commands were sent.
     private var records: [Record] = []
+    /// The commands that have ended since the last proposal, which may still contain their pops.
+    private var departed: [PopEvidence] = []
+    /// The commands whose clients left before the member was seen to block them. They may arrive at any time.
+    private var delayed: [PopEvidence] = []
     private(set) var applied: LogIndex?
     /// The cluster time of the newest state. An older state stands in while the member replaces its own.
     private var newestTime: ClusterTime = .zero
@@ -124,6 +130,12 @@ final class WaitMonitor {
     }
 
     // MARK: The server
+
+    /// Observes a batch that the member proposes, and returns the handler of its results.
+    func notePops(in batch: ProposalBatch) -> (ProposalResult<KVReply>) -> Void {
+        PopEvidence.record(
+            batch, for: records.map(\.evidence) + exchange(&departed, with: []) + delayed)
+    }
 
     /// Observes the state after an entry or a snapshot.
     func observe(_ store: borrowing KVStore, at index: LogIndex) {
@@ -197,6 +209,8 @@ final class WaitMonitor {
                 }
             }
         }
+        departed += records.filter { $0.end != nil }.map(\.evidence)
+        delayed += records.filter { $0.start == nil && $0.abandoned > .seconds(1) }.map(\.evidence)
         records.removeAll { $0.end != nil || $0.start == nil && $0.abandoned > .seconds(1) }
     }
 

@@ -11,7 +11,7 @@ extension String {
     /// Any other `TRYAGAIN` is wrong in a cluster that is not sharded. A skipped command counts as refused.
     var refusalCode: Substring {
         if isSkip { return "BUSY" }
-        // Membership changes can leave a member with damaged values as the only one that has a state.
+        // ``LostValueChecker`` decides whether a member had a reason to call a value lost.
         let isUnreadable: Bool = [KVError.valueUnreadable, .valueLost].contains {
             utf8.elementsEqual($0.text)
         }

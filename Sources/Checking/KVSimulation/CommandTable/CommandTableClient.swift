@@ -46,11 +46,12 @@ internal
             random: random.split("steps"))
     }
 
-    /// Makes the commands the coverage points of a run. A command counts if its reply is no error.
+    /// Makes the commands the coverage points of a run. A command counts if its reply is no error, and a write once more if a limit has undone it.
     func report(in result: inout ScriptResult) {
-        result.points = CommandDrawer.commands.map {
-            ($0.name.uppercased(), successes[$0.name.uppercased(), default: 0])
-        }
+        let names: [String] =
+            CommandDrawer.commands.map { $0.name.uppercased() }
+            + StepPlanner.undoableCommands.map { "undone " + $0.name.uppercased() }
+        result.points = names.map { ($0, successes[$0, default: 0]) }
         result.features = []
         result.totals.append(("compared_replies", comparedCount))
     }
@@ -231,14 +232,18 @@ internal
             violations.report(
                 "a script that ends at a limit gets an error", found: Self.excerpt("\(results)"),
                 expected: "an error")
-        } else if step.reference != .undone {
+        } else if step.reference == .undone {
+            for words in step.commands where results.first?.isRollback == true {
+                successes["undone " + words[0], default: 0] += 1
+            }
+        } else {
             let expected: [Value] = step.results(
                 in: reference.call(step.pipeline(events.step), in: step.database))
             if !isReplyGone { compare(step, results, expected) }
         }
         if step.writes || step.reference == .awaitsMoves,
             ![.sameInAllVersions, .startsExpiry].contains(step.reference),
-            !step.keys.isEmpty, !random.isOne(in: 4)
+            !step.keys.isEmpty, step.reference == .undone || !random.isOne(in: 4)
         {
             steps.insert(planner.inspection(of: Array(step.keys.prefix(8))), at: 0)
         }

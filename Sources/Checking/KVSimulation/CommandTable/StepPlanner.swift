@@ -14,6 +14,14 @@ struct StepPlanner {
     private var random: SplitMix64
     /// Part of the names of the current indexes; 0 before the first.
     private var indexNumber: Int = 0
+    /// The writes that have yet to be undone in this run, the next one last.
+    private var notYetUndone: [CommandID] = []
+
+    /// The writes that a script can call in every cluster.
+    static let undoableCommands: [CommandID] = CommandDrawer.commands.filter {
+        $0.kind == .write && !$0.isScripting && isBatched($0, inScript: true)
+            && !["spublish", "move"].contains($0.name)
+    }
 
     static let setup: [CommandStep] = [
         ["SCRIPT", "LOAD", CommandStep.script],
@@ -41,6 +49,7 @@ struct StepPlanner {
             case 3: return expiry() + searches(1)
             case 4, 5, 6, 7: return series()
             case 8, 9, 10: return focusOnKey()
+            case 11..<16: return undoNextCommand()
             case _: break
             }
         }
@@ -135,6 +144,23 @@ struct StepPlanner {
             )
         }
         return step
+    }
+
+    /// Has a script call one write and then meet a limit, and compares its keys. Each write gets its turn, however rarely it is drawn.
+    private mutating func undoNextCommand() -> [CommandStep] {
+        if notYetUndone.isEmpty { notYetUndone = Self.undoableCommands.shuffled(using: &random) }
+        guard let name = notYetUndone.popLast()?.name else { return [] }
+        // In a sharded cluster, a script stays in its database.
+        let hasDatabases: Bool = exchange(
+            &drawer.hasDatabases, with: drawer.hasDatabases && !isSharded)
+        defer { drawer.hasDatabases = hasDatabases }
+        let commands: [[String]] = (0..<3).map { _ in drawer.draw { $0.name == name } }
+        let step: CommandStep = CommandStep(
+            commands: commands,
+            form: .script(["EVAL", CommandStep.undoneScript], declaresAllKeys: true),
+            reference: .undone)
+        guard !step.keys.isEmpty else { return [] }
+        return step.keys.flatMap { refill($0) } + [step]
     }
 
     /// Lets a key or a hash field expire.

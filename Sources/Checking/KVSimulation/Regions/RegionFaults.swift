@@ -37,6 +37,7 @@ final class RegionFaults {
             lateSteps?.observe(step, of: group)
             aimed.aim(at: group, orAt: cluster.nodeIDs)
         }
+        aimed.start()
         cluster.directory.startClients()
         cluster.directory.plan(schedule)
         link.startFaults(for: duration)

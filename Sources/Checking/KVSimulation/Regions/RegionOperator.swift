@@ -65,7 +65,10 @@ final class RegionOperator {
     }
 
     /// Drops the changes of role that remain if the standby is unfit.
-    func stop() { plan = [] }
+    func stop() {
+        if !plan.isEmpty, isStandbyUnfit { cover(.unfitStandbyLeftAlone) }
+        plan = []
+    }
 
     /// Sends the next command, if one is due.
     func act() {

@@ -175,6 +175,13 @@ final class RegionRun {
                             && members.allSatisfy(current.map(\.name.member).contains)
                     }
         }
+        guard !admin.isStandbyUnfit else { return }
+        let holds: HoldChecker = HoldChecker(primary: primary, standby: standby)
+        run(for: .seconds(10)) { holds.problem(ends) == nil }
+        guard let problem = holds.problem(ends), !scheduler.isOver else { return }
+        violations.report(
+            "every replica holds its log from the standby's position", found: problem,
+            expected: "one current hold for the standby")
     }
 
     private var result: ScriptResult {

@@ -14,6 +14,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
     private let observer: ServerObserver?
     private var random: SplitMix64
     private var leader: MemberID?
+    private var lostValues: LostValueChecker = LostValueChecker()
 
     var gateway: Gateway { threads.gateway }
     private var now: MonotonicTime { threads.now }
@@ -38,6 +39,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
         super.init()
         self.node = node
         group.willCallBack = { [weak threads] in threads?.join() }
+        group.onSubmit = { [monitor] in monitor.notePops(in: $0) }
         threads.beforeArrival = { [unowned self] in observeBeforeArrival() }
         gateway.backEnd.locate = { [weak group] in group?.addresses ?? [] }
     }
@@ -66,10 +68,14 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
 
     override func flush() -> [ServerOutput] {
         defer { checkWakeUp() }
-        return threads.flush {
+        let outputs: [ServerOutput] = threads.flush {
             observeBlockedClients()
             observer?.endIteration(now)
         }
+        let failure: SimulationFailure? = lostValues.check(
+            outputs, isDamagedSoleVoter: node?.isDamagedSoleVoter == true)
+        front.wrongAnswer = front.wrongAnswer ?? failure
+        return outputs
     }
 
     var nextDeadline: MonotonicTime? { threads.nextDeadline }

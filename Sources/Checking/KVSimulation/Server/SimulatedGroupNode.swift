@@ -32,6 +32,9 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
     var willCallBack: () -> Void = {}
     /// The client addresses of the members in the latest status.
     private(set) var addresses: [MemberPlace] = []
+    /// Called before each batch is submitted, and with an empty one before a membership change. It returns a handler for the results that the member really has.
+    var onSubmit: (ProposalBatch) -> (ProposalResult<KVReply>) -> Void = { _ in { _ in } }
+    let pending: PendingProposals = PendingProposals()
     private let node: SimulatedNode<Machine>
 
     init(_ node: SimulatedNode<Machine>) { self.node = node }
@@ -41,7 +44,29 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
     func submit(
         _ batch: ProposalBatch, completion: @escaping ([ProposalResult<KVReply>]) -> Void
     ) {
-        node.submit(batch, completion: announcing(completion))
+        guard !batch.isEmpty else { return }
+        let (observe, completion) = (onSubmit(batch), announcing(completion))
+        var isAnswered: [Bool] = Array(repeating: false, count: batch.count)
+        var missingCount: Int = batch.count
+        pending.add {
+            completion(
+                isAnswered.indices.filter { !isAnswered[$0] }.map {
+                    ProposalResult(ordinal: $0, result: .failure(.outcomeUnknown))
+                })
+        } submit: { [unowned node] isAwaited in
+            node.submit(batch) { results in
+                results.forEach(observe)
+                for result in results { isAnswered[result.ordinal] = true }
+                missingCount -= results.count
+                if isAwaited(missingCount == 0) { completion(results) }
+            }
+        }
+    }
+
+    /// Lets all proposals and membership changes time out in the member's next iteration.
+    func timeOut(submitsWithheld: Bool) {
+        node.status { [weak pending] _ in pending?.timeOut(submitsWithheld: submitsWithheld) }
+        node.wake()
     }
 
     func submit(
@@ -128,7 +153,14 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
         _ changes: [MembershipChange], after index: LogIndex?,
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
     ) {
-        node.changeMembers(changes, after: index, completion: announcing(completion))
+        let completion: (Result<MembershipOutcome, MembershipError>) -> Void = announcing(
+            completion)
+        _ = onSubmit(ProposalBatch())
+        pending.add {
+            completion(.failure(.outcomeUnknown))
+        } submit: { [unowned node] isAwaited in
+            node.changeMembers(changes, after: index) { if isAwaited(true) { completion($0) } }
+        }
     }
 
     private func announcing<Value>(_ callback: @escaping (Value) -> Void) -> (Value) -> Void {

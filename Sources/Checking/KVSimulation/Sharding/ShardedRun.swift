@@ -107,6 +107,9 @@ package final class ShardedRun {
             if profile.has(.eviction) { liftMemoryLimit() }
             for client in clients { client.finish() }
             workloads.finish()
+            if profile.has(.earlyTimeouts), table == nil {
+                OutcomeDrill(cluster, aimedFaults.timeouts, random: random.split("outcomes")).run()
+            }
             if let table {
                 table.finish(hasAllEvents: isCalm) { repairs?.run() }
             } else if profile.has(.smallDisks) {
@@ -137,6 +140,7 @@ package final class ShardedRun {
             lateSteps.observe(step, of: group)
             aimedFaults.aim(at: group, orAt: workloads.coordinators)
         }
+        aimedFaults.start()
         cluster.directory.startClients()
         cluster.directory.plan(schedule)
         cluster.onCommit = { [clients] group, store in

@@ -31,7 +31,7 @@ extension KVStore {
 }
 
 extension Value {
-    fileprivate init(_ reply: KVReply) {
+    init(_ reply: KVReply) {
         self =
             switch reply {
             case .integer(let number): .integer(number)

@@ -11,7 +11,7 @@ extension NamedProfile {
         return all.map { unchanged.contains($0.name) ? $0 : $0.addingWorkloads }
             + [
                 transactions, caching, tieredWithWorkloads, damagedValues, crashing.addingWorkloads,
-                hosted,
+                hosted, upkeep.addingWorkloads,
             ]
     }
 

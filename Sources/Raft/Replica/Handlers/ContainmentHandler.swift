@@ -197,6 +197,7 @@ struct ContainmentHandler: Sendable {
 
     func endSkipCalls(_ error: SkipError?, into output: inout ReplicaOutput) {
         guard state.resolver?.skipDeadline.take() != nil else { return }
+        if error == .outcomeUnknown { cover(.skipInDoubt) }
         output.containment.append(.skipEnded(error))
     }
 

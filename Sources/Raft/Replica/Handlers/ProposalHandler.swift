@@ -171,12 +171,18 @@ struct ProposalHandler: Sendable {
     mutating func cancelWithdrawn(at now: MonotonicTime, into output: inout ReplicaOutput) {
         let cancelled = outbox.giveUpWithdrawn()
         for sequences in cancelled.rejected { output.rejected.append((sequences, .cancelled)) }
-        if !cancelled.unknown.isEmpty { output.unknown += cancelled.unknown }
+        if !cancelled.unknown.isEmpty {
+            cover(.proposalWithdrawnInDoubt)
+            output.unknown += cancelled.unknown
+        }
         let overdue = outbox.giveUpOverdue(at: now)
         for sequences in overdue.rejected {
             output.rejected.append((sequences, .deadlineExceeded))
         }
-        if !overdue.unknown.isEmpty { output.unknown += overdue.unknown }
+        if !overdue.unknown.isEmpty {
+            cover(.proposalOverdueInDoubt)
+            output.unknown += overdue.unknown
+        }
     }
 
     /// Fails the commands that have waited too long for a leader or for their outcome.
@@ -189,12 +195,16 @@ struct ProposalHandler: Sendable {
             sentBefore: isApplying ? nil : now.minus(options.proposalTimeout))
         let reason: ProposalError.Rejection = hasLeader ? .leaderBehind : .noLeader
         for sequences in expired.rejected { output.rejected.append((sequences, reason)) }
-        if !expired.unknown.isEmpty { output.unknown += expired.unknown }
+        if !expired.unknown.isEmpty {
+            cover(.proposalTimedOutInDoubt)
+            output.unknown += expired.unknown
+        }
     }
 
     mutating func close(_ rejection: ProposalError.Rejection, into output: inout ReplicaOutput) {
         let (rejected, unknown) = outbox.close()
         output.rejected += rejected.map { ($0, rejection) }
+        if !unknown.isEmpty { cover(.proposalClosedInDoubt) }
         output.unknown += unknown
     }
 

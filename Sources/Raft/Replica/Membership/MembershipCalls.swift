@@ -102,10 +102,15 @@ struct MembershipCalls: Sendable {
         return calls.map { call in
             switch call.stage {
             case .unsent: (call.token, error)
-            case .sent, .appended: (call.token, .outcomeUnknown)
+            case .sent, .appended: (call.token, Self.inDoubt(.changeClosedInDoubt))
             case .refused(let refusal): (call.token, refusal)
             }
         }
+    }
+
+    private static func inDoubt(_ point: RaftCoveragePoint) -> MembershipError {
+        cover(point)
+        return .outcomeUnknown
     }
 
     private static func result(
@@ -116,15 +121,15 @@ struct MembershipCalls: Sendable {
         case .unsent: return isOverdue ? .failure(.noLeader) : nil
         case .refused(let error): return .failure(error)
         case .sent(let term):
-            return term != core.term || isOverdue ? .failure(.outcomeUnknown) : nil
+            return term != core.term || isOverdue ? .failure(inDoubt(.changeUnanswered)) : nil
         case .appended(let entry):
             guard core.commitIndex >= entry.index else {
-                return isOverdue ? .failure(.outcomeUnknown) : nil
+                return isOverdue ? .failure(inDoubt(.changeUncommitted)) : nil
             }
             // Another leader may have replaced the entry.
             let step = core.configurations.step(at: entry.index)
             guard step.index == entry.index, core.has(entry) else {
-                return .failure(.outcomeUnknown)
+                return .failure(inDoubt(.changeOverwritten))
             }
             return .success(
                 Committed(changes: call.changes, entry: entry, configuration: step.configuration))

@@ -122,6 +122,7 @@ struct RequestTracker {
     ) {
         let item = request.call.items[request.ordinal]
         let mayTakeEffect = !request.call.isQuery && (item.isInFlight || item.isInDoubt)
+        if mayTakeEffect { cover(.remoteCallFailedInDoubt) }
         let error = RaftClientError(
             code, message, outcome: mayTakeEffect ? .unknown : .notExecuted, refusal: refusal)
         finish(request, .failure(error))
@@ -240,7 +241,9 @@ struct RequestTracker {
         guard let request = try take(attempt) else { return }
         switch failure {
         case .unavailable, .overloaded: sendable.append(request)
-        case .unknown: retryInDoubt(request)
+        case .unknown:
+            cover(.serviceInDoubt)
+            retryInDoubt(request)
         case .invalid, .unauthorized, .unsupportedRequest, .versionNotActive, .rejectedByCluster:
             fail(request, .invalidRequest, message, refusal: failure.refusal)
         case .tooLarge: fail(request, .tooLarge, message)
@@ -253,6 +256,7 @@ struct RequestTracker {
             guard let stamp = item.stamp else { return fail(request, .invalidRequest, message) }
             if stamp.session == session?.id { session = nil }
             if failure == .sessionEndedInDoubt, item.isInDoubt {
+                cover(.sessionEndedInDoubt)
                 return fail(request, .sessionEnded, message)
             }
             request.call.items[request.ordinal] = RemoteCall.Item(range: item.range)
@@ -264,6 +268,7 @@ struct RequestTracker {
     mutating func connectionEnded() {
         for case .request(let request, _) in attempts.elements where request.isOpen {
             request.call.items[request.ordinal].isInFlight = false
+            cover(.connectionEndedInDoubt)
             retryInDoubt(request)
         }
         attempts.removeAll()

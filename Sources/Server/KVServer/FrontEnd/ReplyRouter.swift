@@ -122,7 +122,10 @@ struct ReplyRouter {
             }
         case .failed(let error):
             let isQuery = slot.kind != .write
-            if !isQuery, error.isInDoubt { context.outbox.count { $0.writesInDoubt += 1 } }
+            if !isQuery, error.isInDoubt {
+                cover(.writeInDoubt)
+                context.outbox.count { $0.writesInDoubt += 1 }
+            }
             let text = Array(error.replyText(isQuery: isQuery).utf8)
             countFailure(text, slot)
             writer.error(text, to: &out)

@@ -15,16 +15,11 @@ internal
     private static var databases: Range<UInt8> { 0..<UInt8(KVStore.databaseCount) }
 
     /// Runs the cluster until it has settled, and reports a violation if it does not.
-    ///
-    /// With a cache of a few bytes, one command on large sets can take many seconds. So time in which a replica waits for
-    /// its values counts a tenth.
     @discardableResult
     func settle(within time: Interval = .seconds(60)) -> Bool {
-        var counted: UInt64 = 0
-        while counted <= time.nanoseconds, !cluster.scheduler.isOver {
+        for _ in 0...time.nanoseconds / 100_000_000 where !cluster.scheduler.isOver {
             guard unfinishedWork != nil else { return true }
             cluster.scheduler.run(for: .milliseconds(100))
-            counted += isReadingValues ? 10_000_000 : 100_000_000
         }
         guard !cluster.scheduler.isOver else { return false }
         cluster.violations.report(
@@ -61,12 +56,6 @@ internal
                 "a settled group stores only the keys of its slots",
                 found: "group \(group) has \(staged) staged keys, and \(strays)",
                 expected: "no such keys")
-        }
-    }
-
-    var isReadingValues: Bool {
-        ([.directory] + (cluster.groups.map?.groups.map(\.id) ?? [])).contains {
-            cluster.replicas(of: $0).contains(where: \.waitsForValues)
         }
     }
 

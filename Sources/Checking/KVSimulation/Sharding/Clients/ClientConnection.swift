@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVServer
+internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
@@ -71,20 +72,8 @@ final class ClientConnection {
                 if isOpen { socket?.send(bytes) }
             }
         }
-        expireCall(after: timeout, extensions: 30, wasDelayed: false)
-    }
-
-    /// While this is true, and for a little longer, a call waits for up to a minute beyond its timeout.
-    var isClusterDelayed: () -> Bool = { false }
-
-    private func expireCall(after time: Interval, extensions: Int, wasDelayed: Bool) {
-        scheduler.after(time) { [weak self, callCount] in
+        scheduler.after(timeout) { [weak self, callCount] in
             guard let self, isBusy, self.callCount == callCount else { return }
-            let isDelayed: Bool = isClusterDelayed()
-            if extensions > 0, isDelayed || wasDelayed {
-                return expireCall(
-                    after: .seconds(2), extensions: extensions - 1, wasDelayed: isDelayed)
-            }
             hasTimedOut = true
             close()
         }
@@ -117,6 +106,10 @@ final class ClientConnection {
     }
 
     private func receive(_ value: Value) {
+        // A sharded run damages values only in groups with several voters.
+        if case .error(let text) = value, text.utf8.elementsEqual(KVError.valueLost.text) {
+            return scheduler.fail(LostValueChecker.failure)
+        }
         if let onEvent, ["change", "invalidate", "pmessage"].contains(value[position: 0].text) {
             return onEvent(value)
         }

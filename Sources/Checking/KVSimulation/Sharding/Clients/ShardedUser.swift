@@ -61,12 +61,6 @@ final class ShardedUser {
             connections[node].flatMap { $0.isOpen ? $0 : nil }
             ?? ClientConnection(to: node, kind: kind, in: cluster)
         connections[node] = connection
-        if workloads.isCalm {
-            // With a cache of a few bytes, commands on large sets can keep a group busy for many seconds.
-            connection.isClusterDelayed = { [unowned cluster] in
-                SettlementChecker(cluster: cluster).isReadingValues
-            }
-        }
         perform(call, tag, on: connection)
     }
 

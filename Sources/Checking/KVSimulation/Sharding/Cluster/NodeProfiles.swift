@@ -25,6 +25,8 @@ enum Hazard: String, CaseIterable {
     /// Nodes start without the folder of their replicas, which comes back later.
     case unmountedVolumes = "unmounted volumes"
     case aimedFaults = "aimed faults"
+    /// Proposals time out early, and faults follow coverage points. It needs ``aimedFaults``.
+    case earlyTimeouts = "early timeouts"
     case lateSteps = "late steps"
     case smallDisks = "small disks"
     /// Nodes count as dead after so short a time that ordinary faults get their replicas rebuilt.
@@ -72,6 +74,27 @@ extension NamedProfile {
             profile.focusOnTransactions(SplitMix64(seed: seed).split("transactions"))
             return profile
         }
+        let doubts: NamedProfile = NamedProfile(
+            "doubts",
+            summary: "like sharded, with hundreds of unknown outcomes and few other faults"
+        ) { seed in
+            var profile: SimulationProfile = sharded.draw(seed)
+            let wanted: [String] =
+                [Feature.scripts, .users, .databases].map(\.rawValue)
+                + [Hazard.aimedFaults, .earlyTimeouts].map(\.rawValue)
+            let unwanted: [String] = [
+                Hazard.carelessOperator, .hastyRemovals, .unmountedVolumes, .smallDisks,
+            ].map(\.rawValue)
+            profile.features.removeAll(where: (wanted + unwanted).contains)
+            profile.features += wanted
+            // Each of these would keep the cluster from serving for much of the run.
+            profile.network = NetworkProfile()
+            profile.versions.count = SimulationProfile().versions.count
+            profile.faults.rates = [
+                .init(.kill, perTenSeconds: 1), .init(.transfer, perTenSeconds: 2),
+            ]
+            return profile
+        }
         let regions: NamedProfile = NamedProfile(
             "regions", summary: "a primary and a standby, with switches and promotions"
         ) { .region(seed: $0) }
@@ -101,8 +124,8 @@ extension NamedProfile {
         }
         return [
             sharded, features, careless, databases, transactions, regions, chains, commands,
-            standbyCommands, queries,
-        ]
+            standbyCommands, queries, doubts,
+        ].map(\.requiringPoints)
     }
 }
 
@@ -265,7 +288,10 @@ extension SimulationProfile {
                 + 1
             faults.rates.append(.init(.upgrade, perTenSeconds: 8))
         }
-        if !random.isOne(in: 4) { add(.aimedFaults) }
+        guard !random.isOne(in: 4) else { return }
+        add(.aimedFaults)
+        var timeouts: SplitMix64 = random.split("early timeouts")
+        if timeouts.isOne(in: 2) { add(.earlyTimeouts) }
     }
 
     fileprivate mutating func addMistakes(_ random: inout SplitMix64) {

@@ -21,6 +21,8 @@ final class ShardedCluster {
     var onCommit: (GroupNumber, borrowing KVStore) -> Void = { _, _ in }
     /// Called after that, when the groups that the entry creates exist.
     var onEntry: (LogEntry, GroupNumber) -> Void = { _, _ in }
+    /// Called before a replica proposes a batch.
+    var onSubmit: (ProposalBatch, ReplicaServer) -> Void = { _, _ in }
     /// The port of each connection that no server has accepted yet. Only looked up.
     var ports: [Int: FrontEnd.Kind] = [:]
     /// The logs that were repaired without a leader.
@@ -119,6 +121,9 @@ final class ShardedCluster {
         guard let process = host(id)?.process else { return nil }
         let node: NodeProcess = NodeProcess(
             process, in: self, random: SplitMix64(seed: random.next()))
+        if id.rawValue > directory.profile.members, directory.profile.versions.count > 1 {
+            cover(.joinedDuringUpgrade)
+        }
         processes[id] = node
         replication.downSince[id] = nil
         process.onEnd = { [unowned self] in

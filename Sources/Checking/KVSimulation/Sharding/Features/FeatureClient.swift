@@ -82,7 +82,9 @@ class FeatureClient {
         then body: @escaping (CallResult) -> Void
     ) {
         pendingCount += 1
-        connection.call(commands, in: database, timeout: .seconds(1)) { [weak self] result in
+        // With early timeouts, a client waits until a coordinator gives up.
+        let timeout: Interval = .seconds(cluster.directory.profile.has(.earlyTimeouts) ? 4 : 1)
+        connection.call(commands, in: database, timeout: timeout) { [weak self] result in
             guard let self else { return }
             body(result)
             pendingCount -= 1

@@ -18,6 +18,8 @@ final class NodeProcess: NodeServices, RepairServices {
     /// The members of the directory; nil if they may have changed.
     private var members: [MemberID]?
     private var isLeaving: Bool = false
+    /// The nodes to which the connection is broken. Their packets are lost.
+    private var severed: [MemberID] = []
 
     init(_ process: HostProcess, in cluster: ShardedCluster, random: SplitMix64) {
         self.process = process
@@ -81,14 +83,22 @@ final class NodeProcess: NodeServices, RepairServices {
 
     // MARK: Other nodes
 
-    func send(packet: [UInt8], to node: MemberID) { process.send(packet: packet, to: node) }
+    func send(packet: [UInt8], to node: MemberID) {
+        if !severed.contains(node) { process.send(packet: packet, to: node) }
+    }
+
+    /// Breaks the connection to a node for just long enough that the gateway notices. No group elects a leader because of it.
+    func sever(from node: MemberID) {
+        severed.append(node)
+        onLoop(after: 120) { $0.severed.removeFirst() }
+    }
 
     private func locate() -> [MemberPlace] {
         members = members ?? directory.status.configuration?.members.map(\.id)
         return (members ?? []).filter { $0 == id || process.contacts[$0] != nil }.map { node in
             var place: MemberPlace = MemberPlace(
                 id: node, host: node.clientHost + cluster.settings.domain, port: Int(node.rawValue))
-            place.isDown = process.contacts[node] == false
+            place.isDown = process.contacts[node] == false || severed.contains(node)
             return place
         }
     }

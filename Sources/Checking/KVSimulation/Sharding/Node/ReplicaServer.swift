@@ -31,12 +31,15 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
         super.init()
         self.node = node
         calls.willCallBack = { [weak self] in self?.join() }
+        calls.onSubmit = { [weak self] batch in
+            if let self { self.cluster.onSubmit(batch, self) }
+            return { _ in }
+        }
     }
 
     var description: String { "member \(name.member) of group \(name.group) on node \(nodeID)" }
     var status: NodeStatus { group.status(of: name.member) }
     var appliedIndex: LogIndex { group.appliedIndex(of: name.member) }
-    var waitsForValues: Bool { group.waitsForValues(name.member) }
     var disk: SimulatedDisk { group.disk(of: name.member) }
 
     /// Reads the replica's store directly.

@@ -21,7 +21,7 @@ struct LoggedStep {
         return records.compactMap(\.command).compactMap { try? LoggedStep($0) }
     }
 
-    private init?(_ bytes: ByteReader) throws(DecodingFailure) {
+    init?(_ bytes: ByteReader) throws(DecodingFailure) {
         var reader: ByteReader = bytes
         command = try KVCommand(from: &reader)
         reader = bytes

@@ -20,7 +20,9 @@ final class PipelineWorkload: FeatureClient {
 
     init(_ cluster: ShardedCluster, _ lists: ListWorkload, random: SplitMix64) {
         self.lists = lists
-        super.init(cluster, longestPause: 1200, random: random)
+        super.init(
+            cluster, longestPause: cluster.directory.profile.has(.earlyTimeouts) ? 400 : 1200,
+            random: random)
     }
 
     override func beginRound() {

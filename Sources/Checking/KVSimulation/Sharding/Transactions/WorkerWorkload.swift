@@ -11,6 +11,7 @@ final class WorkerWorkload: FeatureClient {
     override func beginRound() {
         let nodes: [MemberID] = cluster.nodeIDs.filter(cluster.acceptsAnyKeys)
         guard !nodes.isEmpty else { return start() }
+        jobs.replaceQueues()
         // Most workers share a node, which can serve them together.
         let (node, count): (MemberID, Int) = (random.one(of: nodes), random.number(in: 3...6))
         var servedCount: Int = 0

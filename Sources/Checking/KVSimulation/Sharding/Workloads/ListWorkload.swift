@@ -12,20 +12,34 @@ final class ListWorkload {
         var lengths: [String: Int] = [:]
         var refused: Set<String> = []
         var popped: Set<String> = []
-        var unknownPops: Int = 0
+        /// The keys that each pop with an unknown outcome has named.
+        var unknownPops: [[String]] = []
+        /// The key of each element, as it was pushed.
+        var keys: [String: String] = [:]
+        /// The keys that hold the list's elements, if there are several.
+        var linkedKeys: [String]?
+        var hasMoves: Bool = false
     }
 
     private let violations: Violations
     private var lists: [String: Elements] = [:]
     private var lastValue: Int = 0
 
-    /// Elements move between these queues, so they count as one list with the name of the first.
-    private let linkedKeys: [String]
+    private let queueName: String
+    /// Queues are used for only a few calls, so that a pop with an unknown outcome can explain only a few elements.
+    private var generation: Int = 0
 
     init(_ violations: Violations, queueName: String = "linked") {
-        self.violations = violations
-        linkedKeys = ShardedWorkloads.tags.prefix(3).map { queueName + $0 }
+        (self.violations, self.queueName) = (violations, queueName)
     }
+
+    /// Elements move between these queues, so they count as one list with the name of the first.
+    private var linkedKeys: [String] {
+        ShardedWorkloads.tags.prefix(3).map { "\(queueName):\(generation)\($0)" }
+    }
+
+    /// Makes the next calls use new queues.
+    func replaceQueues() { generation += 1 }
 
     /// A list that is only appended to.
     func orderedKey(tag: String) -> String { "ordered:\(lastValue / 200)\(tag)" }
@@ -57,12 +71,14 @@ final class ListWorkload {
 
     /// Appends to a queue, or waits for its next element.
     func queue(tag: String, _ random: inout SplitMix64) -> ClientCall {
-        let key: String = "queue\(tag)"
+        if random.isOne(in: 24) { replaceQueues() }
+        let key: String = "queue:\(generation)\(tag)"
         return call(random.isOne(in: 2) ? push(to: key) : ["BLPOP", key, "0.15"], countedIn: key)
     }
 
     /// Appends to one of several queues in different slots, or waits to pop or to move an element.
     func linkedQueues(_ random: inout SplitMix64) -> ClientCall {
+        if random.isOne(in: 24) { replaceQueues() }
         let keys: [String] = linkedKeys.shuffled(using: &random)
         let command: [String] =
             switch random.next(below: 7) {
@@ -70,11 +86,11 @@ final class ListWorkload {
             case 2, 3: ["BLMOVE", keys[0], keys[1], "LEFT", "RIGHT", "0.15"]
             case _: push(to: keys[0])
             }
-        return call(command, countedIn: linkedKeys[0])
+        return call(command, countedIn: linkedList)
     }
 
     func popFromLinkedQueues() -> ClientCall {
-        call(["BRPOP"] + linkedKeys + ["0.3"], countedIn: linkedKeys[0])
+        call(["BRPOP"] + linkedKeys + ["0.3"], countedIn: linkedList)
     }
 
     /// Most elements go to the last queue, so that a pop depends on the others being empty.
@@ -82,22 +98,29 @@ final class ListWorkload {
         let commands: [[String]] = (0..<count).map { _ in
             push(to: linkedKeys[random.one(of: [0, 1, 2, 2, 2, 2])])
         }
-        return ClientCall(database: 0, commands: commands) { [self] result in
+        return ClientCall(database: 0, commands: commands) { [self, list = linkedList] result in
             for (command, reply) in zip(commands, result.replies) {
-                record(["RPUSH", linkedKeys[0], command[2]], reply)
+                record(command, reply, in: list)
             }
             return nil
         }
     }
 
+    /// The name under which the current linked queues are counted.
+    private var linkedList: String {
+        lists[linkedKeys[0], default: Elements()].linkedKeys = linkedKeys
+        return linkedKeys[0]
+    }
+
     private func call(_ command: [String], countedIn key: String) -> ClientCall {
         ClientCall(database: 0, commands: [command]) { [self] result in
             // A move keeps its element, whatever its outcome is.
-            guard command[0] != "BLMOVE" else { return nil }
-            if command[0] == "RPUSH" {
-                for reply in result.replies { record(["RPUSH", key, command[2]], reply) }
+            if command[0] == "BLMOVE" {
+                lists[key]?.hasMoves = true
+            } else if command[0] == "RPUSH" {
+                for reply in result.replies { record(command, reply, in: key) }
             } else if result.outcome == .unknown {
-                lists[key, default: Elements()].unknownPops += 1
+                lists[key, default: Elements()].unknownPops.append(command.dropFirst().dropLast())
             } else if let element = result.replies.first?[position: 1].text,
                 !lists[key, default: Elements()].popped.insert(element).inserted
             {
@@ -109,7 +132,7 @@ final class ListWorkload {
 
     func check(_ query: ([String]) -> Value) {
         for (key, list) in lists.sorted(by: { $0.key < $1.key }) {
-            let stored: [String] = (key == linkedKeys[0] ? linkedKeys : [key]).flatMap {
+            let stored: [String] = (list.linkedKeys ?? [key]).flatMap {
                 query(["LRANGE", $0, "0", "-1"]).texts
             }
             let all: Set<String> = list.popped.union(stored)
@@ -125,22 +148,31 @@ final class ListWorkload {
                 }
                 return length > stored.count || stored[length - 1] != element
             }
-            if missing.count > list.unknownPops { report("\(key) lacks \(missing)") }
+            let lost: [String] = LossAccounting.unexplained(missing, by: list.unknownPops) {
+                keys, element in
+                list.hasMoves || list.keys[element].map(keys.contains) == true
+            }
+            if !lost.isEmpty { report("\(key) lacks \(lost)") }
         }
     }
 
     /// Appends a new element.
     func push(to key: String) -> [String] {
         lastValue += 1
+        // A list is checked for repeated elements even if none of its pushes gets a reply.
+        if key.hasPrefix("ordered"), lists[key] == nil { lists[key] = Elements() }
         return ["RPUSH", key, "\(lastValue)"]
     }
 
     /// Takes the reply to a ``push(to:)``.
-    func record(_ command: [String], _ reply: Value) {
+    /// - Parameter list: The name under which the key is counted; nil for its own.
+    func record(_ command: [String], _ reply: Value, in list: String? = nil) {
+        let list: String = list ?? command[1]
+        lists[list, default: Elements()].keys[command[2]] = command[1]
         if let length = reply.integer {
-            lists[command[1], default: Elements()].lengths[command[2]] = Int(length)
+            lists[list]?.lengths[command[2]] = Int(length)
         } else if CallResult.Outcome(reply) == .notExecuted {
-            lists[command[1], default: Elements()].refused.insert(command[2])
+            lists[list]?.refused.insert(command[2])
         }
     }
 

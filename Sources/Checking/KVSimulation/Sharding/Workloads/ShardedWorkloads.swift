@@ -93,10 +93,18 @@ final class ShardedWorkloads {
 
     /// The clients that use several connections at once.
     func makeClients(_ random: SplitMix64) -> [FeatureClient] {
-        [
+        let hasTimeouts: Bool = cluster.directory.profile.has(.earlyTimeouts)
+        return [
             PipelineWorkload(cluster, lists, random: random.split("pipelines")),
             KeySetClient(cluster, keySets, random: random.split("sets")),
-            WorkerWorkload(cluster, longestPause: 1500, random: random.split("workers")),
+            WorkerWorkload(
+                cluster, longestPause: hasTimeouts ? 500 : 1500, random: random.split("workers")),
+            BatchWorkload(
+                cluster, longestPause: hasTimeouts ? 400 : 2000, random: random.split("batches")),
+            SwiftClientWorkload(
+                cluster, longestPause: hasTimeouts ? 500 : 3000,
+                random: random.split("swift client")),
+            RelayWorkload(cluster, longestPause: 1000, random: random.split("relay")),
         ]
     }
 

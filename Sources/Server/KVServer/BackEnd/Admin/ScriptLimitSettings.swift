@@ -53,6 +53,7 @@ final class ScriptLimitSettings {
             memory: update.memory == nil ? configured.memory : nil)
         writes.append(own: update.command) { [self] reply in
             guard reply == .ok else {
+                cover(.scriptLimitsInDoubt)
                 return ticket.refuse(
                     "INDOUBT the limits of scripts may or may not have changed: check that a majority of members is reachable, and set them again"
                 )

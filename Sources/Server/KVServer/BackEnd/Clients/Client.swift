@@ -273,6 +273,7 @@ struct Ticket {
     /// It fails, because later commands for its slot could overtake a retry.
     func turnAwayUnchained() {
         guard route.isRouted, route.slot != SlotRoute.wholeGroup else { return redirect() }
+        cover(.lockMetDuringUpgrade)
         refuse(ErrorText.locked(home: nil))
     }
 

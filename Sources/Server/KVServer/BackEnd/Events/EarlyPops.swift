@@ -12,7 +12,10 @@ struct EarlyPop {
     /// Records the outcome, and returns true if the pop certainly took nothing. An error that lasts recurs when the client is woken.
     func wasInVain(_ result: Result<Applied<KVReply>, ProposalError>) -> Bool {
         if case .failure(.rejected) = result { return true }
-        guard case .success(let applied) = result else { return false }
+        guard case .success(let applied) = result else {
+            cover(.earlyPopInDoubt)
+            return false
+        }
         var isEmpty: Bool = applied.output == .noArray || applied.output == .null
         if case .error = applied.output { isEmpty = true }
         history?.note(hasFound: !isEmpty)

@@ -30,9 +30,11 @@ final class DefinitionPublisher {
         guard let definitions = member.view.definitions, let map = member.groups?.map else {
             return ticket.send(.output(reply))
         }
+        cover(.definitionsPublished)
         var unreached: [GroupNumber] = []
         let all: Countdown = Countdown {
             guard !unreached.isEmpty else { return ticket.send(.output(reply)) }
+            cover(.definitionsUnconfirmed)
             let names: String = unreached.sorted().map { "group \($0)" }.joined(separator: ", ")
             ticket.refuse(
                 "INDOUBT the change is stored, but not confirmed by \(names): it takes effect in a group when that is reachable again"
@@ -80,6 +82,7 @@ final class DefinitionPublisher {
             timeout: deadline - member.now
         ) { [self] reply in
             guard reply != .ok else { return completion(true) }
+            cover(.definitionsRepeated)
             calls.after(milliseconds: 100) { [self] in
                 send(
                     update, to: group, attempt: attempt + 1, until: deadline, completion: completion

@@ -324,6 +324,7 @@ final class GroupAdmin {
             case .error(.outdatedStep): whenOutdated()
             case let reply?: ticket.send(.output(reply))
             case nil:
+                cover(.planChangeInDoubt)
                 ticket.refuse(
                     "INDOUBT the change may or may not take effect: check KV.GROUP STATUS")
             }

@@ -145,6 +145,7 @@ struct NodeChange {
     private func submit(_ changes: [MembershipChange], after index: LogIndex?, _ admin: GroupAdmin)
     {
         admin.member.node.changeMembers(changes, after: index) { [weak admin] result in
+            if case .failure(.outcomeUnknown) = result { cover(.nodeChangeInDoubt) }
             guard let admin, case .failure(let error) = result, error != .outcomeUnknown else {
                 return ClusterRequests.answer(result, ticket)
             }

@@ -50,6 +50,7 @@ final class FanOut {
         case .buffer(let bytes): parts.append(bytes)
         case .spooled(let spooled): return unsafe add(spooled.loaded, payload, to: part)
         case .short:
+            if request.flush != nil { cover(.flushPartDone) }
             if let database = part.body.commandID?.database, database != 0 {
                 request.flush?.finish(database: database)
             } else {
@@ -59,6 +60,9 @@ final class FanOut {
             durable = Self.smaller(durable ?? output, output)
         case .redirected: isRedirected = true
         case .lent, .output, .failed, .refused, .revisions:
+            if request.flush != nil, case .failed(.outcomeUnknown) = reply {
+                cover(.flushPartInDoubt)
+            }
             if case .failed(.outcomeUnknown) = failure { break }
             failure = reply
         }
@@ -74,6 +78,7 @@ final class FanOut {
                 return failure ?? (isRedirected ? nil : durable.map(Reply.output))
             }
             guard failure != nil else { return flush.isComplete ? .short(.ok) : nil }
+            if flush.hasBegun { cover(.flushHalfDone) }
             return flush.hasBegun ? .failed(.outcomeUnknown) : failure
         }
         if failure != nil || isRedirected { return failure }

@@ -235,6 +235,7 @@ struct RequestPlacer {
 
     private func fail(_ request: RoutedRequest, _ text: String) {
         if request.flush?.hasBegun == true {
+            cover(.flushHalfDone)
             return answer(request, with: .failed(.outcomeUnknown))
         }
         answer(request, with: .refused(Array(text.utf8)))

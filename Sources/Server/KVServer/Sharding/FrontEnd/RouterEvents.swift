@@ -61,6 +61,7 @@ struct RouterEvents {
         router.tracking?.closed(link, wasRefused: wasRefused)
         for (number, request) in router.traffic.inFlight.suffix() where request.link === link {
             if hasTimedOut { markOverdue() }
+            if !wasRefused { cover(.linkClosedInDoubt) }
             unsafe router.receive(
                 wasRefused ? .redirected([]) : .failed(.outcomeUnknown),
                 UnsafeRawBufferPointer(start: nil, count: 0), number: number)

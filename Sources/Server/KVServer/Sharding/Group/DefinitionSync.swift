@@ -55,6 +55,7 @@ final class DefinitionSync {
         if isOutdated, proposedVersion != version {
             // The update may flush the scripts.
             (proposedVersion, proposedScripts) = (version, [])
+            cover(.definitionsProposed)
             writes.append(own: definitions.update) { [weak self] _ in
                 if self?.proposedVersion == version { self?.proposedVersion = nil }
             }
@@ -63,6 +64,7 @@ final class DefinitionSync {
             guard isOutdated || !member.node.inspect({ $0.hasScript(named: name) }),
                 let load = definitions.load(scriptNamed: name)
             else { continue }
+            cover(.definitionsProposed)
             proposedScripts.insert(name)
             writes.append(own: load) { [weak self] _ in self?.proposedScripts.remove(name) }
         }

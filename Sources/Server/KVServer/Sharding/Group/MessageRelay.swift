@@ -23,7 +23,12 @@ struct MessageRelay {
         guard let command = try? KVCommand([Array(name.utf8), message.channel, message.text]) else {
             return
         }
-        guard message.isSharded else { return calls.call(.directory, command) { _ in } }
+        cover(.messageRelayed)
+        guard message.isSharded else {
+            return calls.call(.directory, command) {
+                if $0 == nil { cover(.relayedMessageInDoubt) }
+            }
+        }
         send(command, to: KeySlot.of(message.channel), attempts: Self.attempts)
     }
 
@@ -43,7 +48,8 @@ struct MessageRelay {
     private func send(_ command: KVCommand, to slot: UInt16, attempts: Int) {
         guard attempts > 0, let owners = calls.table?.map.owners else { return }
         calls.call(owners[slot].group, command.routed(owners.route(to: slot))) { reply in
-            guard let reply, reply.isRedirect || reply.isLocked else { return }
+            guard let reply else { return cover(.relayedMessageInDoubt) }
+            guard reply.isRedirect || reply.isLocked else { return }
             calls.after(milliseconds: 100) { send(command, to: slot, attempts: attempts - 1) }
         }
     }

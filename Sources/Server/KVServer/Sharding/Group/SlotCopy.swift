@@ -111,6 +111,7 @@ final class SlotCopy {
             guard let self else { return }
             unansweredCount -= 1
             lastProgress = nil
+            if reply == nil { cover(.moveCopyInDoubt) }
             if reply != .ok { hasFailed = true }
             onProgress()
         }

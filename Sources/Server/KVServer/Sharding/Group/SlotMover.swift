@@ -87,6 +87,7 @@ final class SlotMover {
             isBusy = true
             calls.call(move.target, KVCommand(MoveStep.own(id: move.id, handover))) {
                 [weak self] reply in
+                if reply == nil { cover(.moveOwnInDoubt) }
                 guard reply == .ok else { return self?.finishStep(hasSucceeded: false) ?? () }
                 self?.report(move, .moved(handover.slots))
             }
@@ -106,6 +107,7 @@ final class SlotMover {
         isBusy = true
         writes.append(own: KVCommand(MoveStep.begin(id: move.id, slots))) { [weak self] reply in
             guard let self else { return }
+            if reply == nil { cover(.moveBeginInDoubt) }
             if reply == .ok {
                 copy = SlotCopy(move, slots, on: node, limits, calls) { [weak self] in
                     self?.advance()
@@ -132,6 +134,7 @@ final class SlotMover {
     private func propose(_ step: MoveStep) {
         isBusy = true
         writes.append(own: KVCommand(step)) { [weak self] reply in
+            if reply == nil { cover(.moveStepInDoubt) }
             let hasSucceeded: Bool = reply == .ok || reply == .error(.slotsHaveTransactions)
             if !hasSucceeded { self?.copy = nil }
             self?.finishStep(hasSucceeded: hasSucceeded)
@@ -142,7 +145,7 @@ final class SlotMover {
         isBusy = true
         calls.change(.finishMove(id: move.id, outcome)) { [weak self] reply in
             guard let self else { return }
-            if reply != nil { reportedMove = move.id }
+            if reply != nil { reportedMove = move.id } else { cover(.moveReportInDoubt) }
             if reply == .ok, case .moved = outcome { statistics.completedCount += 1 }
             if reply == .ok, case .aborted = outcome { statistics.abortedCount += 1 }
             finishStep(hasSucceeded: reply != nil)

@@ -43,6 +43,7 @@ final class LockedPipeline: PipelineReceiver {
             }
         }
         locker.start { [self] in
+            cover(.pipelineLocked)
             operation.restartDeadline()
             send()
         }

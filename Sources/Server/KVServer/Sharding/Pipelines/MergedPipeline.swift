@@ -60,6 +60,7 @@ struct MergedPipeline {
         coordinator.hints.isBatch = true
         coordinator.hints.requests = RequestSlots(
             requests.filter(\.isWrite).map { $0.slots.isEmpty ? [$0.slot] : $0.slots })
+        cover(.mergedPipelineStarted)
         coordinator.start()
     }
 
@@ -69,6 +70,7 @@ struct MergedPipeline {
     {
         let hasWrites: Bool = requests.contains(where: \.isWrite)
         guard case .output(.array(let replies)) = reply else {
+            if hasWrites { cover(.mergedPipelineInDoubt) }
             return hasWrites ? requests.map { _ in reply } : nil
         }
         guard hasWrites || !replies.contains(.error(.replyTooLarge)) else { return nil }

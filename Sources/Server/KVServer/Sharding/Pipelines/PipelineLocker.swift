@@ -53,6 +53,7 @@ final class PipelineLocker {
             .abort(lock.id, slot: lock.footprint.slot), owners.route(to: lock.footprint.slot),
             on: link
         ) { [self] in
+            if case .unknown = $0 { cover(.pipelineUnlockInDoubt) }
             if $0.value != nil { locks[index] = nil }
             completion()
         }
@@ -106,7 +107,7 @@ final class PipelineLocker {
             awaited.removeAll { $0 == index }
             switch answer {
             case .locked, .unavailable, .refused: locks[index] = nil
-            case .unknown: break
+            case .unknown: cover(.pipelineLockInDoubt)
             case .value(let reply):
                 if case .outdated(let floor) = StepOutcome(reply) {
                     pipeline.router.links.raiseTransactionTime(above: floor)

@@ -115,6 +115,7 @@ final class ReadPipeline: PipelineReceiver {
         }
         guard check(stamps) else { return }
         guard !replies.contains(where: \.isTurnedAway) else { return runWithLocks() }
+        cover(.readPipelineAnswered)
         operation.gather(keys.indices, stamp) { [self] in if check($0) { deliver() } }
     }
 
@@ -124,7 +125,10 @@ final class ReadPipeline: PipelineReceiver {
             switch answer {
             case .value(let stamp) where stamp == stamps[index].value: continue
             case .value, .locked: runWithLocks()
-            case .unavailable, .unknown, .refused: pipeline.giveUp(at: pipeline.parts[index])
+            case .unavailable, .refused: pipeline.giveUp(at: pipeline.parts[index])
+            case .unknown:
+                cover(.readPipelineInDoubt)
+                pipeline.giveUp(at: pipeline.parts[index])
             }
             return false
         }

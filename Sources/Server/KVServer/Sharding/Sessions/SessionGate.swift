@@ -98,6 +98,7 @@ final class SessionGate {
         case .ended: logEnd(of: session) { finish($0 == nil ? .failed(Self.unavailable) : .passed) }
         case .neverIssued: finish(.failed(KVError.noSession.message))
         case nil:
+            cover(.sessionCheckInDoubt)
             unavailableUntil = member.now + 100
             finish(knows(session) ? .passed : .failed(Self.unavailable))
         }
@@ -108,7 +109,11 @@ final class SessionGate {
         guard member.view.supports(StoreFeature.shardedGuarantees.version) else {
             return completion(.ok)
         }
-        writes.append(own: KVCommand(ending: session), completion: completion)
+        cover(.sessionEndProposed)
+        writes.append(own: KVCommand(ending: session)) { reply in
+            if reply == nil { cover(.sessionEndInDoubt) }
+            completion(reply)
+        }
     }
 
     private static func identity(

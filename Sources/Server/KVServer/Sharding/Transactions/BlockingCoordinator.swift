@@ -112,7 +112,10 @@ final class BlockingCoordinator {
         case .value where deadline == .max: retry(group, after: .unavailable, wait)
         case .value: timeOut()
         case .refused(let text): end(with: .refused(text))
-        case .locked, .unavailable, .unknown: retry(group, after: answer, wait)
+        case .locked, .unavailable: retry(group, after: answer, wait)
+        case .unknown:
+            cover(.turnInDoubt)
+            retry(group, after: answer, wait)
         }
     }
 

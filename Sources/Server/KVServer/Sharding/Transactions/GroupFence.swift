@@ -82,7 +82,8 @@ final class GroupFence {
         case .refused(let text): return operation.end(with: [.refused(text)])
         case .value, .locked:
             if !exchange(&holds, with: true) { return start() }
-        case .unavailable, .unknown: break
+        case .unavailable: break
+        case .unknown: cover(.fenceInDoubt)
         }
         operation.isOverdue
             ? operation.end(with: [operation.refusal(by: groups[index].id)])
@@ -94,7 +95,10 @@ final class GroupFence {
         _ done: @escaping (GroupOperation.Answer) -> Void
     ) {
         let link: GroupLink? = operation.link(to: group.id, toLeader: toLeader ?? self.holds)
-        if holds { operation.noteHolder(link) }
+        if holds {
+            cover(.fenceHeld)
+            operation.noteHolder(link)
+        }
         operation.read(
             CrossGroupCommands.fence(holds: holds), .linearizable,
             SlotRoute(slot: SlotRoute.wholeGroup, epoch: group.digest ?? 0), on: link,

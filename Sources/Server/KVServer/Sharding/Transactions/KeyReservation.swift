@@ -57,7 +57,9 @@ enum KeyReservation {
         reserve(bytes, route, in: group, for: operation) { answer in
             switch answer {
             case .value: send()
-            case .unknown: finish(.unavailable)
+            case .unknown:
+                cover(.reservationInDoubt)
+                finish(.unavailable)
             case .locked, .unavailable, .refused: finish(answer)
             }
         }
@@ -75,6 +77,7 @@ enum KeyReservation {
         completion: @escaping (GroupOperation.Answer) -> Void
     ) {
         let link: GroupLink? = operation.link(to: group, toLeader: true)
+        cover(.keyReserved)
         operation.noteHolder(link)
         operation.send(
             .other, .other(.reserve), command, route.spanning, on: link, completion: completion)

@@ -26,7 +26,9 @@ struct LockGrace {
 
     /// The time that a new lock gets beyond ``baseMilliseconds``.
     func extraMilliseconds(for id: TransactionID, slot: UInt16) -> UInt64 {
-        timeouts[Holder(id, slot)]?.nextExtra ?? 0
+        guard let timeout = timeouts[Holder(id, slot)] else { return 0 }
+        cover(.lockGraceExtended)
+        return timeout.nextExtra
     }
 
     /// - Parameter extra: The extra time that the lock was given.

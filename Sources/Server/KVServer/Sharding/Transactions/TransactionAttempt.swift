@@ -85,7 +85,11 @@ final class TransactionAttempt {
                     continue
                 }
                 failure = failure ?? (index, answer)
-                if case .unknown = answer {} else { prepared.removeAll { $0 == index } }
+                if case .unknown = answer {
+                    cover(.prepareInDoubt)
+                } else {
+                    prepared.removeAll { $0 == index }
+                }
             }
             guard let failure else { return prepare(rounds.dropFirst(), waits: waits) }
             fail(failure.index, failure.answer)
@@ -103,6 +107,7 @@ final class TransactionAttempt {
 
     /// The home has locked its keys for the next round.
     private func begin(_ round: CallRound) {
+        cover(.nextRoundBegan)
         plan.begin(round)
         (previousID, id, prepared) = (id, id.next, [0])
         guard !plan.shouldBeDivided else { return fail(0, .refused(KVError.shipsTooMuch.text)) }
@@ -122,6 +127,7 @@ final class TransactionAttempt {
                     outcome == nil && answer.value != nil
                 }
             if isUnknown {
+                cover(.decideInDoubt)
                 return completion(.done(inDoubt(ErrorText.undecided(plan.parts[0].group))))
             }
             switch outcome {
@@ -187,9 +193,11 @@ final class TransactionAttempt {
             }
             guard let late = left.first else { return finish(replies, own: own) }
             guard !operation.isOverdue else {
+                cover(.commitOverdue)
                 return completion(
                     .done(inDoubt(ErrorText.uncommitted(owners[commits[late].slot].group))))
             }
+            cover(.commitRepeated)
             operation.pause { [self] in
                 commit(commits, replies: replies, missing: left, own: own, toLeaders: false)
             }
@@ -242,7 +250,10 @@ final class TransactionAttempt {
     }
 
     private func inDoubt(_ text: String) -> Reply {
-        guard operation.requests.contains(where: \.isWrite) else { return .failed(.outcomeUnknown) }
+        guard operation.requests.contains(where: \.isWrite) else {
+            cover(.lockedReadInDoubt)
+            return .failed(.outcomeUnknown)
+        }
         operation.router.connection.context.outbox.count { $0.writesInDoubt += 1 }
         return .refused(Array(text.utf8))
     }

@@ -74,6 +74,7 @@ final class TransactionCoordinator {
                 }
             }
             guard !isOptional || !plan.isPlainRead else { return refuse([]) }
+            if plan.isPlainRead { cover(.readTakesLocks) }
             // A lock would wait for a group that is known to be down.
             if let down = plan.parts.first(where: { !operation.isServing($0.group) }) {
                 guard table.availability(of: down.group) != .down else {
@@ -168,7 +169,10 @@ final class TransactionCoordinator {
             }
             (command, hints.bulk) = (script, nil)
         case .locked: locksInOrder = true
-        case .unavailable, .unknown: pauses = true
+        case .unavailable: pauses = true
+        case .unknown:
+            cover(.attemptRepeatedAfterDoubt)
+            pauses = true
         case .value(let reply):
             // Only the caller can choose other conditions.
             if hints.hasConditions, case .conditionFailed = StepOutcome(reply) {

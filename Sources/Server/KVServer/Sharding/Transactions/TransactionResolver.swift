@@ -168,6 +168,7 @@ final class TransactionResolver {
 
     private func abort(_ id: TransactionID, homeSlot: UInt16, slot: UInt16) {
         send(.abort(id, slot: homeSlot), to: homeSlot) { [weak self] outcome in
+            if outcome == nil { cover(.resolverAbortInDoubt) }
             guard case .aborted = outcome else { return }
             self?.conclude(.abort(id, slot: slot))
         }
@@ -180,6 +181,7 @@ final class TransactionResolver {
         for (index, var commit) in decision.commits.enumerated() {
             commit.isRecovery = true
             send(.commit(commit), to: commit.slot) { [weak self] outcome in
+                if outcome == nil { cover(.resolverCommitInDoubt) }
                 guard case .committed(let reply) = outcome else { return }
                 (replies[index], missingCount) = (reply, missingCount - 1)
                 if missingCount == 0 { self?.conclude(.finishing(id, replies)) }
@@ -195,6 +197,7 @@ final class TransactionResolver {
     private func send(
         _ step: TransactionStep, to slot: UInt16, completion: @escaping (StepOutcome?) -> Void
     ) {
+        cover(.transactionResolved)
         guard let table = calls.table, let group = table[table.map.owners[slot].group],
             !group.replicas.isEmpty
         else { return }

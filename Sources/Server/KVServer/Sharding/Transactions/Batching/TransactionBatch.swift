@@ -34,6 +34,7 @@ final class TransactionBatch {
                 }
         }
         if case .pop = members[0].shape.kind {
+            if members.count > 1 { cover(.popBatchStarted) }
             return PopCoordinator(members, in: operation, completion: finishPops).start()
         }
         guard members.count > 1 else {
@@ -44,6 +45,7 @@ final class TransactionBatch {
         }
         let coordinator: TransactionCoordinator = TransactionCoordinator(
             KVCommand(atomically: members.flatMap(\.items)), in: operation, completion: finish)
+        cover(.writeBatchStarted)
         coordinator.hints.isBatch = true
         coordinator.start()
     }
@@ -79,6 +81,7 @@ final class TransactionBatch {
     private func fail(with result: TransactionCoordinator.Result, hasRun: [Bool]? = nil) {
         var results: [TransactionCoordinator.Result?] = members.map { _ in nil }
         if case .done = result {
+            if members.count > 1 { cover(hasRun == nil ? .writeBatchInDoubt : .popBatchInDoubt) }
             results = members.indices.map {
                 hasRun == nil || hasRun?.dropFirst($0).first == true ? result : nil
             }

@@ -117,6 +117,7 @@ final class TransactionQueue {
             contentsOf: zip(members, outcomes.results).filter { $1 == nil }.map(\.0), at: 0)
         // Otherwise each would wait for the timeouts of all before it.
         if outcomes.hasTimedOut {
+            if !lane.waiting.isEmpty { cover(.queueSplitAfterTimeout) }
             for member in exchange(&lane.waiting, with: []) {
                 unlist(member)
                 addLane().waiting = [member]

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// What a member has proposed while one client's blocking pop was open there. It bounds what that pop can have taken.
+final class PopEvidence {
+    private let targets: [WaitTarget]
+    /// The elements that those proposals have popped.
+    private var elements: Set<Int> = []
+    /// The proposals that have no outcome, because it is pending or unknown.
+    private var openCount: Int = 0
+
+    init(for targets: [WaitTarget]) { self.targets = targets }
+
+    func mayHaveTaken(_ element: Int) -> Bool { openCount > 0 || elements.contains(element) }
+
+    /// Credits the blocking pops of a batch to the open pops that have a key in common with them.
+    /// - Returns: The handler of the batch's results.
+    static func record(_ batch: ProposalBatch, for open: [PopEvidence]) -> (ProposalResult<KVReply>)
+        -> Void
+    {
+        guard !open.isEmpty else { return { _ in } }
+        let candidates: [[PopEvidence]] = batch.commands.map { bytes in
+            var reader: ByteReader = ByteReader(Array(bytes))
+            guard let command = try? KVCommand(from: &reader), command.id.name.hasPrefix("b") else {
+                return []
+            }
+            return open.filter { evidence in
+                evidence.targets.contains {
+                    $0.database == command.id.database && bytes.firstRange(of: $0.key.utf8) != nil
+                }
+            }
+        }
+        for evidence in candidates.joined() { evidence.openCount += 1 }
+        return { result in
+            for evidence in candidates[result.ordinal] { evidence.take(result.result) }
+        }
+    }
+
+    private func take(_ result: Result<Applied<KVReply>, ProposalError>) {
+        if case .failure(.outcomeUnknown) = result { return }
+        openCount -= 1
+        guard case .success(let applied) = result else { return }
+        elements.formUnion(
+            Value(applied.output).outline.split { !$0.isNumber }.compactMap { Int($0) })
+    }
+}

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Accounts for each hold on one member, through restarts: the member keeps what the hold needs, and nothing else.
+///
+/// Only a budget or a lack of space that the simulator has set excuses a loss, and the member has to name the hold.
+final class RetentionChecker: GroupPart {
+    private struct Claim {
+        var hold: LogHold
+        /// The highest index that the member's status has shown in this incarnation.
+        var shownIndex: LogIndex = .zero
+        /// True once the member has stored the hold, and had all its entries then.
+        var isPromised: Bool = false
+        /// True once the member has offered a state for the hold.
+        var hasState: Bool = false
+        /// True if the member has had a budget or little space since the hold was placed.
+        var mayLose: Bool = false
+        /// True if a report of a loss may have been lost with an incarnation.
+        var hasRestarted: Bool = false
+    }
+
+    private unowned let member: SimulatedMember
+    private var claims: [Claim] = []
+    private var released: [String] = []
+    private var life: Int = 0
+    private var faults: (errors: Int, shortages: Int, damagedFiles: Int) = (0, 0, 0)
+    /// The files and log base at the last check that found nothing missing.
+    private var verified: (files: [String], base: LogIndex?) = ([], nil)
+    /// For each finding that a review in flight may still correct: when it was first seen, and at how many checks.
+    private var findings: [String: (since: MonotonicTime, count: Int)] = [:]
+    private var currentFindings: Set<String> = []
+
+    init(of member: SimulatedMember, in group: SimulatedGroup) {
+        self.member = member
+        super.init(group)
+    }
+
+    var holds: [LogHold] { claims.map(\.hold) }
+    private var reader: RetainedLogReader { RetainedLogReader(member: member, group: group) }
+    private var budget: Int? { member.process.configuration.logRetentionBudget.maximumBytes }
+
+    /// Places or advances a hold.
+    func claim(_ hold: LogHold) -> LogHoldChange {
+        if let position = claims.firstIndex(where: { $0.hold.name == hold.name }) {
+            claims[position].hold = hold
+        } else {
+            claims.append(Claim(hold: hold))
+        }
+        return .advance(hold)
+    }
+
+    func release(_ name: String) -> LogHoldChange {
+        claims.removeAll { $0.hold.name == name }
+        released.append(name)
+        return .release(name)
+    }
+
+    /// Expects nothing more of the current holds. The next check releases them.
+    func forgetClaims() { claims = [] }
+
+    /// Takes over the faults that the simulator has injected since the last call.
+    func noteFaults() {
+        let history: (errors: Int, shortages: Int) = member.disk.faultHistory
+        let old: (errors: Int, shortages: Int, damagedFiles: Int) = exchange(
+            &faults, with: (history.errors, history.shortages, member.trouble.damagedPaths.count))
+        if member.trouble.loss != nil
+            || (old.errors, old.damagedFiles) != (faults.errors, faults.damagedFiles)
+        {
+            forgetClaims()
+            (findings, released) = ([:], [])
+        }
+        let hasRestarted: Bool = exchange(&life, with: member.life) != member.life
+        if hasRestarted {
+            claims.removeAll { !$0.isPromised }
+            (findings, released, verified) = ([:], [], ([], nil))
+        }
+        let isShort: Bool =
+            old.shortages != faults.shortages || member.disk.capacity != nil
+            || member.disk.state.fullness != nil
+        // A full disk keeps the member from storing its holds, too.
+        if isShort { findings = [:] }
+        for position in claims.indices {
+            if isShort || budget != nil { claims[position].mayLose = true }
+            guard hasRestarted else { continue }
+            (claims[position].hasRestarted, claims[position].shownIndex) = (true, .zero)
+        }
+    }
+
+    func noteLoss(of name: String, isOnlyState: Bool) {
+        noteFaults()
+        guard let position = claims.firstIndex(where: { $0.hold.name == name }) else { return }
+        let claim: Claim = claims[position]
+        cover(isOnlyState ? .heldStateLost : .heldEntriesLost)
+        if claim.isPromised, !claim.mayLose {
+            fail(
+                "a member gives up a hold only for its budget or for space",
+                found: "\(member.id) reports a loss for \(claim.hold)", expected: "no loss")
+        }
+        if isOnlyState { claims[position].hasState = false } else { claims.remove(at: position) }
+    }
+
+    /// Checks a member that serves, and has no disk work in flight.
+    /// - Returns: The changes that bring the member's holds in line with the claims.
+    func check(_ random: inout SplitMix64) -> [LogHoldChange] {
+        guard let applied = member.replica?.glance().applied else { return [] }
+        let status: LogRetentionStatus = member.process.status(
+            appliedIndex: applied, stateHash: nil, at: member.moment(now)
+        ).retention
+        currentFindings = []
+        var changes: [LogHoldChange] = []
+        for hold in status.holds where !holds.contains(where: { $0.name == hold.name }) {
+            if !released.contains(hold.name) { changes.append(release(hold.name)) }
+            note("has not released \(hold.name)")
+        }
+        let files: [String] = reader.names(in: "wal") + reader.names(in: "snapshots")
+        let base: LogIndex? = member.replica?.core.log.base.index
+        let hasChanged: Bool = files != verified.files || base != verified.base
+        var lost: [String] = []
+        for position in claims.indices {
+            // A restart may bring back an earlier index, so a receiver repeats its position.
+            if claims[position].shownIndex == .zero, claims[position].hasRestarted {
+                changes.append(.advance(claims[position].hold))
+            }
+            var claim: Claim = claims[position]
+            checkStatus(of: &claim, in: status)
+            if hasChanged || !claim.isPromised, !checkContents(of: &claim, status, &random) {
+                lost.append(claim.hold.name)
+            }
+            claims[position] = claim
+        }
+        claims.removeAll { lost.contains($0.hold.name) }
+        if currentFindings.isEmpty { verified = (files, base) }
+        checkExcess()
+        findings = findings.filter { currentFindings.contains($0.key) }  // unordered: the result is a dictionary
+        return changes
+    }
+
+    private func checkStatus(of claim: inout Claim, in status: LogRetentionStatus) {
+        let shown: LogIndex? = status.holds.first { $0.name == claim.hold.name }?.index
+        if shown != claim.hold.index { note("does not show \(claim.hold)") }
+        guard let shown else { return }
+        if shown < claim.shownIndex {
+            fail(
+                "a hold only advances",
+                found: "\(member.id) shows entry \(shown) for \(claim.hold)",
+                expected: "at least \(claim.shownIndex)")
+        }
+        claim.shownIndex = shown
+    }
+
+    /// - Returns: False if the hold has no effect any more, for a reason that is allowed.
+    private func checkContents(
+        of claim: inout Claim, _ status: LogRetentionStatus, _ random: inout SplitMix64
+    ) -> Bool {
+        let hold: LogHold = claim.hold
+        guard claim.isPromised || status.holds.contains(hold) else { return true }
+        let mayBeUnreported: Bool = claim.mayLose && claim.hasRestarted
+        if let missing = reader.firstMissing(after: hold.index, &random) {
+            // A compaction that was in flight may have overtaken a new hold.
+            if !claim.isPromised || mayBeUnreported { return false }
+            note("lacks entry \(missing) for \(hold.name)")
+            return true
+        }
+        guard claim.isPromised || status.activeHolds.contains(hold) else { return false }
+        claim.isPromised = true
+        if hold.index < member.replica?.core.log.base.index ?? .zero {
+            cover(claim.hasRestarted ? .heldThroughRestart : .heldEntriesShipped)
+        }
+        guard hold.needsState else { return true }
+        let state: LogIndex? = reader.state(notAfter: hold.index)
+        if let state, reader.firstMissing(after: state, &random) == nil {
+            if status.holds.contains(hold) { claim.hasState = true }
+            if !reader.keptFiles(in: "snapshots").isEmpty { cover(.heldStateShipped) }
+        } else if mayBeUnreported {
+            claim.hasState = false
+        } else if claim.hasState {
+            note("lacks a state for \(hold.name)")
+        }
+        return true
+    }
+
+    /// Checks that nothing is kept which no hold needs, or which exceeds the budget.
+    private func checkExcess() {
+        let (segments, snapshots): ([String], [String]) = (
+            reader.keptFiles(in: "wal"), reader.keptFiles(in: "snapshots")
+        )
+        guard let oldest = segments.first ?? snapshots.first else { return }
+        let starts: [LogIndex] = holds.map {
+            $0.needsState ? reader.state(notAfter: $0.index) ?? .zero : $0.index
+        }
+        if let last = segments.first.flatMap(reader.lastEntry), starts.allSatisfy({ $0 >= last }) {
+            note("keeps \(oldest), which no hold needs")
+        }
+        // Each hold has its own snapshot and the next one.
+        if snapshots.count > 2 * holds.count(where: \.needsState) { note("keeps \(snapshots)") }
+        let byteCount: Int = (segments + snapshots).reduce(0) {
+            $0 + (member.disk.visibleImage($1)?.count ?? 0)
+        }
+        if let budget, byteCount > budget {
+            note("keeps \(segments + snapshots) beyond its budget of \(budget) bytes")
+        }
+        if Set(starts).count > 1 { cover(.severalHoldsKept) }
+    }
+
+    /// Fails the run if the same finding has lasted for many reviews.
+    private func note(_ finding: String) {
+        currentFindings.insert(finding)
+        let (since, count): (MonotonicTime, Int) = findings[finding] ?? (now, 0)
+        findings[finding] = (since, count + 1)
+        guard count >= 6, now > since + .seconds(2) else { return }
+        fail(
+            "a member keeps exactly what its holds need, or reports the loss",
+            found: "\(member.id) \(finding)", expected: "the holds \(holds)")
+    }
+}
