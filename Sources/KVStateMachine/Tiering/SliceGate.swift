@@ -78,8 +78,14 @@ extension Keyspace {
     func pinned(whileBuilding result: PackedTree?, otherwise pinned: PinnedValues) -> PinnedValues {
         guard let cache = allocator.cache, let result else { return pinned }
         guard result.byteCount > cache.wholeCollectionBytes else { return .all }
-        let affordable: Int = 3 * result.byteCount + cache.files.budget.bytes
-        return cache.gate.slice.spilledBytes > affordable ? .all : pinned
+        return isThrashing(building: result) ? .all : pinned
+    }
+
+    /// Whether the command's evictions have written the collection that it builds several times over.
+    func isThrashing(building result: PackedTree) -> Bool {
+        guard let cache = allocator.cache else { return false }
+        let cacheBytes: Int = min(cache.files.budget.bytes, cache.files.budget.cacheBytes)
+        return cache.gate.slice.spilledBytes > 3 * result.byteCount + cacheBytes
     }
 
     /// Evicts what earlier slices have used, and has the values of the next slice loaded.

@@ -76,6 +76,7 @@ extension Member {
 
     mutating func take(_ result: FileCheck.Result) {
         damage.fileChecks.pending = max(0, damage.fileChecks.pending - 1)
+        scrub.logEnd = result.logEnd
         for finding in result.findings { report(finding) }
         damage.health.foundCount += result.findings.count
         damage.unwrittenFiles = result.failure == nil ? 0 : max(1, result.findings.count)

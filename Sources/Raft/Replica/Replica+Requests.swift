@@ -189,6 +189,6 @@ extension Replica {
     ) -> ScrubJob? {
         RepairHandler.nextJob(
             of: &scrub, isHeld: isHeld, isTakingSnapshot: isTakingSnapshot || isReplacingSnapshot,
-            core, log.map, applied: applyQueue.applied, &snapshots.local, at: now)
+            log.map, applied: applyQueue.applied, &snapshots.local, at: now)
     }
 }

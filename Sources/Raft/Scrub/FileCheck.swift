@@ -10,6 +10,8 @@ package struct FileCheck: Sendable {
         var isSnapshotMissing: Bool = false
         /// The last entry before a new segment, if the open one was replaced. A snapshot has to cover it.
         var lostThrough: LogIndex?
+        /// The end of the part of the log that is durable.
+        var logEnd: LogPosition
     }
 
     let founding: Founding
@@ -23,7 +25,7 @@ package struct FileCheck: Sendable {
     func run(in fileSystem: any FileSystem, log: inout WriteAheadLog, start: StartID?)
         throws(FileError) -> Result
     {
-        var result: Result = Result()
+        var result: Result = Result(logEnd: log.lastSync.position)
         do throws(RaftError) { try restoreFiles(in: fileSystem, start: start, &result) } catch {
             result.failure = error
             return result
@@ -49,7 +51,7 @@ package struct FileCheck: Sendable {
             result.failure = RaftError(error)
             return result
         }
-        result.lostThrough = log.state.lastIndex
+        (result.lostThrough, result.logEnd) = (log.state.lastIndex, log.lastSync.position)
         return result
     }
 

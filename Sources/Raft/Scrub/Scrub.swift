@@ -4,9 +4,8 @@
 struct Scrub: Sendable {
     /// What a step depends on.
     struct Files {
-        /// The entries that are in the log, committed and durable.
-        let entries: Range<LogIndex>
-        let map: LogMap
+        /// The first segment that holds entries.
+        let firstSegment: UInt64?
         let isSnapshotCurrent: Bool
         /// Whether a snapshot is being written, or a damaged one replaced.
         let isTakingSnapshot: Bool
@@ -23,8 +22,8 @@ struct Scrub: Sendable {
             /// A manifest is being written, so that the pass finds the addresses of all values.
             case awaitingSnapshot(until: MonotonicTime)
             case snapshots
-            /// The entries that are left; nil until the first step.
-            case log(Range<LogIndex>?)
+            /// Where to continue in the log.
+            case log(LogPosition)
         }
 
         /// nil for a full pass.
@@ -33,7 +32,6 @@ struct Scrub: Sendable {
         let isUrgent: Bool
         var stage: Stage = .starting
         var percent: Int = 0
-        var entryCount: UInt64 = 0
         /// A pass that meets a damaged manifest starts again, once, with the manifest that replaces it.
         var hasMissedValues: Bool = false
         var hasRestarted: Bool = false
@@ -45,6 +43,8 @@ struct Scrub: Sendable {
     private(set) var passCount: Int = 0
     /// Whether the state has value files.
     var hasValueFiles: Bool = false
+    /// The durable end of the log at the last ``FileCheck``. A pass verifies the log up to there.
+    var logEnd: LogPosition = LogPosition(segment: 0, offset: 0)
     private let interval: Interval?
     private let rate: ScrubRate
     private var pass: Pass?
@@ -118,10 +118,11 @@ struct Scrub: Sendable {
             return nil
         }
         guard !isHeld else { return nil }
+        let firstSegment: UInt64 = files.firstSegment ?? max(1, logEnd.segment)
         switch current.stage {
         // The pass leaves damaged segments out, so a snapshot has to cover their entries.
         case .starting
-        where (hasValueFiles || hasDamagedLog(files.map)) && !files.isSnapshotCurrent:
+        where (hasValueFiles || hasDamagedLog(from: firstSegment)) && !files.isSnapshotCurrent:
             // No snapshot can begin while an entry waits for a value.
             pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
             return .takeSnapshot
@@ -131,17 +132,12 @@ struct Scrub: Sendable {
             pass?.stage = .snapshots
             return run(.begin(files: current.files))
         case .snapshots: return run(.proceed)
-        case .log(let rest):
-            if rest == nil {
-                pass?.entryCount =
-                    files.entries.upperBound.rawValue - files.entries.lowerBound.rawValue
-            }
-            return readLog((rest ?? files.entries).clamped(to: files.entries), files.map, at: now)
+        case .log(let position): return readLog(at: position, from: firstSegment, at: now)
         }
     }
 
-    private func hasDamagedLog(_ map: LogMap) -> Bool {
-        damagedSegments.contains { $0 >= map.placements.first?.position.segment ?? .max }
+    private func hasDamagedLog(from firstSegment: UInt64) -> Bool {
+        damagedSegments.contains { $0 >= firstSegment }
     }
 
     private mutating func choosePass(at now: MonotonicTime) {
@@ -158,25 +154,16 @@ struct Scrub: Sendable {
         passCount += 1
     }
 
-    private mutating func readLog(_ entries: Range<LogIndex>, _ map: LogMap, at now: Moment) -> Step
-    {
-        var next: LogIndex = entries.lowerBound
-        while next < entries.upperBound,
-            let job = map.readJob(
-                from: next, through: entries.upperBound.previous, maximumBytes: Self.stepBytes)
-        {
-            let end: LogIndex =
-                map.firstIndex(afterSegment: job.position.segment) ?? entries.upperBound
-            guard damagedSegments.contains(job.position.segment) else {
-                pass?.stage = .log(next..<entries.upperBound)
-                // A job that stays in its segment tells which one is damaged.
-                return run(
-                    .log(
-                        LogReadJob(
-                            from: next, through: max(next, min(job.through, end.previous)),
-                            position: job.position, maximumBytes: job.maximumBytes)))
-            }
-            next = max(end, next.next)
+    private mutating func readLog(
+        at position: LogPosition, from firstSegment: UInt64, at now: Moment
+    ) -> Step {
+        var next: LogPosition = max(position, .start(of: firstSegment))
+        while damagedSegments.contains(next.segment) { next = .start(of: next.segment + 1) }
+        if next < logEnd {
+            pass?.stage = .log(next)
+            pass?.percent =
+                90 + Int(9 * (next.segment - firstSegment) / (logEnd.segment + 1 - firstSegment))
+            return run(.log(next..<logEnd))
         }
         (pass, lastTime) = (nil, now.wall)
         finishedCount += 1
@@ -211,13 +198,10 @@ struct Scrub: Sendable {
                 pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
                 break
             }
-            if pass?.files == nil { pass?.stage = .log(nil) } else { pass = nil }
+            if pass?.files == nil { pass?.stage = .log(.start(of: 0)) } else { pass = nil }
         case .log(let segment, let next):
             guard let next else { return damagedSegments.append(segment) }
-            guard case .log(let rest?) = pass?.stage, let count = pass?.entryCount else { break }
-            let end: LogIndex = max(next, rest.upperBound)
-            pass?.stage = .log(next..<end)
-            pass?.percent = 99 - Int(9 * min(count, end.rawValue - next.rawValue) / max(1, count))
+            if case .log = pass?.stage { pass?.stage = .log(next) }
         case .recorded: break
         }
     }

@@ -8,7 +8,8 @@ package enum ScrubJob: Sendable {
     case begin(files: [UInt32]?)
     /// Verifies the next values, or the next part of a snapshot file.
     case proceed
-    case log(LogReadJob)
+    /// Verifies the first batches in a part of the log, all in one segment.
+    case log(Range<LogPosition>)
     /// Stores the time of a full scrub.
     case record(ClusterTime)
 }
@@ -20,8 +21,8 @@ package struct ScrubReport: Sendable {
         case recalled(ClusterTime, hasFinished: Bool)
         /// The bytes of values and snapshots that are done, and their total.
         case snapshots(done: Int, total: Int, isFinished: Bool)
-        /// The entry to continue with; nil if the segment is damaged.
-        case log(segment: UInt64, next: LogIndex?)
+        /// Where to continue; nil if the segment is damaged.
+        case log(segment: UInt64, next: LogPosition?)
         case recorded
     }
 
@@ -39,5 +40,12 @@ package struct ScrubReport: Sendable {
     mutating func note(_ found: RaftError) {
         error = error ?? found
         findingCount += 1
+    }
+}
+
+extension LogPosition {
+    /// The position before the header of a segment.
+    static func start(of segment: UInt64) -> LogPosition {
+        LogPosition(segment: segment, offset: 0)
     }
 }

@@ -86,7 +86,7 @@ struct ScrubReader: Sendable {
             (files, needsRestart) = (chosen.map(Set.init), true)
             return proceed()
         case .proceed: return proceed()
-        case .log(let job): return verify(job)
+        case .log(let range): return verifyLog(range)
         }
     }
 
@@ -178,20 +178,46 @@ struct ScrubReader: Sendable {
         current = nil
     }
 
-    private func verify(_ job: LogReadJob) -> ScrubReport {
-        var report: ScrubReport = ScrubReport(
-            subject: .log(segment: job.position.segment, next: nil))
+    private func verifyLog(_ range: Range<LogPosition>) -> ScrubReport {
+        let segment: UInt64 = range.lowerBound.segment
+        var report: ScrubReport = ScrubReport(subject: .log(segment: segment, next: nil))
         do throws(RaftError) {
-            let entries: [LogEntry] =
-                if let read = try? WriteAheadLog.read(job, in: fileSystem, identity: identity) {
-                    read
-                } else { try WriteAheadLog.read(job, in: fileSystem, identity: identity) }
-            report.subject = .log(segment: job.position.segment, next: job.from + entries.count)
-            report.readBytes = entries.reduce(0) { $0 + $1.bytes.count }
+            let read: (next: LogPosition, byteCount: Int) =
+                if let read = try? readBatches(range) { read } else { try readBatches(range) }
+            report.subject = .log(segment: segment, next: read.next)
+            report.readBytes = read.byteCount
             report.cost = max(Self.smallestRead, report.readBytes)
         } catch {
             report.note(error)
         }
         return report
+    }
+
+    /// Reads every batch, as a start does. That includes votes, sync marks and entries that were replaced.
+    private func readBatches(_ range: Range<LogPosition>) throws(RaftError)
+        -> (next: LogPosition, byteCount: Int)
+    {
+        let segment: UInt64 = range.lowerBound.segment
+        var reader: SegmentReader = try .open(segment, in: fileSystem, identity: identity)
+        defer { reader.close() }
+        reader.chunkLength = Scrub.stepBytes
+        let successor: SegmentReader? = try? SegmentReader(
+            segment: segment + 1, in: fileSystem, identity: identity)
+        successor?.close()
+        // Only its successor says where a closed segment ends. The next step reports one that is damaged.
+        let end: Int =
+            successor?.header.previous.position.offset
+            ?? (segment == range.upperBound.segment ? range.upperBound.offset : 0)
+        let start: Int = max(range.lowerBound.offset, reader.header.life.start.position.offset)
+        var offset: Int = start
+        while offset < min(end, start + Scrub.stepBytes) {
+            guard let batch = try reader.batch(at: offset) else {
+                throw .damage(reader.path, at: offset, "there is no valid batch")
+            }
+            offset = batch.end
+        }
+        let next: LogPosition =
+            offset < end ? LogPosition(segment: segment, offset: offset) : .start(of: segment + 1)
+        return (next, offset - start)
     }
 }

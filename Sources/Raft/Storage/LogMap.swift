@@ -91,11 +91,6 @@ package struct LogMap: Sendable, Equatable {
         return nil
     }
 
-    /// The first entry in a later segment; nil if there is none.
-    func firstIndex(afterSegment segment: UInt64) -> LogIndex? {
-        placements.first { $0.position.segment > segment }?.index
-    }
-
     /// Forgets segments before one.
     mutating func remove(before segment: UInt64) {
         placements.removeAll { $0.position.segment < segment }

@@ -130,6 +130,22 @@ struct TransactionScenarios {
         #expect(attempts == 2)
     }
 
+    @Test(.slow) func `clients that disconnect do not prolong the locks of their node`() throws {
+        for _ in 0..<2 {
+            let leader: MemberID = try script.leader(of: home)
+            let client: ClientConnection = script.connect(to: coordinator)
+            script.cluster.directory.inject(.pause(.member(leader), lasting: .milliseconds(150)))
+            client.call(Self.commands(endingWith: "EXEC")) { _ in }
+            script.run(milliseconds: 50)
+            client.close()
+            script.run(milliseconds: 500)
+        }
+        try startTransfer(until: .prepare)
+        try kill(.coordinator)
+        script.run(milliseconds: 1800)
+        #expect(script.cluster.transactions.lockedGroups.isEmpty)
+    }
+
     private static func commands(endingWith exec: String) -> [[String]] {
         ["MULTI", "DECRBY from{a} 10", "INCRBY to{b} 10", exec].map(MoveScript.words)
     }

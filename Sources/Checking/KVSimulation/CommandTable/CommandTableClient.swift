@@ -219,7 +219,8 @@ internal
         guard step.reference != .nothing else { return }
         guard !mayDiffer, !step.isUnpredictable,
             step.reference == .sameWithoutFaults || !results.contains(where: \.isCausedByFault),
-            !(isReplyGone && step.reference == .afterExpiry)
+            // Without the reply of `PERSIST`, it is unknown whether the key has expired.
+            step.reference != .afterExpiry || !(isReplyGone || results.allSatisfy(\.isRollback))
         else {
             if step.writes { giveUp(step.keys) }
             return

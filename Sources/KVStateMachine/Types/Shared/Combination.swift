@@ -128,7 +128,9 @@ struct Combination {
 
     /// See ``LongWork/isReady(for:in:)``.
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
-        keyspace.prepareSlice(keeping: pinned) { probeSlice(steps) }
+        keyspace.prepareSlice(keeping: keyspace.isThrashing(building: result) ? .all : pinned) {
+            probeSlice(steps)
+        }
     }
 
     private func probeSlice(_ steps: Int) {

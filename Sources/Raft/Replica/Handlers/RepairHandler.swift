@@ -47,12 +47,12 @@ enum RepairHandler {
     }
 
     static func nextJob(
-        of scrub: inout Scrub, isHeld: Bool, isTakingSnapshot: Bool, _ core: RaftCore,
+        of scrub: inout Scrub, isHeld: Bool, isTakingSnapshot: Bool,
         _ map: LogMap, applied: LogIndex, _ local: inout LocalSnapshots, at now: Moment
     ) -> ScrubJob? {
         let files: Scrub.Files = Scrub.Files(
-            entries: core.log.base.index.next..<max(core.log.base.index, core.settledIndex).next,
-            map: map, isSnapshotCurrent: local.index >= applied, isTakingSnapshot: isTakingSnapshot)
+            firstSegment: map.placements.first?.position.segment,
+            isSnapshotCurrent: local.index >= applied, isTakingSnapshot: isTakingSnapshot)
         let step: Scrub.Step? = scrub.next(files, isHeld: isHeld, at: now)
         switch step {
         case .run(let job): return job
