@@ -18,7 +18,7 @@ import report
 from declarations import TIERS, UsageError, discover
 from plan import Job
 from results import Result, Store
-from scheduler import Scheduler
+from scheduler import Scheduler, estimate
 from subject import Subject
 
 
@@ -105,6 +105,8 @@ def main(options: argparse.Namespace) -> int:
         raise UsageError("no test is selected")
     if options.list:
         report.listing(jobs, with_summaries=options.verbose)
+        minutes = estimate(jobs, options.cores) / 60
+        report.say(f"about {minutes:.0f} minutes on {options.cores:g} cores, after the builds")
         return 0
     subject = Subject(root, options.tier, declared)
     store = Store(root / (os.getenv("CI_RESULTS") or ".test-results") / options.tier, subject.key)

@@ -29,7 +29,7 @@ class Inputs:
             if _DOCUMENT.fullmatch(path):
                 return test.topic == "documentation" or f'"{path}"' in code
             if _UNIT_TEST.fullmatch(path):
-                return "build-folder" in test.needs
+                return "build-folder" in test.needs or f'"{Path(path).parent.name}"' in code
             return path in used or path not in self._scripts and not path.startswith(".github/")
 
         return [path for path in paths if test.last_tier == "change" or counts(path)]

@@ -29,6 +29,25 @@ def can_start(test: Test, running: Sequence[Test], cores: float) -> bool:
     )
 
 
+def in_order(jobs: Sequence[Job]) -> list[Job]:
+    """Long jobs start first, so that short ones fill the gaps at the end."""
+    return sorted(jobs, key=lambda job: (job.test.timed, -job.seconds))
+
+
+def estimate(jobs: Sequence[Job], cores: float) -> int:
+    """The seconds that the scheduler needs if each job takes its declared time."""
+    waiting, now = in_order(jobs), 0
+    running: list[tuple[int, Test]] = []
+    while waiting or running:
+        for job in list(waiting):
+            if can_start(job.test, [test for _, test in running], cores):
+                waiting.remove(job)
+                running.append((now + job.seconds, job.test))
+        now = min(end for end, _ in running)
+        running = [(end, test) for end, test in running if end > now]
+    return now
+
+
 @dataclass
 class _Running:
     job: Job
@@ -45,8 +64,7 @@ class Scheduler:
 
     def run(self, jobs: Sequence[Job], finished: Callable[[Job, Result], None]) -> None:
         waiting = []
-        # Long jobs start first, so that short ones fill the gaps at the end.
-        for job in sorted(jobs, key=lambda job: (job.test.timed, -job.seconds)):
+        for job in in_order(jobs):
             if lacking := needs.missing(job.test.needs):
                 reason = f"needs {', '.join(lacking)}"
                 finished(job, Result(Outcome.SKIP, reason, job.seed, commit=self._subject.name))

@@ -8,9 +8,9 @@ package func testSize<Size>(quick: Size, full: Size) -> Size {
     Process.environment["KVD_LONG_TESTS"] == "1" ? full : quick
 }
 
-/// True if `KVD_SLOW_TESTS` or `KVD_LONG_TESTS` is 1.
+/// True if `KVD_SLOW_TESTS` is 1 or `all`, or `KVD_LONG_TESTS` is 1.
 private var runsSlowTests: Bool {
-    testSize(quick: Process.environment["KVD_SLOW_TESTS"] == "1", full: true)
+    testSize(quick: ["1", "all"].contains(Process.environment["KVD_SLOW_TESTS"]), full: true)
 }
 
 /// The first case of a parameterized test for `swift test`, and all cases for the nightly tier.
@@ -22,8 +22,10 @@ extension Trait where Self == ConditionTrait {
     /// Marks a test that takes about half a second or more. The nightly tier runs it.
     package static var slow: Self { .enabled(if: runsSlowTests, "set KVD_SLOW_TESTS=1 to run it") }
 
-    /// Marks a test that takes many seconds and cannot be scaled down. It runs when `KVD_LONG_TESTS` is 1.
+    /// Marks a test that takes many seconds and cannot be scaled down. The release tier runs it.
     package static var long: Self {
-        .enabled(if: testSize(quick: false, full: true), "set KVD_LONG_TESTS=1 to run it")
+        .enabled(
+            if: testSize(quick: Process.environment["KVD_SLOW_TESTS"] == "all", full: true),
+            "set KVD_SLOW_TESTS=all to run it")
     }
 }

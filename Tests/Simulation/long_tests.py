@@ -13,9 +13,11 @@
 # [variant.slow]
 # topic = "unit"
 # tier = "nightly"
-# seconds = 1500
-# arguments.nightly = "--slow"
-# arguments.release = "--slow"
+# needs = ["build-folder", "unit-tests"]
+# seconds = 600
+# release_seconds = 1500
+# arguments.nightly = "--add slow"
+# arguments.release = "--add all"
 
 import argparse
 import os
@@ -26,9 +28,16 @@ import _harness  # noqa: F401
 from raftsim import REPOSITORY, Failure
 from script import run, say
 
+VARIABLES = {
+    "slow": {"KVD_SLOW_TESTS": "1", "KVD_LONG_TESTS": "0"},
+    "all": {"KVD_SLOW_TESTS": "all", "KVD_LONG_TESTS": "0"},
+    None: {"KVD_LONG_TESTS": "1"},
+}
+
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--slow", action="store_true", help="add only the slow tests and cases")
+    added = "keep the quick size, and add the slow tests, or also the long ones"
+    parser.add_argument("--add", choices=("slow", "all"), help=added)
 
 
 def body(options: argparse.Namespace) -> None:
@@ -36,7 +45,7 @@ def body(options: argparse.Namespace) -> None:
     test = subprocess.Popen(
         ["swift", "test", "--no-parallel", "--scratch-path", scratch],
         cwd=REPOSITORY,
-        env=dict(os.environ, KVD_SLOW_TESTS="1", KVD_LONG_TESTS="0" if options.slow else "1"),
+        env=os.environ | VARIABLES[options.add],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

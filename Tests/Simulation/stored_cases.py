@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every stored case passes, and still leads to the bug of the mutant that it names.
+"""Every stored case that names a mutant passes, and still leads to the bug of that mutant.
 
 If the stored seed no longer reaches the bug, another seed with the case's settings and faults must.
 --update stores that seed, and also searches among ordinary seeds.
@@ -46,11 +46,11 @@ def body(options):
     checked, lost = 0, []
     for path in sorted(CASES.glob("*.json")):
         case = json.loads(path.read_text())
+        if not (named := re.search(r"mutant (M\w+)", case["note"])):
+            continue
         done = subprocess.run([program, "replay", path], capture_output=True, text=True)
         if done.returncode:
             raise Failure(f"{path.name} fails with no mutant:\n{done.stdout[-2000:]}")
-        if not (named := re.search(r"mutant (M\w+)", case["note"])):
-            continue
         checked += 1
         with tempfile.TemporaryDirectory() as folder:
             search = CaseSearch(program, mutants[named[1]].number, Path(folder))

@@ -99,6 +99,7 @@ extension Member {
             if let error { actions.append(.tell(.diskTrouble("\(error)"))) }
             replica?.keptOnly(error == nil ? snapshot : nil, at: now)
             room.madeRoom(at: now.monotonic)
+            retention.requestReview(at: now.monotonic)
             if error == nil, damage.replacement?.stage == .deleting { endReplacement() }
         case .digested(let mark): replica?.note(mark, at: now)
         case .failed(let error): take(damage: error)

@@ -57,7 +57,7 @@ struct RetainedLog: Sendable {
 
     /// Takes the needed ones of the segments that are about to be deleted.
     mutating func retain(_ compacted: [RetainedSegment]) {
-        try? snapshots.refresh()
+        try? refreshSnapshots()
         for var segment in compacted {
             do throws(FileError) {
                 guard segment.last > firstNeeded else {
@@ -84,8 +84,8 @@ struct RetainedLog: Sendable {
         do throws(FileError) {
             if !isLoaded { try load(review) }
             if state.holds.isEmpty { state.deletedIndex = max(state.deletedIndex, review.base) }
+            try refreshSnapshots()
             for change in review.changes { change.apply(to: &state.holds) }
-            try snapshots.refresh()
         } catch {
             report.isIncomplete = true
         }
@@ -94,6 +94,17 @@ struct RetainedLog: Sendable {
         report.status.byteCount = byteCount
         report.status.lossCount += report.lostEntries.count + report.lostStates.count
         return exchange(&report, with: RetentionReport(status: report.status))
+    }
+
+    /// Reports the holds whose snapshot the member has deleted itself, because of a full disk or damage.
+    private mutating func refreshSnapshots() throws(FileError) {
+        let served: [LogHold] = state.active.filter { $0.needsState && hasState($0) }
+        try snapshots.refresh()
+        report.lostStates += served.filter { !hasState($0) }.map(\.name)
+    }
+
+    private func hasState(_ hold: LogHold) -> Bool {
+        state.deletedIndex == .zero || snapshots.newest(in: state.deletedIndex...hold.index) != nil
     }
 
     private mutating func trim(_ review: RetentionReview) {

@@ -108,6 +108,19 @@ struct ColdSliceTests {
         #expect(benches[1].store.allocator.cache?.cachedBytes == 0)
     }
 
+    @Test func `a union in random order does not read its result once per member`() throws {
+        let (disk, count) = (ValueDisk(), 2000)
+        let bench = StoreBench(on: disk)
+        let padding = String(repeating: "x", count: 40)
+        try bench.run(
+            "ZADD zset " + (0..<count).map { "\($0 % 7) \($0)\(padding)" }.joined(separator: " "))
+        bench.settle()
+        let before = disk.statistics.loadTimes.count
+        let reply = bench.apply(try KVCommand("ZUNIONSTORE new 2 zset zset".words), steps: 8)
+        #expect(reply == .integer(Int64(count)))
+        #expect(disk.statistics.loadTimes.count - before < count / 2)
+    }
+
     @Test func `a small input stays in memory while a large one is evicted`() throws {
         let replies = try [StoreBench(), StoreBench(on: ValueDisk())].map { bench in
             let members = (0..<600).map { "member\($0)" }

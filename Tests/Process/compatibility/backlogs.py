@@ -24,7 +24,6 @@ lock until it has killed the leader, so the workers cannot finish before the fai
 # timeout = 7200
 # cores = 2
 # settings = ["io-threads", "cold", "sharded"]
-# arguments.nightly = "--percent 3 --limit 300"
 
 import argparse
 import fcntl

@@ -15,7 +15,6 @@ to fixed ports, so it runs in a network namespace. That needs root.
 # timeout = 3600
 # cores = 0.5
 # settings = ["io-threads", "cold"]
-# arguments.nightly = "--protocol 3"
 # no_sharded_setting = "its list of allowed failures is for an unsharded cluster"
 
 import ctypes

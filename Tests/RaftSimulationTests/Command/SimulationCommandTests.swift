@@ -103,6 +103,13 @@ private struct CommandLineRun {
         #expect(runs[0].output.dropLast(3) == runs[1].output.dropLast(3))
     }
 
+    @Test(.slow) func `a run can be made to fail at a coverage point`() {
+        let point = RaftCoveragePoint.allCases[0].rawValue
+        let run = CommandLineRun("run", "--seeds", "1..200", "--fail-fast", "--fail-at", point)
+        #expect(run.code == 1)
+        #expect(run.output.first?.hasSuffix("the run does not reach \(point)") == true)
+    }
+
     @Test(.long) func `many failures are named, not all shown in full`() {
         let run = CommandLineRun("run", "--seeds", "1..20", workload: Self.wrong)
         #expect(run.output.count { $0.hasPrefix("FAILED seed=") } == 3)

@@ -5,8 +5,6 @@ import Fuzzing
 import RaftSimulation
 import Testing
 
-@testable import KVSimulation
-
 /// The cases in `Tests/RaftSimulationTests/Cases`: each once failed, or fails under a change that must
 /// never be made, as its note says.
 @Suite struct StoredCasesTests {
@@ -24,10 +22,10 @@ import Testing
         #expect(Self.paths.allSatisfy { $0.hasSuffix(".json") })
     }
 
-    @Test(.long, arguments: paths)
-    func `a stored case says what it is about and passes`(path: String) throws {
+    /// `Tests/Simulation/regression_cases.py` runs them.
+    @Test(arguments: paths)
+    func `a stored case says what it is about`(path: String) throws {
         let stored = try SimulationCase(json: Array(try Data(contentsOf: URL(filePath: path))))
         #expect(!stored.note.isEmpty && stored.property != nil)
-        #expect(RaftSim.command.run(["run", path]) == 0)
     }
 }

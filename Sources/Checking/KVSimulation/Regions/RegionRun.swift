@@ -141,6 +141,8 @@ final class RegionRun {
         // A link with small shipments can be slower than the clients.
         run(for: .seconds(2)) { admin.isDone }
         for period in periods { period.stop() }
+        // With small shipments, a long link carries 16 KB per second. Healing ends that restriction too.
+        for fault in faults { fault.link.latency = 10 }
         require("every change of role completes") { admin.isDone || isBroken }
         admin.stop()
         for period in periods { period.stop() }
