@@ -82,10 +82,11 @@ extension Keyspace {
     }
 
     /// Whether the command's evictions have written the collection that it builds several times over.
-    func isThrashing(building result: PackedTree) -> Bool {
+    /// - Parameter passes: How often the command goes through the collection.
+    func isThrashing(building result: PackedTree, passes: Int = 1) -> Bool {
         guard let cache = allocator.cache else { return false }
         let cacheBytes: Int = min(cache.files.budget.bytes, cache.files.budget.cacheBytes)
-        return cache.gate.slice.spilledBytes > 3 * result.byteCount + cacheBytes
+        return cache.gate.slice.spilledBytes > (2 + passes) * result.byteCount + cacheBytes
     }
 
     /// Evicts what earlier slices have used, and has the values of the next slice loaded.

@@ -128,9 +128,8 @@ struct Combination {
 
     /// See ``LongWork/isReady(for:in:)``.
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
-        keyspace.prepareSlice(keeping: keyspace.isThrashing(building: result) ? .all : pinned) {
-            probeSlice(steps)
-        }
+        let isThrashing: Bool = keyspace.isThrashing(building: result, passes: source + 1)
+        return keyspace.prepareSlice(keeping: isThrashing ? .all : pinned) { probeSlice(steps) }
     }
 
     private func probeSlice(_ steps: Int) {
