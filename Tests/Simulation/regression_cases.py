@@ -10,7 +10,7 @@ settings and faults must then reach the point and pass. --update stores that see
 # topic = "simulation"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 5
 
 import argparse
 import json

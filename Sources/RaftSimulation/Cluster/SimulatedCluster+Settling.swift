@@ -170,6 +170,14 @@ extension SimulatedCluster where Machine: ~Copyable {
     func demand(_ property: String, of core: [SimulatedMember], _ time: Interval) {
         let isAtRest = { self.hasEndedCalls(of: core) && self.isConverged(core) }
         guard failure == nil, !run(within: time, until: isAtRest), failure == nil else { return }
+        let positions: [Int] = core.filter(\.isServing).map(\.position)
+        if Set(positions.map { machines.applied($0).index }).count == 1,
+            Set(positions.map { machines.stateHash($0) }).count > 1
+        {
+            return group.docket.noteDifference(
+                "the same entries give the same state", found: "different state hashes",
+                expected: "one hash on \(core.map(\.id))")
+        }
         group.fail(
             property, found: "after \(time.nanoseconds / 1_000_000) ms: \(states)",
             expected:

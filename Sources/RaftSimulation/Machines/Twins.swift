@@ -111,7 +111,8 @@ final class Twins<Machine: StateMachine & ~Copyable> {
     ) throws(RaftError) -> SimulationFailure? {
         guard log.origin != nil else { return nil }
         var copies: [ReplayInstance<Machine>] = []
-        for _ in 0..<8 { copies.append(try log.makeInstance()) }
+        // A set of two elements has the same order in half of the copies.
+        for _ in 0..<24 { copies.append(try log.makeInstance()) }
         // Side by side, because a collection that reuses another's memory also has its order.
         for record in log.records {
             for copy in copies {

@@ -132,7 +132,8 @@ final class RetentionChecker: GroupPart {
         claims.removeAll { lost.contains($0.hold.name) }
         if currentFindings.isEmpty { verified = (files, base) }
         checkExcess()
-        findings = findings.filter { currentFindings.contains($0.key) }  // unordered: the result is a dictionary
+        // unordered: the result is a dictionary
+        findings = findings.filter { currentFindings.contains($0.key) }
         return changes
     }
 

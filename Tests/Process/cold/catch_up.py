@@ -5,7 +5,7 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 80
+# seconds = 40
 # settings = ["io-threads"]
 # no_sharded_setting = "it measures the snapshot transfer of one group"
 

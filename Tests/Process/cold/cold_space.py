@@ -5,7 +5,7 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 120
+# seconds = 40
 # settings = ["io-threads"]
 # mode = "both"
 # no_sharded_setting = "it starts sharded clusters itself"

@@ -5,7 +5,7 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 130
+# seconds = 60
 # settings = ["io-threads"]
 # no_sharded_setting = "it starts sharded clusters itself"
 

@@ -10,7 +10,8 @@ peak above 1.1 times the limit. The full size is --limit-mib 512 --data-mb 5000,
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 100
+# seconds = 50
+# release_seconds = 100
 # timeout = 3600
 # cores = 2
 # settings = ["io-threads"]

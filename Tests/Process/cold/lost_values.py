@@ -5,7 +5,8 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 15
+# cores = 0.5
 # settings = ["io-threads"]
 # no_sharded_setting = "it damages the files of one group"
 

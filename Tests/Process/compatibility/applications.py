@@ -12,7 +12,8 @@ database 0, those that the manual lists must fail as they are, and work with the
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 300
+# seconds = 310
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 
 import re

@@ -73,7 +73,6 @@ def check_exporter(member, keys):
         'redis_commands_duration_seconds_total{cmd="set"}',
         'redis_latency_percentiles_usec{cmd="set",quantile="99"}',
         'redis_latency_spike_duration_seconds{event_name="command"}',
-        "redis_cpu_user_seconds_total",
         "redis_memory_used_bytes",
         "redis_memory_used_peak_bytes",
         "redis_memory_used_dataset_bytes",
@@ -84,6 +83,9 @@ def check_exporter(member, keys):
     for name in positive:
         expect(samples.get(name, 0) > 0, f"{name} is {samples.get(name)}")
         say(f"{name} {samples[name]}")
+    # The kernel divides the time by sampling, so one of the two can be zero in a young process.
+    cpu = sum(samples[f"redis_cpu_{mode}_seconds_total"] for mode in ("user", "sys"))
+    expect(cpu > 0, f"the CPU time is {cpu}")
     say(f"the exporter has {len(samples)} samples, and counts all {WRITES} writes")
 
 

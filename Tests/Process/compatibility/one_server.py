@@ -8,7 +8,8 @@ The checks run on an unsharded cluster, or on the proxy ports of a sharded one.
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 35
+# seconds = 15
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 
 import argparse

@@ -18,7 +18,7 @@ blocks and scripts. The keys have no hash tags, and slots move during the second
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 50
+# seconds = 35
 # release_seconds = 240
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--seed {seed} --rounds 8"

@@ -9,7 +9,7 @@ objects. With the `sharded` setting, they run on a proxy port instead, while slo
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 90
+# seconds = 60
 # settings = ["io-threads", "cold", "sharded"]
 
 import subprocess

@@ -10,7 +10,8 @@ room for it to start. Nothing acknowledged is lost, and every refusal says that 
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 55
+# seconds = 45
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 # mode = "unsharded"
 # no_sharded_setting = "it follows the snapshots and the leader of one group; see cold_space.py"

@@ -11,7 +11,7 @@ own directory. Every third round cuts all three.
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 10
+# seconds = 15
 # settings = ["io-threads", "cold", "sharded"]
 # mode = "both"
 # arguments.nightly = "--rounds 3"

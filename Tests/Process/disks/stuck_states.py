@@ -5,8 +5,8 @@
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 120
-# cores = 1.0
+# seconds = 55
+# cores = 0.5
 # settings = ["sharded"]
 
 import shutil

@@ -95,7 +95,12 @@ def moving(reader):
             reader.serving(f"kvd local-cluster --data-dir from-server {second}"),
         ):
             for command in manual.commands(manual.page("docs/start/moving-from-redis.md")):
-                reader.run(command)
+                if "redis://" in command:
+                    with reader.serving(command, "Following Redis"):
+                        reader.run("redis-cli -h old-host set followed yes")
+                else:
+                    reader.run(command)
+            reader.run("redis-cli -p 7000 get followed", "yes")
             for port in (6379, 7000):
                 reader.run(f"redis-cli -p {port} get moved", "yes")
             reader.run("rm dump.rdb")

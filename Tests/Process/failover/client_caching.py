@@ -11,6 +11,7 @@ follower and a leader are cut off from the other members, and must make their cl
 # tier = "nightly"
 # needs = ["binaries", "root"]
 # seconds = 15
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--kills 3"
 

@@ -11,6 +11,7 @@ killed. Data and replies must be equal, and a load that stops must say where.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--first {seed} --seeds 1"
 # arguments.release = "--first {seed}"

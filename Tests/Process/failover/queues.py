@@ -10,7 +10,8 @@ the end may be no more than what the killed member was handing out: one element 
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 25
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 4"
 

@@ -8,7 +8,7 @@ That it finds a stale read is what KVCLICheckTests show, against a server that g
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 20
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--seconds 10"
 

@@ -8,7 +8,7 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 110
+# seconds = 120
 # release_seconds = 240
 # timeout = 3900
 # cores = 0.5

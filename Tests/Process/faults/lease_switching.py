@@ -9,7 +9,7 @@ leader is paused or killed, so elections also happen while the members' settings
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 15
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "INFO shows the lease of only one group"
 

@@ -5,8 +5,8 @@
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 90
-# cores = 1.0
+# seconds = 75
+# cores = 0.25
 # settings = ["sharded"]
 # mode = "both"
 

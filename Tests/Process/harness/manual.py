@@ -13,8 +13,10 @@ from cluster import expect
 from script import say
 from terminal import Terminal
 
-#: A command that builds may take this long.
-BUILD_SECONDS = 1500
+
+def patience(command):
+    """The seconds that a command may take. Only builds take long."""
+    return 1500 if re.search(r"\bswift |lint-documentation", command) else 60
 
 
 def blocks(text, language="sh"):
@@ -79,7 +81,7 @@ class Reader:
         """Runs a command, which must succeed and print the pattern `expected`."""
         terminal = self.start(command)
         try:
-            code = terminal.end(BUILD_SECONDS)
+            code = terminal.end(patience(command))
         finally:
             terminal.kill()
         text = terminal.text.replace("\r", "")
@@ -93,7 +95,7 @@ class Reader:
         """Runs a server until the block ends, and then requires that Ctrl-C stops it cleanly."""
         terminal = self.start(command)
         try:
-            terminal.wait(ready, BUILD_SECONDS)
+            terminal.wait(ready, patience(command))
             say(f"started: {command}")
             yield terminal
             terminal.press("\x03")

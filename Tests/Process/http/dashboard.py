@@ -9,7 +9,7 @@ changes, and checks what the page has written.
 # topic = "http"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 20
 # settings = ["io-threads", "sharded"]
 
 import re

@@ -5,7 +5,8 @@
 # topic = "http"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 25
+# seconds = 10
+# cores = 0.5
 # settings = ["io-threads", "sharded"]
 
 import shutil

@@ -10,6 +10,7 @@ member's memory stays bounded, /livez is answered all the while, and no key is w
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 20
+# cores = 0.5
 # settings = ["io-threads", "sharded"]
 
 import base64

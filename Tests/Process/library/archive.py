@@ -8,7 +8,7 @@ Documents are written, the member is ended and started again, and reads all of t
 # topic = "library"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 50
+# seconds = 20
 
 import os
 import subprocess

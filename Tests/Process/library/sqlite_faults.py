@@ -5,7 +5,7 @@
 # topic = "library"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 60
+# seconds = 20
 # arguments.nightly = "--kills 20 --cuts 2"
 
 import contextlib

@@ -5,7 +5,7 @@
 # topic = "library"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 50
+# seconds = 20
 # arguments.nightly = "--megabytes 300"
 
 import tempfile

@@ -10,7 +10,7 @@ Each fixture holds three members of Examples/ReplicatedSQLite. To add that of a 
 # topic = "library"
 # tier = "nightly"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 20
+# seconds = 5
 
 import shutil
 import tempfile
@@ -35,10 +35,9 @@ def start(program, folder):
 
 def write_fixture(release, program, folder):
     """Each member gets a snapshot and entries after it, and is then killed."""
-    with start(program, folder) as cluster:
-        with cluster.inserting("length(?2)", 100_000):
-            wait_until("snapshots", lambda: all(m.snapshots() for m in cluster.members), 120)
-            cluster.await_rows(20)
+    with start(program, folder) as cluster, cluster.inserting("length(?2)", 100_000):
+        wait_until("snapshots", lambda: all(m.snapshots() for m in cluster.members), 120)
+        cluster.await_rows(20)
     pack(f"machines/{release}", folder, {"keys": cluster.acknowledged})
 
 

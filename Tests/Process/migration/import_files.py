@@ -8,7 +8,7 @@ A damaged file writes nothing and says where it is damaged.
 # topic = "migration"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 20
+# seconds = 10
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--short"
 

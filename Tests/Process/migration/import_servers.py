@@ -6,6 +6,7 @@
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 20
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 
 import itertools

@@ -8,7 +8,7 @@ Every write command runs on the source during the import. Failures are reported,
 # topic = "migration"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 30
+# seconds = 10
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--short"
 

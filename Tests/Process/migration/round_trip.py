@@ -7,6 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 15
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 
 import tempfile

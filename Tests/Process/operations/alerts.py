@@ -9,7 +9,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 300
+# seconds = 305
 # cores = 0.5
 # settings = ["io-threads"]
 # no_sharded_setting = "it starts sharded clusters itself"

@@ -8,7 +8,8 @@ The causes are a node that is down or hangs, replicas that are still owed, and s
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 90
+# seconds = 55
+# cores = 0.25
 # timeout = 3600
 # settings = ["io-threads"]
 # no_sharded_setting = "it starts sharded clusters itself"

@@ -5,8 +5,8 @@
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
-# cores = 1.0
+# seconds = 30
+# cores = 0.5
 # settings = ["sharded"]
 # mode = "both"
 

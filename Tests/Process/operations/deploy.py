@@ -9,7 +9,7 @@ or the dashboard asks for exists, every option that a file sets is one of kvd's,
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 25
 # cores = 0.5
 # settings = ["io-threads"]
 # no_sharded_setting = "the scripts in deploy start its members"

@@ -9,6 +9,7 @@ strace kills `kvd recover` and the migration at each of their renames and syncs.
 # tier = "nightly"
 # needs = ["binaries", "fixed-ports"]
 # seconds = 20
+# cores = 0.5
 # settings = ["io-threads"]
 # no_sharded_setting = "it recovers members in place, which a sharded node cannot do"
 

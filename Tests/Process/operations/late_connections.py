@@ -8,7 +8,8 @@ The member is paused while the connections and SIGTERM arrive, so that it handle
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 10
+# seconds = 35
+# cores = 0.25
 # settings = ["sharded"]
 
 import signal

@@ -5,7 +5,7 @@
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 5
 # no_sharded_setting = "every run starts both a sharded and an unsharded cluster"
 
 import socket

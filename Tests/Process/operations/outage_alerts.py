@@ -5,8 +5,8 @@
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 60
-# cores = 0.5
+# seconds = 30
+# cores = 0.25
 # no_sharded_setting = "the alerts are about whole processes"
 
 import itertools

@@ -10,7 +10,8 @@ lacks a replica on one node, and searches also go on while replicas move.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 90
+# seconds = 20
+# release_seconds = 90
 # arguments.release = "--documents 300000"
 # settings = ["io-threads"]
 # no_sharded_setting = "it starts a sharded cluster itself"

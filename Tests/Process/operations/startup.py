@@ -10,6 +10,7 @@ loads. Without a majority it logs whom it waits for, answers INFO and gives a st
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 10
+# cores = 0.5
 # settings = ["io-threads", "sharded"]
 
 import json

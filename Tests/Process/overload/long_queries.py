@@ -8,7 +8,7 @@ It checks the order of replies, in one group and in a sharded cluster.
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 40
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "it starts sharded clusters itself"
 

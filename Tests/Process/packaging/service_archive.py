@@ -8,7 +8,7 @@ systemd does not run. The mounts follow the description of ProtectSystem= in sys
 # topic = "packaging"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 15
+# seconds = 20
 
 import os
 import re

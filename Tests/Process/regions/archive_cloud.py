@@ -6,7 +6,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 90
-# cores = 1
+# cores = 0.25
 # settings = ["sharded"]
 
 import argparse

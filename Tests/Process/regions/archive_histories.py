@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 150
-# cores = 1
+# seconds = 80
+# cores = 0.25
 # settings = ["sharded"]
 
 import argparse

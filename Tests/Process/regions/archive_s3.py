@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 120
-# cores = 1
+# seconds = 35
+# cores = 0.5
 # settings = ["sharded"]
 
 import argparse

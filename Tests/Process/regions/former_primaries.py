@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
-# cores = 0.5
+# seconds = 35
+# cores = 0.25
 # settings = ["sharded"]
 #
 # [variant.release_3]

@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
-# cores = 1
+# seconds = 20
+# cores = 0.5
 # no_sharded_setting = "it always runs eight groups"
 
 import argparse

@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 150
-# cores = 1
+# seconds = 90
+# cores = 0.5
 # settings = ["cold", "sharded"]
 
 import argparse

@@ -5,7 +5,7 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 100
+# seconds = 40
 # cores = 1
 # settings = ["io-threads", "cold", "sharded"]
 

@@ -9,8 +9,8 @@ returned. The script prints each client's longest pause between two successful w
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
-# cores = 1
+# seconds = 25
+# cores = 0.5
 # settings = ["io-threads", "sharded"]
 
 import argparse

@@ -5,7 +5,7 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 15
 # cores = 0.5
 # settings = ["io-threads", "sharded"]
 

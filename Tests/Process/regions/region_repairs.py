@@ -5,7 +5,7 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 35
 # cores = 0.5
 # settings = ["cold"]
 # no_sharded_setting = "it starts sharded clusters itself"

@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 100
-# cores = 1
+# seconds = 55
+# cores = 0.5
 # settings = ["cold", "sharded"]
 
 import argparse

@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 120
-# cores = 1
+# seconds = 145
+# cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 
 import argparse

@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 50
-# cores = 0.5
+# seconds = 25
+# cores = 0.25
 # settings = ["sharded"]
 
 import argparse

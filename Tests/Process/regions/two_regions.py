@@ -5,8 +5,8 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 90
-# cores = 1
+# seconds = 35
+# cores = 0.5
 # settings = ["sharded"]
 
 import argparse

@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 10
 # settings = ["io-threads", "cold"]
 
 import argparse

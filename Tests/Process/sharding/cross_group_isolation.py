@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 30
 # settings = ["io-threads", "cold"]
 
 import argparse

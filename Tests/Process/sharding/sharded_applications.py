@@ -9,7 +9,8 @@ and the slot must stay there. With kvd it can also use the proxy port, where the
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 40
+# seconds = 50
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 
 import argparse

@@ -9,6 +9,7 @@ One set of data goes from Redis through four clusters, and is compared with Redi
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
 # seconds = 15
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 
 import json

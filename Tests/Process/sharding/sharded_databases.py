@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 20
 # settings = ["io-threads", "cold"]
 
 import argparse

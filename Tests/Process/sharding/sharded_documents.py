@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 5
 # settings = ["io-threads", "cold"]
 
 import json

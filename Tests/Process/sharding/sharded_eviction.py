@@ -6,6 +6,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 25
+# cores = 0.5
 # settings = ["io-threads"]
 
 import argparse

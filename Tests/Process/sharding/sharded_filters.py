@@ -6,7 +6,9 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 90
+# release_seconds = 500
 # settings = ["io-threads", "cold"]
+# arguments.nightly = "--items 20000"
 
 import tempfile
 

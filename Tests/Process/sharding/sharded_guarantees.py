@@ -6,6 +6,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 55
+# cores = 0.25
 # settings = ["io-threads", "cold"]
 # mode = "sharded"
 

@@ -5,7 +5,8 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 130
+# seconds = 85
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 
 import argparse

@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 10
+# seconds = 15
 # settings = ["io-threads", "cold"]
 
 import json

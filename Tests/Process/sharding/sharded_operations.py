@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 55
+# seconds = 35
 # cores = 0.5
 # settings = ["io-threads"]
 

@@ -6,6 +6,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 15
+# cores = 0.5
 
 import argparse
 import hashlib

@@ -5,7 +5,8 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 110
+# seconds = 75
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 
 import argparse

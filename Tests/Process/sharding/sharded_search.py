@@ -8,7 +8,7 @@ It also checks users, results of many rows, the warning of an export, and what a
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 10
 # settings = ["io-threads", "cold"]
 
 import random

@@ -14,7 +14,7 @@ go on counting as if nothing had been, by the median of the clocks.
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 65
+# seconds = 70
 # cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 # mode = "both"

@@ -12,7 +12,7 @@ live as long as they had been given, and no longer.
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 80
-# cores = 0.5
+# cores = 0.25
 # settings = ["io-threads", "cold", "sharded"]
 
 import time

@@ -9,7 +9,7 @@ clocks that all differ do, and so does an explicit --clock-jump-limit.
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 5
+# seconds = 15
 # cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 

@@ -5,8 +5,8 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
-# cores = 1.0
+# seconds = 20
+# cores = 0.5
 # settings = ["sharded"]
 
 import time
