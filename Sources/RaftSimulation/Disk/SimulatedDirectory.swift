@@ -34,7 +34,8 @@ struct SimulatedDirectory {
     /// If any subset may survive, each name by itself keeps some of what was done to it, in order: a
     /// renamed file may be there under both names or, where the new one was free, under none. That a
     /// name which is replaced is the old file or the new one, and not gone, every journal promises.
-    mutating func settle(_ policy: CrashPolicy, _ random: inout SplitMix64) {
+    /// - Returns: The new names of the renamed files that have lost both names.
+    mutating func settle(_ policy: CrashPolicy, _ random: inout SplitMix64) -> [String] {
         switch policy.survival {
         case .nothing, .prefix, .everything:
             for change in pending.prefix(policy.survivors(of: pending.count, &random)) {
@@ -49,8 +50,11 @@ struct SimulatedDirectory {
                 }
             }
         }
+        let renames: [Change] = pending.filter { $0.names.count == 2 }
+        let lost: [Change] = renames.filter { $0.names.allSatisfy { durable[$0.name] == nil } }
         visible = durable
         pending.removeAll()
+        return lost.map { $0.names[1].name }
     }
 
     private mutating func settle(_ name: String, _ random: inout SplitMix64) {

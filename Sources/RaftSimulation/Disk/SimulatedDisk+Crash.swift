@@ -28,7 +28,8 @@ extension SimulatedDisk {
     public func crash(_ policy: CrashPolicy, random: inout SplitMix64) {
         kill()
         for path in state.directories.keys.sorted() {
-            state.directories[path]?.settle(policy, &random)
+            let lost: [String] = state.directories[path]?.settle(policy, &random) ?? []
+            state.namesLostInRenames += lost
         }
         // A directory whose own name was lost is gone with everything in it.
         for path in state.directories.keys.sorted() where !path.isEmpty {

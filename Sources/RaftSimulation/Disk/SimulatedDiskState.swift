@@ -31,6 +31,8 @@ struct SimulatedDiskState {
     var incidents = DiskIncidents()
     /// The part of ``SimulatedDisk/faultHistory`` that ``incidents`` does not count.
     var earlierFaults: (errors: Int, shortages: Int) = (0, 0)
+    /// The new names of the files that a power failure destroyed while they were being renamed.
+    var namesLostInRenames: [String] = []
     private var lastHandle: Int32 = 0
 
     /// What a path names; mutating as ``opened(_:_:)`` is.

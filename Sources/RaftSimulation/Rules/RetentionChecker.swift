@@ -4,7 +4,8 @@ internal import Raft
 
 /// Accounts for each hold on one member, through restarts: the member keeps what the hold needs, and nothing else.
 ///
-/// Only a budget or a lack of space that the simulator has set excuses a loss, and the member has to name the hold.
+/// Only the simulator's own records excuse a loss: a budget, a lack of space, or a retained file that a power failure has
+/// destroyed. The member has to name the hold.
 final class RetentionChecker: GroupPart {
     private struct Claim {
         var hold: LogHold
@@ -14,7 +15,7 @@ final class RetentionChecker: GroupPart {
         var isPromised: Bool = false
         /// True once the member has offered a state for the hold.
         var hasState: Bool = false
-        /// True if the member has had a budget or little space since the hold was placed.
+        /// True if the member has had one of the excusing faults since the hold was placed.
         var mayLose: Bool = false
         /// True if a report of a loss may have been lost with an incarnation.
         var hasRestarted: Bool = false
@@ -24,6 +25,9 @@ final class RetentionChecker: GroupPart {
     private var claims: [Claim] = []
     private var released: [String] = []
     private var life: Int = 0
+    private var destroyedFiles: Int = 0
+    /// The member finds out that it has space again only at its next attempt, up to a second after a refusal.
+    private var shortageEnd: MonotonicTime?
     private var faults: (errors: Int, shortages: Int, damagedFiles: Int) = (0, 0, 0)
     /// The files and log base at the last check that found nothing missing.
     private var verified: (files: [String], base: LogIndex?) = ([], nil)
@@ -75,13 +79,18 @@ final class RetentionChecker: GroupPart {
             claims.removeAll { !$0.isPromised }
             (findings, released, verified) = ([:], [], ([], nil))
         }
-        let isShort: Bool =
-            old.shortages != faults.shortages || member.disk.capacity != nil
+        if old.shortages != faults.shortages || member.disk.capacity != nil
             || member.disk.state.fullness != nil
+        {
+            shortageEnd = now + .seconds(2)
+        }
+        let isShort: Bool = shortageEnd.map { now < $0 } ?? false
+        let destroyed: Int = member.disk.state.namesLostInRenames.count { $0.hasSuffix(".kept") }
+        let hasLostFile: Bool = exchange(&destroyedFiles, with: destroyed) != destroyed
         // A full disk keeps the member from storing its holds, too.
         if isShort { findings = [:] }
         for position in claims.indices {
-            if isShort || budget != nil { claims[position].mayLose = true }
+            if isShort || hasLostFile || budget != nil { claims[position].mayLose = true }
             guard hasRestarted else { continue }
             (claims[position].hasRestarted, claims[position].shownIndex) = (true, .zero)
         }
@@ -132,8 +141,7 @@ final class RetentionChecker: GroupPart {
         claims.removeAll { lost.contains($0.hold.name) }
         if currentFindings.isEmpty { verified = (files, base) }
         checkExcess()
-        // unordered: the result is a dictionary
-        findings = findings.filter { currentFindings.contains($0.key) }
+        findings = findings.filter { currentFindings.contains($0.key) }  // unordered: a dictionary
         return changes
     }
 
