@@ -11,6 +11,7 @@
 # timeout = 7200
 #
 # [variant.slow]
+# summary = "Runs `swift test` with the slow tests, and in the release tier also the long ones."
 # topic = "unit"
 # tier = "nightly"
 # needs = ["build-folder", "unit-tests"]
