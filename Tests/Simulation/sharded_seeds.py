@@ -6,7 +6,8 @@
 # topic = "simulation"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 85
+# release_seconds = 45
 # timeout = 7200
 # cores = 2
 # mode = "sharded"
@@ -15,41 +16,49 @@
 # arguments.soak = "--first {seed} --seeds 200"
 #
 # [variant.careless]
+# seconds = 30
 # arguments.nightly = "--profile careless --first {seed} --seeds 40"
 # arguments.release = "--profile careless --first {seed} --seeds 40"
 # arguments.soak = "--profile careless --first {seed} --seeds 200"
 #
 # [variant.databases]
+# seconds = 30
 # arguments.nightly = "--profile databases --first {seed} --seeds 40"
 # arguments.release = "--profile databases --first {seed} --seeds 40"
 # arguments.soak = "--profile databases --first {seed} --seeds 200"
 #
 # [variant.transactions]
+# seconds = 25
 # arguments.nightly = "--profile transactions --first {seed} --seeds 120"
 # arguments.release = "--profile transactions --first {seed} --seeds 120"
 # arguments.soak = "--profile transactions --first {seed} --seeds 200"
 #
 # [variant.queries]
+# seconds = 15
 # arguments.nightly = "--profile queries --first {seed} --seeds 100"
 # arguments.release = "--profile queries --first {seed} --seeds 200"
 # arguments.soak = "--profile queries --first {seed} --seeds 200"
 #
 # [variant.regions]
+# seconds = 50
 # arguments.nightly = "--profile regions --first {seed} --seeds 200"
 # arguments.release = "--profile regions --first {seed} --seeds 200"
 # arguments.soak = "--profile regions --first {seed} --seeds 200"
 #
 # [variant.region_chains]
+# seconds = 20
 # arguments.nightly = "--profile region-chains --first {seed} --seeds 100"
 # arguments.release = "--profile region-chains --first {seed} --seeds 200"
 # arguments.soak = "--profile region-chains --first {seed} --seeds 200"
 #
 # [variant.commands]
+# seconds = 30
 # arguments.nightly = "--profile commands --first {seed} --seeds 25"
 # arguments.release = "--profile commands --first {seed} --seeds 50"
 # arguments.soak = "--profile commands --first {seed} --seeds 200"
 #
 # [variant.standby_commands]
+# seconds = 10
 # arguments.nightly = "--profile standby-commands --first {seed} --seeds 25"
 # arguments.release = "--profile standby-commands --first {seed} --seeds 50"
 # arguments.soak = "--profile standby-commands --first {seed} --seeds 200"

@@ -22,6 +22,7 @@ struct HealthMonitor: Sendable {
     private var peers: [PeerHealth] = []
     /// The last symptom, which still counts for a while. The time doubles after each early relapse.
     private var probation: (cause: DegradedMember.Cause, until: MonotonicTime, length: Interval)?
+    private var retest: LinkRetest = LinkRetest()
     private var diskStalledSince: MonotonicTime?
     private var wantsProbesUntil: MonotonicTime = .zero
     /// Until when a large entry may occupy a link.
@@ -131,6 +132,10 @@ struct HealthMonitor: Sendable {
             symptom = nil
         }
         yields = cause != nil && map.hasHealthyMajority(without: core.id) { $0.isWorking }
+        let isCutOff: Bool = core.role == .leader && map.isCutOff(core.id)
+        if retest.isPending(isCutOff: isCutOff, hasSuccessor: yields, clock), cause == .network {
+            yields = false
+        }
         judgeLeader(core, map)
         summarize(map)
     }

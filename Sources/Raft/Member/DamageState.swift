@@ -29,7 +29,8 @@ struct DamageState: Sendable {
     /// Forgets what concerned the previous state.
     mutating func begin(logEnd: LogIndex) {
         (values, inbox, neededFiles) = ((0, 0), [], [])
-        fileChecks.pending = 0
+        // A scrub in progress needs a new check, because the log may have been replaced.
+        fileChecks = (0, 0)
         completedIndex = completedIndex ?? logEnd
     }
 }

@@ -201,8 +201,10 @@ struct ScrubReader: Sendable {
         var reader: SegmentReader = try .open(segment, in: fileSystem, identity: identity)
         defer { reader.close() }
         reader.chunkLength = Scrub.stepBytes
-        let successor: SegmentReader? = try? SegmentReader(
-            segment: segment + 1, in: fileSystem, identity: identity)
+        func openSuccessor() -> SegmentReader? {
+            try? SegmentReader(segment: segment + 1, in: fileSystem, identity: identity)
+        }
+        let successor: SegmentReader? = openSuccessor() ?? openSuccessor()
         successor?.close()
         // Only its successor says where a closed segment ends. The next step reports one that is damaged.
         let end: Int =

@@ -39,7 +39,11 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandRepair(of: usable, within: time)
         usable = usable.filter { !$0.isLost }
         demandRecovery()
-        if group.profile.valueFiles.damagesMajority { group.values.scrub(usable) }
+        if group.profile.valueFiles.damagesMajority {
+            group.values.scrub(usable)
+            DamageDrill(self, random: group.random.split("values"))?.damageValuesAndStopSource()
+            demand("damaged files are repaired", of: usable, time)
+        }
         demandIdleness(of: usable)
         demandStability(of: usable)
         demandRise(of: usable)

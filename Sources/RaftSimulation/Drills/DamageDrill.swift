@@ -80,14 +80,40 @@ package struct DamageDrill {
     /// Damages live values on all members but one, and requires that a scrub repairs those that are left.
     /// - Parameter use: Sends commands before the scrub. Without it, every member must keep its state.
     package func damageValues(use: (() -> Void)?) {
-        let intact: SimulatedMember? = drill.random.pick(members)
+        damageValues(among: members, sparing: drill.random.pick(members), use: use)
+    }
+
+    /// Has values repaired twice. The second time, the member that supplied them at first is down.
+    func damageValuesAndStopSource() {
+        guard let source = drill.random.pick(members) else { return }
+        damageValues(among: members, sparing: source, use: nil)
+        let others: [SimulatedMember] = members.filter { $0 !== source }
+        guard group.failure == nil, drill.isDispensable(source) else { return }
+        group.supervisor.crash(source, .kill)
+        if drill.wait(until: { drill.leader != nil }) {
+            damageValues(among: others, sparing: drill.random.pick(others), use: nil)
+        }
+        startAll()
+    }
+
+    private func damageValues(
+        among members: [SimulatedMember], sparing intact: SimulatedMember?, use: (() -> Void)?
+    ) {
         let victims: [SimulatedMember] = members.filter { $0 !== intact && $0.values.isActive }
         guard !victims.isEmpty else { return }
         for member in victims { drill.snapshot(member) }
         let states: [Int] = victims.map(\.values.stateNumber)
         for member in victims { damageLiveValues(of: member) }
         use?()
-        group.values.scrub(victims.filter(group.isMember))
+        group.values.scrub(victims.filter(group.isMember)) {
+            // A new snapshot replaces the manifest that the scrub is reading.
+            guard drill.flip() else { return }
+            group.scheduler.run(for: .milliseconds(drill.random.next(below: 20)))
+            for member in victims where member.isServing {
+                group.snapshots.requestSnapshot(on: member)
+                group.loops.plan(member, after: .milliseconds(0))
+            }
+        }
         guard use == nil, victims.map(\.values.stateNumber) != states else { return }
         group.fail(
             "a value that a peer has is repaired in place",

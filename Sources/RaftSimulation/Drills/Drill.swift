@@ -149,7 +149,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             else { return }
             switch random.below(4) {
             case 0: damage.damageOpenFiles()
-            case 1 where group.profile.valueFiles.isEnabled: damage.damageValues(use: nil)
+            case 1 where group.profile.valueFiles.isEnabled: damage.damageValuesAndStopSource()
             case _: damage.damageLogs()
             }
             let count: Int = drill.healthy.count

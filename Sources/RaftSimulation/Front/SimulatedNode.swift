@@ -23,7 +23,6 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     /// True if no call waits for its callback.
     package var isIdle: Bool { proposals.isEmpty && calls.isEmpty }
 
-    /// Makes the event loop run an iteration, as another thread would.
     /// True if the simulator has damaged values of this member, and its log makes it the only voter.
     package var isDamagedSoleVoter: Bool {
         guard let member = calls.member, !member.trouble.damagedValues.isEmpty else { return false }
@@ -33,6 +32,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         ]
     }
 
+    /// Makes the event loop run an iteration, as another thread would.
     package func wake() { calls.wake() }
 
     package func glance(_ body: (borrowing Machine) -> Void) {

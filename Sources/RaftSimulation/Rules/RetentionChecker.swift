@@ -5,7 +5,8 @@ internal import Raft
 /// Accounts for each hold on one member, through restarts: the member keeps what the hold needs, and nothing else.
 ///
 /// Only the simulator's own records excuse a loss: a budget, a lack of space, or a retained file that a power failure has
-/// destroyed. The member has to name the hold.
+/// destroyed. The member has to name the hold. After a disk error, damage or a snapshot from the leader, the checker starts
+/// again with new holds on that member.
 final class RetentionChecker: GroupPart {
     private struct Claim {
         var hold: LogHold

@@ -49,7 +49,7 @@ final class ValueJobs: GroupPart {
     }
 
     /// Requires that one scrub leaves each member with a snapshot whose values are intact.
-    func scrub(_ members: [SimulatedMember]) {
+    func scrub(_ members: [SimulatedMember], meanwhile: () -> Void = {}) {
         guard failure == nil else { return }
         func isDone(_ member: SimulatedMember) -> Bool {
             let disk: DiskHealth = member.process.diskHealth(at: member.moment(now))
@@ -64,6 +64,7 @@ final class ValueJobs: GroupPart {
             member.process.requestScrub()
             group.loops.plan(member, after: .milliseconds(0))
         }
+        meanwhile()
         for _ in 0..<600 where failure == nil && !waiting.isEmpty {
             scheduler.run(for: .milliseconds(100))
             waiting.removeAll { isDone($0) || !group.isMember($0) }

@@ -205,6 +205,30 @@ def sharded_cluster() -> None:
         expect_equal([it["repaired"] for it in results], [20] * 3, "the repaired values")
 
 
+def snapshot_during_a_scrub() -> None:
+    """A scrub does not report the log that a snapshot from the leader has replaced as missing."""
+    with Cluster(3) as cluster:
+        for member in cluster.members:
+            member.environment |= {"KVD_SNAPSHOT_LOG": "1mi", "KVD_SCRUB_RATE": "64ki"}
+        leader = cluster.start().leader()
+        follower = cluster.followers()[0]
+        with leader.connect(TIMEOUT) as writer, follower.connect(TIMEOUT) as scrubbed:
+            pipeline(writer, [["SET", n, "x" * 100_000] for n in range(30)])
+            cluster.wait_caught_up()
+            scrubbed.call("KV.SNAPSHOT")
+            scrubbed.call("KV.SCRUB")
+            wait_until("the scrub has begun", lambda: health(follower)["read_bytes"], TIMEOUT)
+            follower.pause()
+            for _ in range(4):
+                for _ in range(400):
+                    writer.call("SET", "big", "y" * 100_000)
+                writer.call("KV.SNAPSHOT")
+            follower.resume()
+        wait_until("a snapshot", lambda: "installed" in follower.log.read_text(), TIMEOUT)
+        wait_until("the scrub has ended", lambda: not health(follower)["running"], TIMEOUT)
+        expect_equal(health(follower)["found"], 0, "the findings on an intact disk")
+
+
 def body(options: argparse.Namespace) -> None:
     tiering.ignore_inherited_limits()
     random.seed(options.seed)
@@ -216,6 +240,7 @@ def body(options: argparse.Namespace) -> None:
         transfer_of_damaged_values,
         move_of_a_lost_value,
         sharded_cluster,
+        snapshot_during_a_scrub,
     ]
     run_checks(select_checks(checks, options.names))
 

@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 90
+# seconds = 40
 # release_seconds = 500
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--items 20000"

@@ -12,9 +12,25 @@ final class PopEvidence {
     /// The proposals that have no outcome, because it is pending or unknown.
     private var openCount: Int = 0
 
+    private let reply: Reply = Reply()
+    /// For each proposal with an unknown outcome: the replies of all pops that it may have been for.
+    private var doubts: [[Reply]] = []
+
+    private final class Reply {
+        /// True once the client has a reply that leaves no doubt about what it has taken.
+        var isCertain: Bool = false
+    }
+
     init(for targets: [WaitTarget]) { self.targets = targets }
 
     func mayHaveTaken(_ element: Int) -> Bool { openCount > 0 || elements.contains(element) }
+
+    /// Records a reply that leaves no doubt.
+    /// - Returns: True if it hides an unknown outcome, because no other client can be told about that any more.
+    func noteCertainReply() -> Bool {
+        reply.isCertain = true
+        return doubts.contains { $0.allSatisfy(\.isCertain) }
+    }
 
     /// Credits the blocking pops of a batch to the open pops that have a key in common with them.
     /// - Returns: The handler of the batch's results.
@@ -35,12 +51,16 @@ final class PopEvidence {
         }
         for evidence in candidates.joined() { evidence.openCount += 1 }
         return { result in
-            for evidence in candidates[result.ordinal] { evidence.take(result.result) }
+            let pops: [PopEvidence] = candidates[result.ordinal]
+            for evidence in pops { evidence.take(result.result, among: pops) }
         }
     }
 
-    private func take(_ result: Result<Applied<KVReply>, ProposalError>) {
-        if case .failure(.outcomeUnknown) = result { return }
+    private func take(_ result: Result<Applied<KVReply>, ProposalError>, among pops: [PopEvidence])
+    {
+        if case .failure(.outcomeUnknown) = result {
+            return doubts.append(pops.map(\.reply))
+        }
         openCount -= 1
         guard case .success(let applied) = result else { return }
         elements.formUnion(

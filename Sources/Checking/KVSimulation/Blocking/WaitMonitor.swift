@@ -100,6 +100,11 @@ final class WaitMonitor {
         record.isAbandoned = !result.isComplete
         guard result.isComplete else { return }
         records.removeAll { $0 === record }
+        if result.outcome != .unknown, record.evidence.noteCertainReply() {
+            report(
+                "a client is told if the outcome of its pop is unknown", record,
+                "got \(result.outcome)", expected: "-INDOUBT")
+        }
         guard case .reply(let reply) = result.outcome, reply.errorCode == nil else { return }
         if reply == .null { return checkTimeout(of: record) }
         guard record.wasBehindOthers else { return }

@@ -70,7 +70,8 @@ struct CommandStep {
 
     /// True if its effect depends on chance or on the time.
     var isUnpredictable: Bool {
-        commands.contains { $0[0] == "SPOP" || $0[0] == "XADD" && $0.contains("*") }
+        reference != .undone
+            && commands.contains { $0[0] == "SPOP" || $0[0] == "XADD" && $0.contains("*") }
     }
 
     /// - Parameter number: Makes the token of a write.
