@@ -8,8 +8,8 @@ internal import RaftSimulation
 extension NamedProfile {
     /// Adds the named coverage points that `raftsim coverage` expects of this profile.
     ///
-    /// Each branch that handles an unknown outcome belongs to one profile, which reaches it within 100 seeds. The other
-    /// rare points have stored cases.
+    /// Each branch that handles an unknown outcome belongs to one profile, which reaches it within 100 seeds. A stored
+    /// case can name any other point.
     var requiringPoints: NamedProfile {
         var profile: NamedProfile = self
         profile.requiredPoints =
