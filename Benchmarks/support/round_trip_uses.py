@@ -232,11 +232,11 @@ def worker_uses() -> Iterator[Use]:
     for kind, job in (("list", list_job), ("zset", sorted_set_job), ("stream", stream_job)):
         push, pop = (command[0] for command, _ in job(b"", b""))
         for name, where, wrap, goal, writer in (
-            ("same", "on its member", list, 1, "same"),
-            ("multi", "in `MULTI` on its member", in_multi, 1, "same"),
-            ("script", "in a script on its member", in_script, 1, "same"),
-            ("from-leader", "on the leader", list, 2, "leader"),
-            ("from-follower", "on another member that follows", list, 2, "follower"),
+            ("same", "on its member", list, 2, "same"),
+            ("multi", "in `MULTI` on its member", in_multi, 2, "same"),
+            ("script", "in a script on its member", in_script, 2, "same"),
+            ("from-leader", "on the leader", list, 3, "leader"),
+            ("from-follower", "on another member that follows", list, 3, "follower"),
         ):
             title = f"A waiting `{pop}`, from `{push}` {where}"
             yield Use(f"worker-{kind}-{name}", title, partial(worker, job, wrap), goal, writer)

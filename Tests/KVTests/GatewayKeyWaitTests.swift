@@ -103,7 +103,8 @@ import Testing
         #expect(client.call("RPUSH q a b c") == ":3")
         #expect(
             clients.map(\.answer) == ["*2|$1|q|$1|a", "*2|$1|q|$1|b", "*2|$1|q|$1|c", ""])
-        #expect(harness.statistics.writeRounds == before + 1)
+        // One round for the push, and one for all pops.
+        #expect(harness.statistics.writeRounds == before + 2)
         #expect(client.call("RPUSH q d") == ":1")
         #expect(clients[3].answer == "*2|$1|q|$1|d")
     }
@@ -187,6 +188,18 @@ import Testing
         #expect(client.answer == "*2|$1|q|$1|x|$1|1")
         _ = other.call("SET k 2", "RPUSH q y")
         #expect(client.answer == "*2|$1|q|$1|y|$1|2")
+    }
+
+    @Test func `a degraded member pops only after it has caught up`() throws {
+        _ = client.call("BLPOP q 0")
+        harness.changeStatus {
+            $0.health.degradedMembers = [DegradedMember(member: $0.member, cause: .applying)]
+        }
+        try harness.commitElsewhere("RPUSH q 1")
+        harness.turn()
+        #expect(harness.writes.isEmpty)
+        harness.run()
+        #expect(client.answer == "*2|$1|q|$1|1")
     }
 
     @Test func `a client that has gone takes nothing`() {

@@ -71,9 +71,10 @@ import Testing
         let before = harness.statistics.writeRounds
         #expect(third.call("XADD a 1 f v") == "$3|1-0")
         #expect(client.answer == Self.entry("a", "1-0") && other.answer == "")
-        #expect(harness.statistics.writeRounds == before + 1)
-        #expect(third.call("XADD a 2 f v", "XACK a g 1 2") == "$3|2-0|:2")
+        #expect(harness.statistics.writeRounds == before + 2)
+        #expect(third.call("XADD a 2 f v") == "$3|2-0")
         #expect(other.answer == Self.entry("a", "2-0"))
+        #expect(third.call("XACK a g 1 2") == ":2")
         // What a consumer has already is told at once, and so is that there is nothing.
         #expect(client.call("XREADGROUP GROUP g c BLOCK 0 STREAMS a 0") == "*1|*2|$1|a|*0")
     }

@@ -15,9 +15,7 @@ extension NamedProfile {
         profile.requiredPoints =
             switch name {
             case "swarm":
-                Self.libraryDoubts.map(\.rawValue) + Self.clientDoubts.map(\.rawValue) + [
-                    ServerCoveragePoint.earlyPopInDoubt.rawValue
-                ]
+                Self.libraryDoubts.map(\.rawValue) + Self.clientDoubts.map(\.rawValue)
             case "crashing": [RaftCoveragePoint.skipInDoubt.rawValue]
             case "upkeep":
                 Self.retention.map(\.rawValue) + [RaftCoveragePoint.repairedAfterSnapshot.rawValue]

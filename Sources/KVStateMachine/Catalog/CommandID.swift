@@ -132,6 +132,13 @@ package import Raft
     /// Whether it runs a script that may write.
     package var isWritingScript: Bool { isScript && makesDataGrow }
 
+    /// Whether it replies only with data that it removes.
+    package var isPop: Bool { Self.pops.contains(place) }
+
+    private static let pops: [UInt16] = [
+        "lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop", "getdel",
+    ].compactMap { named[$0]?.place }
+
     /// Its entry.
     package var spec: CommandSpec { unsafeAddress { unsafe entry } }
 

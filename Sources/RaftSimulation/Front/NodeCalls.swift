@@ -46,8 +46,6 @@ final class NodeCalls {
     /// Plans an iteration of the event loop.
     var wake: () -> Void = {}
     unowned var member: SimulatedMember?
-    /// The end of the log when the server last looked at it, and what to call once that has changed.
-    var logWatch: (end: LogIndex, onChange: () -> Void)?
     /// Requests that the member takes after the server's next `collect()`.
     var queued: [ServerRound] = []
     /// Requests that the member takes in this iteration.

@@ -193,11 +193,6 @@ final class ServerDriver: GroupPart {
         guard machines.hasFront else { return }
         // A snapshot may have replaced a partly applied entry.
         reportStatus(of: member, moment)
-        if let end = member.nodeCalls?.logWatch?.end,
-            member.replica?.glance().log.lastIndex ?? end != end
-        {
-            member.nodeCalls?.logWatch.take()?.onChange()
-        }
         for output in machines.flush(member.position) {
             switch output {
             case .send(let stream, let bytes):

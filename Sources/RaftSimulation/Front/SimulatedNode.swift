@@ -79,16 +79,6 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         calls.queued.append(.admin(.status(body)))
     }
 
-    /// - Parameter onChange: Called before the server's `flush()`, once the log has changed.
-    package func visitUncommittedCommands(
-        after index: LogIndex, onChange: @escaping () -> Void, _ body: (ByteReader) -> Void
-    ) -> LogIndex {
-        let end: LogIndex =
-            calls.member?.replica?.visitUncommittedCommands(after: index, body) ?? index
-        calls.logWatch = (end, onChange)
-        return end
-    }
-
     package func takeSnapshot() { calls.queued.append(.admin(.takeSnapshot)) }
 
     package func advanceClock(to time: ClusterTime) {

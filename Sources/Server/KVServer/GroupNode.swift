@@ -35,8 +35,6 @@ package protocol GroupNode: AnyObject {
 
     func status(_ body: @escaping (NodeStatus) -> Void)
 
-    func visitUncommittedCommands(after index: LogIndex, _ body: (ByteReader) -> Void) -> LogIndex
-
     func takeSnapshot()
 
     func scrub()
@@ -98,11 +96,6 @@ extension GroupNode {
     package func stopCorrectingClock() {}
 
     package func setClockLead(milliseconds: Int64) {}
-
-    // A node without peers.
-    package func visitUncommittedCommands(after index: LogIndex, _ body: (ByteReader) -> Void)
-        -> LogIndex
-    { index }
 
     // A node without log shipping.
     package var standby: StandbyState { StandbyState() }

@@ -6,7 +6,7 @@ internal import SwiftRaftSupport
 package enum ServerCoveragePoint: String, CaseIterable, Sendable {
     // MARK: Unknown outcomes
 
-    case writeInDoubt, earlyPopInDoubt, linkClosedInDoubt, flushPartInDoubt, flushHalfDone
+    case writeInDoubt, linkClosedInDoubt, flushPartInDoubt, flushHalfDone
     // Transactions across groups.
     case prepareInDoubt, reservationInDoubt, decideInDoubt, commitRepeated, commitOverdue
     case lockedReadInDoubt, attemptRepeatedAfterDoubt, resolverAbortInDoubt, resolverCommitInDoubt

@@ -62,10 +62,6 @@ final class TimedNode: GroupNode, @unchecked Sendable {
         node.status { body($0) }
     }
 
-    func visitUncommittedCommands(after index: LogIndex, _ body: (ByteReader) -> Void) -> LogIndex {
-        node.visitUncommittedCommands(after: index, body)
-    }
-
     func takeSnapshot() { node.takeSnapshot() }
 
     func scrub() { node.scrub() }

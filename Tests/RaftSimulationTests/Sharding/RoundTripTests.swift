@@ -101,10 +101,12 @@ private final class DistantMembers {
     }
 
     @Test(arguments: [(0, 0), (1, 1), (0, 1), (1, 0), (1, 2)])
-    func `a worker gets its job in one on the producer's member, and in two on another`(
+    func `a worker gets its job one after its member has applied the push`(
         producer: Int, worker: Int
     ) throws {
         let group = try DistantMembers()
+        // Each further member that has to learn of the commit adds half a round trip.
+        let pushTime: Double = producer == worker ? 1 : producer == 0 || worker == 0 ? 1.5 : 2
         _ = group.send(["XGROUP CREATE s g $ MKSTREAM"], to: 0)()
         for (wait, push) in [
             ("BLPOP q 0", ["RPUSH q job"]),
@@ -116,7 +118,8 @@ private final class DistantMembers {
         ] {
             let replies = group.block(wait, on: worker)
             group.send(push, to: producer)
-            group.expect(roundTrips: producer == worker ? 1 : 2, lastReply: "job", wait, replies)
+            group.expect(
+                roundTrips: pushTime + 1, lastReply: "job", wait, replies)
         }
     }
 
@@ -153,6 +156,22 @@ private final class DistantMembers {
         _ = group.send(["SADD s a b c d e f g h"], to: 0)()
         let lines = ["SET k 1"] + repeated(20, "SRANDMEMBER s")
         #expect(Set(group.send(writesFirst ? lines : lines.reversed(), to: 0)()).count > 2)
+    }
+
+    @Test(arguments: [0, 1, 2])
+    func `a job stays in its list if the worker leaves while the push is in flight`(member: Int)
+        throws
+    {
+        let group = try DistantMembers()
+        let worker = ClientConnection(to: group.members[member], kind: .proxy, in: group.cluster)
+        worker.call([MoveScript.words("BLPOP q 0")]) { _ in }
+        group.cluster.scheduler.run(for: .milliseconds(200))
+        let push = group.send(["RPUSH q job"], to: 0)
+        group.cluster.scheduler.run(for: .milliseconds(30))
+        worker.close()
+        _ = push()
+        group.cluster.scheduler.run(for: .milliseconds(200))
+        #expect(group.send(["LRANGE q 0 -1"], to: 0)().last?.contains("job") == true)
     }
 
     @Test func `no pop follows a push while commits are stalled`() throws {

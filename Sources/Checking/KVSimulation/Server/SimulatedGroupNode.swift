@@ -112,10 +112,6 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
             }, failure: { _ in })
     }
 
-    func visitUncommittedCommands(after index: LogIndex, _ body: (ByteReader) -> Void) -> LogIndex {
-        node.visitUncommittedCommands(after: index, onChange: willCallBack, body)
-    }
-
     func takeSnapshot() { node.takeSnapshot() }
 
     func scrub() { node.scrub() }

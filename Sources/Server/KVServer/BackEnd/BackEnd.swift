@@ -362,7 +362,6 @@ package final class BackEnd {
             }
             memory.grantWaiting()
         } while clients.hasScheduled || blocked.hasClientsToWake
-        if !blocked.isEmpty { runner.earlyPops.followLog() }
         operations.waits.checkIfDue()
         subscribers.resume()
         watchers.sendNewChanges()

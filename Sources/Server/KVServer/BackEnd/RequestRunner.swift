@@ -22,7 +22,6 @@ final class RequestRunner {
     private let tracking: KeyTracking
     private let exports: Exports
     private let locks: LockQueue
-    let earlyPops: EarlyPops
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
@@ -42,7 +41,6 @@ final class RequestRunner {
         self.admin = admin
         self.tracking = tracking
         self.exports = exports
-        earlyPops = EarlyPops(member, blocked)
     }
 
     @inline(__always)
@@ -145,12 +143,7 @@ final class RequestRunner {
                 return unsafe read(command.id, arguments, consistency, ticket)
             }
             let extra: LogDetails? = if case .log(let extra) = details { extra } else { nil }
-            let count: Int = client.writes.count
-            let step: Step = unsafe admission.propose(command, extra, bytes, ticket)
-            if !blocked.isEmpty, client.writes.count > count {
-                unsafe earlyPops.follow(command.id, bytes, mayBeRetry: extra != nil)
-            }
-            return step
+            return unsafe admission.propose(command, extra, bytes, ticket)
         case .other:
             guard case .other(let other) = details else {
                 preconditionFailure("a request lacks its details")

@@ -8,6 +8,9 @@ internal import Raft
 ///
 /// The store knows nothing about waiting. A woken command is proposed like any write, and never blocks in the log. If
 /// another client was faster, the command keeps its position and waits again.
+///
+/// A pop cannot be withdrawn from the log. So it is proposed only after this member has applied the push, when it is known
+/// that the client still waits and is still permitted.
 final class BlockedClients {
     private let member: MemberState
     private let reads: ReadBatcher
@@ -130,17 +133,6 @@ final class BlockedClients {
         if isRefused { end(blocked) } else { blocked.stage = .running }
     }
 
-    /// Proposes a waiting command behind a push. Returns false, and lets it wait, if that is not possible at once.
-    func propose(_ blocked: BlockedCommand, as early: EarlyPop) -> Bool {
-        guard locks.isQuiet, admission.wouldAccept(blocked.command) else { return false }
-        timeouts.remove(at: timeoutIndex(of: blocked))
-        blocked.stage = .woken
-        resume(blocked.ticket.client)
-        if blocked.stage == .running { blocked.early = early }
-        if blocked.stage == .woken, contains(clientID: blocked.ticket.client.id) { wait(blocked) }
-        return blocked.stage == .running
-    }
-
     /// Ends a client's wait without a reply. A command that is in the log is still answered.
     func cancel(_ client: Client) {
         guard let blocked = commands[client.id] else { return }
@@ -170,7 +162,6 @@ final class BlockedClients {
     func unblock(clientID: UInt64, withError: Bool) -> Bool {
         guard let blocked = commands[clientID], blocked.deadline > member.now,
             blocked.stage == .checking || blocked.stage == .waiting
-                || blocked.early?.isCertain == false
         else { return false }
         let isWaiting = blocked.stage == .waiting
         if isWaiting { timeouts.remove(at: timeoutIndex(of: blocked)) }
@@ -265,6 +256,12 @@ final class BlockedClients {
             left -= min(left, blocked.share)
             guard blocked.stage == .waiting else { continue }
             timeouts.remove(at: timeoutIndex(of: blocked))
+            // A degraded member may be far behind. It would pop an element long before it could deliver it.
+            if member.isDegraded, !blocked.isRead {
+                blocked.stage = .checking
+                check(blocked, .linearizable)
+                continue
+            }
             blocked.stage = .woken
             blocked.ticket.client.schedule()
         }
@@ -351,11 +348,6 @@ final class BlockedClients {
         _ client: Client, after result: Result<Applied<KVReply>, ProposalError>
     ) -> Bool {
         guard let blocked = commands[client.id] else { return false }
-        if blocked.early.take()?.wasInVain(result) == true, !member.isStandby {
-            wait(blocked)
-            if blocked.ticket.route.isRouted { haveSlotsChanged = true }
-            return true
-        }
         if case .success(let applied) = result, applied.output.isLocked {
             // The client has no other request, so the command can wait here and keep its position.
             if client.chain.number != 0 { locks.beginChain(of: client) }

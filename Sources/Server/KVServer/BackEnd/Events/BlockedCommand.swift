@@ -49,8 +49,6 @@ final class BlockedCommand {
     var turn: TurnRequest?
     /// The consumer of an `XREADGROUP`, until ``ConsumerHeartbeats`` has recorded it.
     var consumer: [UInt8]?
-    /// Set while the command is in the log because of a push that was not applied yet.
-    var early: EarlyPop?
 
     init(
         _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,

@@ -55,13 +55,6 @@ struct KeyQueues {
     /// True if a command may have become able to run.
     var hasChanges: Bool { !changed.isEmpty }
 
-    func isAwaited(_ key: DatabaseKey) -> Bool { subjects[key] != nil }
-
-    /// The queues of a key. A stream has one for each consumer group.
-    func queues(of key: DatabaseKey, limit: Int) -> [KeyQueue] {
-        (subjects[key] ?? []).prefix(limit).compactMap { queues[AwaitedKey(key: key, subject: $0)] }
-    }
-
     mutating func add(_ command: BlockedCommand) {
         for key in command.keys {
             if queues[key] == nil {

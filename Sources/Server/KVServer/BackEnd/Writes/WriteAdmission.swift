@@ -184,7 +184,7 @@ final class WriteAdmission {
         // The store limits the replies of reads, and a pop returns only what it frees.
         guard
             client.writes.valueReplies < Self.unlimitedReplies || command.id.kind == .read
-                || QueueEffect.isPop(command.id)
+                || command.id.isPop
         else { return false }
         // Without an earlier write, the queued replies and invalidations may be waiting for this very command.
         let waitingBytes: Int = client.writes.count > 0 ? client.backlog.replyBytes : 0
