@@ -131,7 +131,10 @@ extension Keyspace {
             return true
         }
         cache.gate.slice.lease = lease
-        if !isDetached { cache.files.suspendApplying() }
+        if !isDetached {
+            cache.workingSet.notePause()
+            cache.files.suspendApplying()
+        }
         return false
     }
 
