@@ -32,8 +32,9 @@ extension RaftCore {
             term: term, round: isCurrent ? heartbeat.round : 0, received: matched,
             durable: min(matched, durability.durableIndex))
         if isCurrent, usesLeases {
-            reply.promise = options.electionTimeoutMinimum
-            promisedUntil = now + reply.promise
+            // A promise from before a restart may last longer than this one.
+            promisedUntil = max(promisedUntil, now + options.electionTimeoutMinimum)
+            if isPromiseRecorded { reply.promise = options.electionTimeoutMinimum }
         }
         say(.heartbeatReply(reply), to: sender, into: &effects)
     }

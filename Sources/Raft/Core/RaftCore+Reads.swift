@@ -99,9 +99,10 @@ extension RaftCore {
     }
 
     /// Keeps a promise that this member may have made before its restart, when leases may have been on.
-    mutating func keepEarlierPromise(at now: MonotonicTime) {
+    /// - Parameter length: The recorded length of its promises. Releases before 0.5.0 recorded none.
+    mutating func keepEarlierPromise(lasting length: Interval, at now: MonotonicTime) {
         guard term > .zero, configuration.voters != [id] else { return }
-        promisedUntil = now + options.electionTimeoutMinimum
+        promisedUntil = now + max(length, options.electionTimeoutMinimum)
     }
 
     /// A follower has promised something: perhaps a majority has by now.

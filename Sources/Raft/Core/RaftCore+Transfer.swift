@@ -52,7 +52,12 @@ extension RaftCore {
         _ progress: Progress, by transfer: Transfer, at now: MonotonicTime
     ) -> Bool {
         (transfer.successor ?? transfer.wanted ?? progress.member) == progress.member
-            && configuration.mayKeepLeading(progress.member) && isHeard(progress, at: now)
+            && maySucceed(progress, at: now)
+    }
+
+    /// True if leadership can be transferred to a follower: it stays a voter, is responsive, and is not degraded.
+    func maySucceed(_ progress: Progress, at now: MonotonicTime) -> Bool {
+        configuration.mayKeepLeading(progress.member) && isHeard(progress, at: now)
             && !degradedMembers.contains(progress.member)
     }
 

@@ -34,6 +34,8 @@ package struct RaftCore: Sendable {
     var olderPeers: [MemberID] = []
     /// Starts as ``CoreOptions/usesLeases``.
     package internal(set) var usesLeases: Bool
+    /// False while the disk does not record how long this member's promises last. It then tells no leader of one.
+    var isPromiseRecorded: Bool = true
     package internal(set) var durability: Durability
     package internal(set) var sizes: EntrySizes
 

@@ -58,7 +58,7 @@ package struct LogFragment: Sendable {
 
 /// Bounds the reads for other members' repairs, whose requests are repeated however slow the disk is.
 struct LendingLimit: Sendable {
-    private var count: Int = 0
+    private(set) var count: Int = 0
 
     /// - Returns: False if too many reads are in progress.
     mutating func begin() -> Bool {

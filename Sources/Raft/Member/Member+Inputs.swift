@@ -8,6 +8,9 @@ extension Member {
         case .loaded(let founding, let backup): loaded(founding, backup, at: now)
         case .knows(let members): knownMembers = members
         case .checked(let result): if takesPart { take(result) }
+        case .recordedPromise(let hasSucceeded):
+            promises.written(hasSucceeded: hasSucceeded, at: now.monotonic)
+            updateLeases()
         case .stored: perform(bootstrap { $0.stored() }, at: now)
         case .recovered(let recovered): serve(recovered, at: now)
         case .performed(let done):
@@ -101,6 +104,9 @@ extension Member {
             room.madeRoom(at: now.monotonic)
             retention.requestReview(at: now.monotonic)
             if error == nil, damage.replacement?.stage == .deleting { endReplacement() }
+        case .keptOlder(let snapshot):
+            replica?.snapshots.local.keepPrevious(beside: snapshot)
+            room.madeRoom(at: now.monotonic)
         case .digested(let mark): replica?.note(mark, at: now)
         case .failed(let error): take(damage: error)
         }
@@ -206,7 +212,8 @@ extension Member {
             random: random.split("replica"),
             secret: secret, at: now)
         replica?.versions.limit = versionLimit
-        replica?.core.setUsesLeases(usesLeases)
+        promises.recovered(recovered.promise, at: now.monotonic)
+        updateLeases()
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
         hasRoom(for: .spare)
         hasRoom(for: .values)

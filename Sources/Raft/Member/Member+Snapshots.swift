@@ -26,6 +26,7 @@ extension Member {
         case .health(let health): actions.append(.report(health))
         case .clockIsBehind: actions.append(.correctClock)
         case .removal(let index): leave(since: index, at: now)
+        case .move(let address): stopIfMoved(to: address)
         case .values(let messages):
             damage.inbox += messages.prefix(DamageState.maximumInbox - damage.inbox.count)
         case .violation(let command):

@@ -71,7 +71,7 @@ package struct Member: Sendable {
     }
     /// Starts as ``CoreOptions/usesLeases``.
     package var usesLeases: Bool {
-        didSet { replica?.core.setUsesLeases(usesLeases) }
+        didSet { updateLeases() }
     }
     package internal(set) var phase = Phase.loading
     /// There from the moment it has its log until the end.
@@ -113,6 +113,7 @@ package struct Member: Sendable {
     var damage: DamageState = DamageState()
     var scrub: Scrub
     var retention: RetentionSchedule = RetentionSchedule()
+    var promises: PromiseRecorder
 
     /// A member whose process begins.
     /// - Parameters:
@@ -137,7 +138,14 @@ package struct Member: Sendable {
         self.random = random
         self.secret = secret
         scrub = Scrub(configuration)
+        promises = PromiseRecorder(length: configuration.options.core.electionTimeoutMinimum)
         actions.append(.write(.load))
+    }
+
+    mutating func updateLeases() {
+        if usesLeases { promises.prepare() }
+        replica?.core.setUsesLeases(usesLeases)
+        replica?.core.isPromiseRecorded = promises.mayPromise
     }
 }
 
@@ -155,6 +163,9 @@ extension Member {
             if !room.lacksNothing { lookForRoom(at: now) }
             if takesPart { maintainFiles(at: now) }
             if let due = retention.deadline, now.monotonic >= due, takesPart { reviewRetention() }
+            if promises.takeWrite(at: now.monotonic), takesPart {
+                actions.append(.write(.recordPromise(promises.length)))
+            }
             if let silence = disk.takeSilence(at: now.monotonic) {
                 actions.append(.tell(.diskSilent(silence)))
                 replica?.disks.isStalled = true
@@ -189,6 +200,7 @@ extension Member {
             if !room.lacksNothing, let next = room.nextAttempt { deadline = min(deadline, next) }
             if let next = fileDeadline { deadline = min(deadline, next) }
             if let next = retention.deadline { deadline = min(deadline, next) }
+            if let next = promises.deadline { deadline = min(deadline, next) }
             return deadline
         case .recovering: return room.nextAttempt
         case .loading, .closing, .ended: return nil

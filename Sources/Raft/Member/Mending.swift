@@ -213,7 +213,8 @@ extension Member {
             .removedSegments, .retentionReviewed, .cameToRest, .snapshotAppended,
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotRead, .snapshotLent,
             .snapshotDamaged,
-            .snapshotCorrupt, .keptOnly, .digested, .scrubbed, .foundSnapshot, .postponed,
+            .snapshotCorrupt, .keptOnly, .keptOlder, .digested, .scrubbed, .foundSnapshot,
+            .postponed,
             .difference, .failed:
             break
         }

@@ -18,6 +18,9 @@ public enum MembershipChange: Sendable, Hashable {
     /// Makes a voter a learner.
     case demote(MemberID)
     /// Changes a member's transport address.
+    ///
+    /// A process that still runs at the old address is disconnected and stops. So the other voters
+    /// must form a reachable majority, unless the member is the only voter.
     case move(MemberID, to: String)
 }
 

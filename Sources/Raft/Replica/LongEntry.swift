@@ -16,14 +16,18 @@ struct LongEntry: Sendable {
     func isUnderWay(after applied: LogIndex) -> Bool { nanoseconds > 0 && applied == self.applied }
 
     /// Adds a slice of applying that has ended now.
+    /// - Parameter silentSince: When the leader's next heartbeat was due; nil if this member follows no leader.
     /// - Returns: Until when other members may be busy with the entry; nil if it is shorter than the threshold.
     mutating func add(
         _ slice: Interval, isHalfway: Bool, applied: LogIndex, threshold: Interval,
-        at now: MonotonicTime
+        silentSince: MonotonicTime?, at now: MonotonicTime
     ) -> MonotonicTime? {
         let total: Interval = Interval(nanoseconds: nanoseconds + slice.nanoseconds)
         nanoseconds = !isHalfway ? 0 : (applied == self.applied ? total : slice).nanoseconds
         self.applied = applied
-        return total < threshold ? nil : now + min(total * 2, Self.maximumLag)
+        guard total >= threshold else { return nil }
+        // A leader sends heartbeats between entries, so one entry must explain its whole silence. A backlog explains nothing.
+        let end: MonotonicTime = silentSince.map { min(now, $0 + total) } ?? now
+        return end + min(total * 2, Self.maximumLag)
     }
 }

@@ -62,11 +62,12 @@ struct MemberDisks: Sendable {
         } ?? .critical
     }
 
-    /// The most up-to-date voter with free space; nil unless this member leads and a majority has free space.
+    /// The most up-to-date healthy voter with free space; nil unless this member leads and a majority has free space.
     func successor(_ core: RaftCore, at now: MonotonicTime) -> MemberID? {
         let voters: [MemberID] = core.configuration.voters.filter { hasSpace($0, core, at: now) }
         guard core.configuration.quorumSatisfies({ voters.contains($0) }) else { return nil }
-        return core.leadership?.progress.filter { voters.contains($0.member) }
+        return core.leadership?.progress
+            .filter { voters.contains($0.member) && core.maySucceed($0, at: now) }
             .max { $0.match < $1.match }?.member
     }
 

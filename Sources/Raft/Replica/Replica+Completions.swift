@@ -122,7 +122,9 @@ extension Replica {
         guard
             let until = longEntry.add(
                 slice, isHalfway: isHalfway, applied: applyQueue.applied,
-                threshold: options.core.heartbeatInterval, at: now.monotonic + slice)
+                threshold: options.core.heartbeatInterval,
+                silentSince: core.leaderContact.map { $0 + options.core.heartbeatInterval },
+                at: now.monotonic + slice)
         else { return }
         core.busyUntil = max(core.busyUntil, until)
     }

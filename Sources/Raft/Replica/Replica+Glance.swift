@@ -35,6 +35,8 @@ extension Replica {
         case divergence(Divergence)
         /// It is no member any more since this entry.
         case removal(since: LogIndex)
+        /// Its log has given it this address in place of another.
+        case move(to: String)
         /// Its state has executed a command that the group skipped.
         case violation(CommandPosition)
         case health(GroupHealth)
@@ -47,6 +49,7 @@ extension Replica {
     @inline(never)
     mutating func takeNews() -> News? {
         if let index = membership.removal.take() { return .removal(since: index) }
+        if let address = membership.newAddress.take() { return .move(to: address) }
         if let command = containment.takeViolation() { return .violation(command) }
         if exchange(&health.hasChanged, with: false) { return .health(health.summary) }
         if timekeeper.wantsCorrection, ClockHandler.needsTick(core, applyQueue) {
@@ -228,6 +231,9 @@ extension Replica {
         log.window.visitCommands(after: max(index, core.commitIndex), except: stream, body)
         return log.window.last
     }
+
+    /// The number of reads for other members' log repairs that count as in progress.
+    package mutating func glanceAtLentReads() -> Int { snapshots.lending.count }
 
     /// Where the member stands.
     @inline(never)

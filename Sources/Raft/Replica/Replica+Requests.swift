@@ -138,7 +138,7 @@ extension Replica {
     /// The state machine holds much data in memory that it could read from a snapshot instead.
     package mutating func machineWantsSnapshot() {
         snapshots.local.requestIfConvenient(
-            isSending: snapshots.sender.isSending, rank: SnapshotHandler.rank(core))
+            isSending: snapshots.sender.holdsLog, rank: SnapshotHandler.rank(core))
     }
 
     /// Takes the next part of the state, in the iteration in which it was captured.

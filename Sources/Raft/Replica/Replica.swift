@@ -91,7 +91,7 @@ package struct Replica: Sendable {
             log: recovered.terms, commit: max(recovered.commit, origin.last.index),
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
-        core.keepEarlierPromise(at: now.monotonic)
+        core.keepEarlierPromise(lasting: recovered.promise, at: now.monotonic)
         containment = ContainmentHandler(recovered, crashes: crashes, inspector: inspector, options)
         membership.noteRemoval(through: origin.last.index, core)
         containment.updateGate(

@@ -97,6 +97,8 @@ package struct LogReader: Sendable {
         case snapshotCorrupt(Snapshot, RaftError)
         /// With what is wrong with it, if others are kept.
         case keptOnly(Snapshot, RaftError?)
+        /// The older snapshots stay, because a value of this one needs a repair.
+        case keptOlder(than: Snapshot)
         /// Zero stands for the start of the log, and nil for no such snapshot.
         case foundSnapshot(LogIndex?, without: UInt32)
         /// The job needs a value that is being repaired. Submit it again soon.
@@ -243,7 +245,9 @@ package struct LogReader: Sendable {
                 search.run(in: fileSystem, of: identity, values), without: search.file)
         case .keepOnly(let snapshot):
             scrub.releaseDeletedFiles()
-            do throws(RaftError) { try snapshots.keepOnly(snapshot) } catch {
+            do throws(RaftError) {
+                guard try snapshots.keepOnly(snapshot) else { return .keptOlder(than: snapshot) }
+            } catch {
                 if error.code == .logDamaged { cover(.olderSnapshotSpared) }
                 return .keptOnly(snapshot, error)
             }

@@ -6,71 +6,6 @@
 /// simulation. After a failure it does nothing more. What there is no room for waits until there may be some, and so
 /// does all that comes after it.
 package struct LogWriter: Sendable {
-    /// Something to do.
-    package enum Job: Sendable {
-        /// Lock the directory and see whose it is.
-        case load
-        /// Read the newest snapshot and the log; also when another snapshot has come in place of the state.
-        indirect case recover(RecoveryRequest)
-        indirect case store(RecoveryRequest)
-        case perform(LogJob)
-        /// Note how far the log is durable.
-        case mark
-        /// Something has come of what was ordered of a spare segment.
-        case spare(SpareOutcome)
-        /// There may be room by now for what waits.
-        case tryAgain
-        indirect case check(FileCheck)
-    }
-
-    /// What has come of an order for a spare segment.
-    package enum SpareOutcome: Sendable {
-        case grown
-        case ready
-        case failed
-    }
-
-    /// What was done. The large cases are boxed, because every write copies this value several times.
-    package enum Done: Sendable {
-        /// Whose the directory is, and if its group is still to be founded, with what.
-        indirect case loaded(Founding?, Backup?)
-        /// The members that the directory last knew. It precedes ``loaded(_:_:)`` if they have ever changed.
-        case knows([Peer])
-        indirect case recovered(RecoveredLog)
-        indirect case checked(FileCheck.Result)
-        case stored
-        case performed(LogJobsDone)
-        /// These bytes of a spare segment should be made.
-        case needsSpare(Range<Int>, isForBulk: Bool)
-        /// There is no room for what is to be written.
-        case needsRoom
-        /// What there was no room for is written.
-        case foundRoom
-        case failed(RaftError)
-    }
-
-    /// A directory's owner, and what new segments of its log are to be like.
-    package struct RecoveryRequest: Sendable {
-        package let founding: Founding
-        /// What tells the next segments from all others.
-        package let salt: UInt64
-        package let options: WriteAheadLog.Options
-        /// Snapshots of later states are put aside; nil if all can be trusted.
-        package let lastTrusted: LogIndex?
-        /// The log to write in place of the damaged one.
-        var repair: LogRepair?
-
-        package init(
-            founding: Founding, salt: UInt64, options: WriteAheadLog.Options,
-            lastTrusted: LogIndex? = nil
-        ) {
-            self.founding = founding
-            self.salt = salt
-            self.options = options
-            self.lastTrusted = lastTrusted
-        }
-    }
-
     private let fileSystem: any FileSystem
     private let member: MemberID
     private let group: GroupID
@@ -152,7 +87,7 @@ package struct LogWriter: Sendable {
                 // The log is left behind, and nobody has been promised what waits.
                 waiting = [job]
                 mayHaveRoom = true
-            case .load, .store, .perform, .mark, .check: waiting.append(job)
+            case .load, .store, .perform, .mark, .check, .recordPromise: waiting.append(job)
             }
         }
         return mayHaveRoom
@@ -226,6 +161,9 @@ package struct LogWriter: Sendable {
             try attempt { () throws(FileError) in try log?.mark() }
         case .spare(let outcome): note(outcome)
         case .tryAgain: break
+        case .recordPromise(let length):
+            let written: Void? = try? PromiseFile(in: fileSystem).replace(by: length)
+            report(.recordedPromise(hasSucceeded: written != nil))
         case .check(let check):
             guard var open = log else { break }
             defer { log = open }
@@ -255,6 +193,9 @@ package struct LogWriter: Sendable {
         (isSpareUnderWay, spareFailedIn, spareBytes) = (false, 0, 0)
         let founding = request.founding
         let identity = founding.identity
+        let promise: Interval = try reporting { () throws(FileError) in
+            try PromiseFile(in: fileSystem).length
+        }
         let snapshots = try SnapshotLoader(
             in: fileSystem, of: identity, lastTrusted: request.lastTrusted, restore)
         let (saved, damage) = (snapshots.newest, snapshots.damage)
@@ -270,10 +211,15 @@ package struct LogWriter: Sendable {
             (log, found) = try recoverLog(request, from: saved?.origin)
         } catch {
             if error.code == .noSpace {
-                // For the next try; the newest snapshot has just been read and is whole.
+                // For the next try. The newest snapshot has just been read, but not its value files.
                 SnapshotStore.removeUnfinished(in: fileSystem)
                 RetentionFiles.removeData(in: fileSystem)
-                if let newest = saved?.snapshot.last.index {
+                let check: ReplacementCheck? = restore.values.map {
+                    ReplacementCheck(fileSystem: fileSystem, values: $0)
+                }
+                if let newest = saved?.snapshot.last.index,
+                    (try? check?.hasIntactValues(newest) ?? true) == true
+                {
                     try? SnapshotStore.removeAll(before: newest, in: fileSystem)
                 }
             }
@@ -286,7 +232,7 @@ package struct LogWriter: Sendable {
         // A group that was founded with a backup has no log of what stood in it.
         let isStateLost = saved == nil && founding.origin.last != .zero
         var recovered = found
-        recovered.isStateLost = isStateLost
+        (recovered.isStateLost, recovered.promise) = (isStateLost, promise)
         recovered.freeBytes = fileSystem.space()?.freeBytes ?? 0
         let known = KnownMembers(of: identity, in: fileSystem)
         knownMembers = known
@@ -342,7 +288,19 @@ package struct LogWriter: Sendable {
             switch error.code {
             case .logDamaged:
                 // What keeps the member from starting may be another damage than the first.
-                return try recover(aroundDamage: true)
+                do throws(RaftError) { return try recover(aroundDamage: true) } catch {
+                    guard error.code == .logDamaged,
+                        let note = HeaderCorrection.attempt(
+                            in: fileSystem, of: request.founding.identity)
+                    else { throw error }
+                    // A disk that loses the correction must not cause a loop.
+                    var result: (log: WriteAheadLog, recovered: RecoveredLog) =
+                        if let whole = try? recover(aroundDamage: false) { whole } else {
+                            try recover(aroundDamage: true)
+                        }
+                    result.recovered.damage.append(note)
+                    return result
+                }
             case .inputOutput:
                 // A disk may be out of order for a moment only.
                 if let recovered = try? recover(aroundDamage: false) { return recovered }
@@ -386,15 +344,5 @@ package struct LogWriter: Sendable {
         start = try copyGuard?.admit(founding, in: fileSystem)
         guard let founding, founding.isLegacy else { return founding }
         return try Migration.run(founding, in: fileSystem, commands: restore.migrateCommand)
-    }
-}
-
-extension LogWriter.Job {
-    /// Whether it can be done later: a group is not founded where there is no room.
-    fileprivate var mayWait: Bool {
-        switch self {
-        case .recover, .perform, .mark: true
-        case .load, .store, .spare, .tryAgain, .check: false
-        }
     }
 }

@@ -41,6 +41,8 @@ package struct RecoveredLog: Sendable {
     var freeBytes: Int = 0
     /// Whether the directory has a ``HoldsFile``.
     var hasHolds: Bool = false
+    /// The length in the ``PromiseFile``.
+    var promise: Interval = .seconds(0)
 
     /// Whether the log goes on where the state ends that the member begins with.
     ///

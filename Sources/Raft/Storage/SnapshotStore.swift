@@ -229,7 +229,7 @@ extension SnapshotStore {
                 last: body.last, byteCount: encoder.contentBytes, checksum: index.checksum)
             snapshot.manifestBytes = body.length + Snapshot.trailerLength
             if (try? collector.isPreviousCostly()) == true {
-                snapshot.isKeptAlone = (try? keepOnly(snapshot, isHeld: isHeld)) != nil
+                snapshot.isKeptAlone = (try? keepOnly(snapshot, isHeld: isHeld)) == true
             }
         }
         collector.run()
@@ -275,17 +275,22 @@ extension SnapshotStore {
     }
 
     /// Throws away what comes before the newest, once that is known to be whole.
-    /// - Throws: `.logDamaged` if it is not, `.inputOutput`.
-    func keepOnly(_ newest: Snapshot, isHeld: Bool = false) throws(RaftError) {
+    /// - Returns: False if nothing was deleted, because one of its values needs a repair.
+    /// - Throws: `.logDamaged` if its file is not whole, `.inputOutput`.
+    @discardableResult
+    func keepOnly(_ newest: Snapshot, isHeld: Bool = false) throws(RaftError) -> Bool {
         if newest.manifestBytes == nil {
             try verifyChecksum(of: newest)
         } else {
             try verify(newest)
+            let check: ReplacementCheck = ReplacementCheck(fileSystem: fileSystem, values: values)
+            guard try check.hasIntactValues(newest.last.index) else { return false }
         }
         try reporting { () throws(FileError) in
             try Self.removeAll(before: newest.last.index, isHeld: isHeld, in: fileSystem)
         }
         collector.run()
+        return true
     }
 
     private func verifyChecksum(of newest: Snapshot) throws(RaftError) {

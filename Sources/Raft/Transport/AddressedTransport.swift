@@ -42,6 +42,19 @@ extension Member {
         actions.append(.advertise(own.address))
     }
 
+    /// Stops a process that has served at the member's old address, so that only one process is the member.
+    ///
+    /// The process at the new address learns of the move before it is ready.
+    mutating func stopIfMoved(to address: String) {
+        guard isReady, address != advertisedAddress, replica?.core.configuration.members.count != 1
+        else { return }
+        fail(
+            RaftError(
+                .directoryUnusable,
+                "member \(configuration.member) was moved to \(address), so this process stops; "
+                    + "start the member at that address, with \(location) or a copy of it"))
+    }
+
     /// Logs the new address of a member without peers, so that later members find it.
     mutating func moveIfAlone(at now: Moment) {
         guard let advertisedAddress, let members = replica?.core.configuration.members,

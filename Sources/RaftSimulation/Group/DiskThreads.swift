@@ -52,7 +52,8 @@ final class DiskThreads: GroupPart {
             case .needsRoom:
                 // A start keeps but one snapshot then.
                 if !member.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
-            case .stored, .needsSpare, .foundRoom, .knows, .checked, .failed: break
+            case .stored, .needsSpare, .foundRoom, .knows, .checked, .recordedPromise, .failed:
+                break
             }
             group.loops.input(.log(result), to: member)
         }
@@ -166,7 +167,7 @@ final class DiskThreads: GroupPart {
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotLent, .snapshotDamaged,
             .snapshotReceived,
             .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed, .scrubbed,
-            .postponed, .difference, .entriesLent, .retentionReviewed:
+            .postponed, .keptOlder, .difference, .entriesLent, .retentionReviewed:
             break
         }
     }

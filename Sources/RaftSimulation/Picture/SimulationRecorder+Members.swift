@@ -178,6 +178,7 @@ extension SimulationRecorder {
             case .recover: parts.append("recover")
             case .store: parts.append("store identity")
             case .mark: parts.append("write sync watermark")
+            case .recordPromise: parts.append("record lease promise")
             case .spare, .tryAgain, .check: break
             case .perform(let job):
                 hardState = job.hardState

@@ -139,7 +139,11 @@ final class TCPEndpoint: @unchecked Sendable {
             reportOwnAddress()
         }
         tls?.requireName(of: address)
-        members = wanted
+        let former: [PeerTarget] = exchange(&members, with: wanted)
+        for target in wanted
+        where former.contains(where: { $0.id == target.id && $0.address != target.address }) {
+            disconnectOldAddress(of: target)
+        }
         for target in targets {
             guard let same = wanted.first(where: { $0.id == target.id }) else {
                 // It may still have something to hear.
@@ -154,6 +158,19 @@ final class TCPEndpoint: @unchecked Sendable {
         }
         guests.removeAll { guest in wanted.contains { $0.id == guest } }
         for target in wanted where !peers.contains(target.id) { dial(target) }
+    }
+
+    /// Closes the connections that may come from the process at a moved member's old address.
+    private func disconnectOldAddress(of moved: PeerTarget) {
+        // The queued entry tells that process to stop.
+        writeScheduled()
+        // A handshake in progress is checked against the old addresses.
+        for connection in inbound
+        where connection.origin.map({ $0.peer == moved.id && connection.address != moved.address })
+            ?? true
+        {
+            ended(connection)
+        }
     }
 
     /// A member has connected: it is there, and to be answered even if this one does not know it.

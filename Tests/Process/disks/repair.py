@@ -80,6 +80,7 @@ def kill_during(work, cluster):
 FILES = {
     "identity": lambda member: (member.data / "identity", random.randrange(16, 48)),
     "newest snapshot": lambda member: (snapshots(member)[-1], random.randrange(1 << 20)),
+    "newest segment's header": lambda member: (segments(member)[-1], random.randrange(512)),
     "log": lambda member: next(
         (path, place) for path in reversed(segments(member)) if (place := path.read_bytes().find(b"flip me")) > 0),
 }

@@ -2,14 +2,15 @@
 """Reads stay linearizable while leases are turned on and off, one member at a time.
 
 The setting changes by SIGHUP and by restarts, with clients on every member. After each change the
-leader is paused or killed, so elections also happen while the members' settings differ.
+leader is paused or killed, so elections also happen while the members' settings differ. A lease also
+holds when the followers restart with a shorter election timeout.
 """
 
 # [test]
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 20
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "INFO shows the lease of only one group"
 
@@ -18,7 +19,7 @@ import random
 import re
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import _harness  # noqa: F401
@@ -66,7 +67,7 @@ def kill_leader(cluster: Cluster) -> None:
     cluster.start(TIMEOUT)
 
 
-def pause_leader(cluster: Cluster) -> None:
+def pause_leader(cluster: Cluster, restarted: Sequence[Member] = ()) -> None:
     """The old leader wakes up to a read of a key that its successor has overwritten."""
     leader, value = cluster.leader(TIMEOUT), b"%d" % time.monotonic_ns()
     others = [member for member in cluster.members if member is not leader]
@@ -79,6 +80,11 @@ def pause_leader(cluster: Cluster) -> None:
     with leader.connect(TIMEOUT) as reader:
         reader.call("PING")
         leader.pause()
+        for member in restarted:
+            member.kill()
+            member.start()
+        for member in restarted:
+            member.wait_ready(TIMEOUT)
         wait_until("a new leader takes a write", overwrite, TIMEOUT)
         reader.send("GET", "probe")
         leader.resume()
@@ -128,8 +134,23 @@ def switch(
     say(f"leases {'on' if is_on else 'off'} by a {apply.__name__} of members {order}")
 
 
+def shorten_timeout() -> None:
+    """The followers restart with a short timeout, while their long promises still run."""
+    with Cluster() as cluster:
+        for member in cluster.members:
+            member.environment |= {"KVD_LEASES": "true", "KVD_ELECTION_TIMEOUT": "4000"}
+        leader = cluster.start(TIMEOUT).leader()
+        wait_until("a lease", lambda: shows(leader, "raft_holds_lease", True), TIMEOUT)
+        followers = cluster.followers()
+        for member in followers:
+            member.environment["KVD_ELECTION_TIMEOUT"] = "300"
+        pause_leader(cluster, restarted=followers)
+    say("a lease holds through restarts with a shorter timeout")
+
+
 def body(options: argparse.Namespace) -> None:
     check_checker()
+    shorten_timeout()
     # The first switches have no faults, to show that a reload needs no election to take effect.
     plan = [(reload, False), *[(reload, True), (restart, True)] * options.rounds]
     with Cluster() as cluster:

@@ -5,11 +5,12 @@
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 38
 # cores = 0.5
 # settings = ["sharded"]
 # mode = "both"
 
+import copy as copying
 import shutil
 import subprocess
 
@@ -101,6 +102,45 @@ def move_with_old_list():
             expect_equal(call(moved, "INCR", "count"), count, "a write through the moved member")
 
 
+def move_of_running_member():
+    """The process at the old address stops, and completes no majority. Its copy becomes the member."""
+    with any_cluster() as cluster:
+        old = cluster.start().followers()[0]
+        old.terminate()
+        new = copying.copy(old)
+        new.folder = cluster.folder / "new"
+        new.data = shutil.copytree(old.data, new.folder / "data")
+        new.client_port, new.peer_port, direct_port = free_ports(3)
+        new.direct_port = old.direct_port and direct_port
+        new.initial_cluster = old.initial_cluster.replace(old.peer_address, new.peer_address)
+        new.start()
+        await_log(new, f"kvcli member move {new.id} {new.peer_address}")
+        cluster.start(30)
+        cluster.members.append(new)
+        leader = cluster.leader(among=[m for m in cluster.members if m.id != old.id])
+        call(leader, "SET", "k", "before")
+        kvcli(leader, "member", "move", str(new.id), new.peer_address)
+        expect_equal(old.wait(30), 3, "the exit code at the old address")
+        await_log(old, f"was moved to {new.peer_address}")
+        new.wait_ready(30)
+        expect_equal(call(new, "GET", "k"), b"before", "a read at the new address")
+
+
+def moves_keep_a_majority():
+    """A member that has missed its move is cut off, and a second move is refused until it is back."""
+    with any_cluster() as cluster:
+        first, second = cluster.start().followers()
+        leader = cluster.leader()
+        addresses = [f"127.0.0.1:{port}" for port in free_ports(2)]
+        first.pause()
+        kvcli(leader, "member", "move", str(first.id), addresses[0])
+        first.resume()
+        text = kvcli(leader, "member", "move", str(second.id), addresses[1], code=1)
+        expect("no reachable majority" in text, f"the second move: {text}")
+        second.kill()
+        expect(not attempt(leader, "SET", "k", 1, timeout=3), "the old process completed a majority")
+
+
 def deleted_lock_file():
     """A directory stays locked without its lock file."""
     with any_cluster(size=1) as cluster:
@@ -144,6 +184,7 @@ def old_copy_wins():
 
 
 CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list, deleted_lock_file]
+CHECKS += [move_of_running_member, moves_keep_a_majority]
 CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
 
 

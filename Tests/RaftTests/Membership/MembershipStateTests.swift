@@ -98,6 +98,21 @@ private func leader() throws -> (RaftCore, MonotonicTime) {
         #expect(replies == count)
     }
 
+    @Test func `a move needs a reachable majority without the moved member`() throws {
+        var leader = try HearingReplica.started(isLeader: true)
+        leader.replica.disconnected(ids[2], at: leader.now)
+        func move(_ member: MemberID) throws(MembershipError) {
+            _ = try MembershipCoordinator.configuration(
+                for: MembershipRequest(
+                    term: Term(1), id: 1, changes: [.move(member, to: "new:1")], expected: nil),
+                leader.replica.core, at: leader.now.monotonic)
+        }
+        try move(ids[2])
+        var refusal: MembershipError?
+        do { try move(ids[1]) } catch { refusal = error }
+        #expect(refusal == .noMajority(reachable: [ids[0]], of: ids))
+    }
+
     @Test func `reordered requests are admitted, and duplicates of any age are not`() {
         var coordinator = MembershipCoordinator()
         let numbers = (0..<200).map { UInt64($0 ^ 7) }

@@ -31,6 +31,12 @@ struct BusyMemberTests {
         #expect(member.replica.core.role == .preCandidate)
     }
 
+    @Test func `a backlog of long entries does not delay an election`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        for _ in 0..<8 { stall(&member, for: .milliseconds(150), isHalfway: false) }
+        #expect(member.replica.core.role == .preCandidate)
+    }
+
     @Test func `a leader whose process has ended is replaced during a long entry`() throws {
         var member = try HearingReplica.started(isLeader: false)
         stall(&member, for: .seconds(2))

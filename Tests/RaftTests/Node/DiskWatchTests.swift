@@ -62,6 +62,20 @@ import Testing
     }
 }
 
+@Suite struct `A leader with a full disk` {
+    @Test(arguments: [1, 2]) func `it chooses a successor that is not degraded`(degraded: Int)
+        throws
+    {
+        var leader = try HearingReplica.started(isLeader: true)
+        let ids = HearingReplica.ids
+        let accepted = AppendAccepted(term: Term(1), match: LogIndex(1))
+        try leader.hear(.promise(.appendAccepted(accepted)), from: ids[2])
+        leader.replica.core.degradedMembers = [ids[degraded]]
+        let successor = MemberDisks().successor(leader.replica.core, at: leader.now.monotonic)
+        #expect(successor == ids[3 - degraded])
+    }
+}
+
 /// Reads that may be a little old.
 @Suite struct `A state that was the newest lately` {
     @Test func `it is good enough for who says so, until too long ago`() throws {

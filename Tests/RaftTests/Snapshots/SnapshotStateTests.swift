@@ -168,6 +168,41 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         #expect(reads == [[50, 60], [0, 10, 20, 30]])
     }
 
+    @Test func `transfers that keep failing back off, and delay no snapshot`() {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        _ = [20, 0].map { acknowledge($0, &sender) }
+        #expect(sender.holdsLog)
+        var (now, pauses) = (epoch, [Int]())
+        for _ in 0..<6 {
+            _ = [20, 0].map { acknowledge($0, &sender, at: now) }
+            #expect(!sender.isSending && sender.isSuspended(follower))
+            let pause = (1...20).first {
+                sender.heard(from: follower, at: now + .seconds(UInt64($0)))
+            }
+            pauses.append(pause ?? 0)
+            now = now + .seconds(20)
+            _ = sender.start(file, to: follower, at: now)
+            #expect(sender.isSending && !sender.holdsLog)
+        }
+        #expect(pauses == [1, 2, 4, 8, 16, 16])
+        _ = acknowledge(65, &sender, at: now)
+        _ = sender.start(file, to: follower, at: now)
+        #expect(sender.holdsLog)
+    }
+
+    @Test func `a transfer ends if a running follower never stores its first part`() throws {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        for _ in 0..<9 {
+            let now = try #require(sender.deadline)
+            _ = sender.heard(from: follower, at: now)
+            _ = sender.cancelStalled(at: now)
+            _ = sender.retransmit(at: now)
+        }
+        #expect(!sender.isSending && sender.isSuspended(follower))
+    }
+
     @Test func `an overtaken receipt causes no retransmission`() {
         var sender = SnapshotSender(partBytes: 10)
         _ = sender.start(file, to: follower, at: epoch)
@@ -233,7 +268,7 @@ private let epoch = MonotonicTime.zero + .seconds(1)
             }
             for group in senders.indices {
                 if tick.isMultiple(of: 10) { send([nil], group) }
-                _ = senders[group].cancelSilent(at: now)
+                _ = senders[group].cancelStalled(at: now)
                 send(offsets(senders[group].retransmit(at: now)), group)
             }
         }
@@ -244,10 +279,10 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         var sender = SnapshotSender(partBytes: 10)
         _ = sender.start(file, to: follower, at: epoch)
         let wasSilent = sender.heard(from: follower, at: epoch + .seconds(1))
-        let early = sender.cancelSilent(at: epoch + .seconds(2))
+        let early = sender.cancelStalled(at: epoch + .seconds(2))
         #expect(!wasSilent && early.isEmpty && sender.isSending)
         var closed: [LogIndex] = []
-        for case .snapshot(.close(let index)) in sender.cancelSilent(at: epoch + .seconds(3)) {
+        for case .snapshot(.close(let index)) in sender.cancelStalled(at: epoch + .seconds(3)) {
             closed.append(index)
         }
         #expect(closed == [file.last.index] && !sender.isSending && sender.deadline == nil)
@@ -260,7 +295,7 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         let large = snapshot(5, bytes: 1 << 30)
         _ = sender.start(large, to: follower, at: epoch)
         _ = sender.acknowledge(1023 << 20, of: large, by: follower, at: epoch)
-        _ = sender.cancelSilent(at: epoch + .seconds(50))
+        _ = sender.cancelStalled(at: epoch + .seconds(50))
         #expect(sender.isSending)
     }
 

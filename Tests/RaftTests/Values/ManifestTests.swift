@@ -62,6 +62,27 @@ import Testing
         #expect(rig.fileNames == names)
     }
 
+    @Test(arguments: [true, false])
+    func `the older snapshot is deleted only if the values that replace it are intact`(
+        isDamaged: Bool
+    ) throws {
+        let rig = try filled()
+        rig.directory.damage.isEnabled = true
+        try rig.takeSnapshot(at: 1)
+        let older = rig.fileNames
+        try rig.put(5..<12)
+        let newest = try rig.takeSnapshot(at: 2)
+        let name = try #require(rig.fileNames.first { !older.contains($0) })
+        if isDamaged {
+            let file = try rig.disk.open("\(ValueDirectory.name)/\(name)", .update)
+            try rig.disk.write(file, at: 50, [1, 1, 1])
+            rig.disk.close(file)
+        }
+        #expect(try rig.snapshots.keepOnly(newest) == !isDamaged)
+        #expect(try SnapshotStore.indexes(in: rig.disk).count == (isDamaged ? 2 : 1))
+        #expect((rig.directory.damage.takeNews() != nil) == isDamaged)
+    }
+
     @Test func `a flipped bit in any byte of a value is never sent`() throws {
         let rig = BlobRig()
         try rig.put(0..<2)

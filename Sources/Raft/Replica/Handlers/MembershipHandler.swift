@@ -6,6 +6,8 @@ struct MembershipHandler: Sendable {
     var coordinator: MembershipCoordinator = MembershipCoordinator()
     var peers: PeerList = PeerList()
     var removal: RemovalNotice = RemovalNotice()
+    /// Set when the log gives this member another address, until the member takes the news.
+    var newAddress: String?
     /// How long a call or a request may wait.
     let timeout: Interval
 
@@ -59,6 +61,11 @@ struct MembershipHandler: Sendable {
     /// The members that the transport must reach; nil if they have not changed.
     mutating func takePeers(_ core: RaftCore) -> [Peer]? {
         guard peers.needsUpdate(departedCount: core.departedCount) else { return nil }
+        let former: String? = peers.address(of: core.id)
+        defer {
+            let current: String? = peers.address(of: core.id)
+            if former != nil, current != former { newAddress = current }
+        }
         return peers.update(to: core.configurations.newest, departedCount: core.departedCount) {
             core.leadership?.position(of: $0) != nil
         }

@@ -28,7 +28,7 @@ enum SnapshotHandler {
         guard queue.applied > snapshots.local.index else { return .nothing }
         // A follower or the receiver of a shipment may need entries that the next snapshot would delete.
         let isLogInUse: Bool =
-            snapshots.sender.isSending
+            snapshots.sender.holdsLog
             || shipper.needsLog(before: snapshots.local.index, base: core.log.base.index)
         return snapshots.local.isDue(
             isSending: isLogInUse, rank: rank(core), isReplaying: isReplaying(core, queue))

@@ -20,6 +20,7 @@ struct SnapshotSendHandler {
         guard let snapshot = snapshots.local.newest else {
             preconditionFailure("member \(peer) needs compacted entries, and there is no snapshot")
         }
+        guard !snapshots.sender.isSuspended(peer) else { return }
         guard !snapshots.local.isNewestDamaged else {
             snapshots.sender.postpone(peer)
             // Requests a replacement again, in case the last attempt has failed.
@@ -28,7 +29,7 @@ struct SnapshotSendHandler {
         output.readerJobs += snapshots.sender.start(snapshot, to: peer, at: now)
     }
 
-    /// Starts again for a follower that has come back and still needs a snapshot. A member under repair asks by itself.
+    /// Starts again for a follower that still needs a snapshot after a cancelled transfer. A member under repair asks by itself.
     @inline(never)
     static func resume(
         to peer: MemberID, _ snapshots: inout SnapshotState, _ core: RaftCore,
@@ -44,7 +45,7 @@ struct SnapshotSendHandler {
     static func retransmit(
         _ sender: inout SnapshotSender, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
-        output.readerJobs += sender.cancelSilent(at: now)
+        output.readerJobs += sender.cancelStalled(at: now)
         output.readerJobs += sender.retransmit(at: now)
     }
 
@@ -94,7 +95,7 @@ struct SnapshotSendHandler {
             if snapshots.local.newest == snapshot {
                 snapshots.local.markDamaged(at: snapshot.last.index)
             }
-            snapshots.sender.cancel(peer)
+            snapshots.sender.fileWasLost(for: peer)
             return Self.start(to: peer, &snapshots, at: now, into: &output)
         }
         let part: SnapshotPart = SnapshotPart(

@@ -82,7 +82,26 @@ struct MembershipCoordinator: Sendable {
                 throw .noMajority(reachable: reachable, of: change.voters)
             }
         }
+        try checkMoves(in: next, core, at: now)
         return core.isReady(for: next, at: now) ? next.begun ?? next : next
+    }
+
+    /// A moved member stops counting as soon as the move is appended, so the others must be a majority without it.
+    private static func checkMoves(
+        in next: Configuration, _ core: RaftCore, at now: MonotonicTime
+    ) throws(MembershipError) {
+        let current: Configuration = core.configuration
+        let moved: [MemberID] = next.members.filter {
+            current.contains($0.id) && !current.members.contains($0)
+        }.map(\.id)
+        // A sole voter commits its own move before it stops.
+        guard !moved.isEmpty, current.voters != [core.id] else { return }
+        let working: [MemberID] = current.voters.filter {
+            !moved.contains($0) && core.isReachable($0, at: now)
+        }
+        guard working.count >= Configuration.quorum(of: current.voters) else {
+            throw .noMajority(reachable: working, of: current.voters)
+        }
     }
 
     /// Returns the next step of the change in progress, if it can be taken now.

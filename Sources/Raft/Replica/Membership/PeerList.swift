@@ -7,6 +7,8 @@ struct PeerList: Sendable {
     private var source: (step: ConfigurationHistory.Step, departedCount: Int)?
     private var mayBeStale: Bool = true
 
+    func address(of member: MemberID) -> String? { peers.first { $0.id == member }?.address }
+
     /// Call it when the log gains or may have lost a configuration.
     mutating func invalidate() { mayBeStale = true }
 

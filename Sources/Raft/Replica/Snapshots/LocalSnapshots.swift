@@ -18,6 +18,8 @@ struct LocalSnapshots: Sendable {
     private(set) var newest: Snapshot?
     /// True if the file of ``newest`` is known to be corrupt.
     private(set) var isNewestDamaged = false
+    /// True if ``newest`` names a damaged value, of which the previous snapshot may have the last copy.
+    private var needsPrevious: Bool = false
     /// The last entry of the snapshot before ``newest``. The log is kept from there on, in case the newest is damaged.
     private(set) var previous = LogEnd.zero
     /// The bytes of entries that the log holds after ``newest``.
@@ -206,7 +208,7 @@ extension LocalSnapshots {
         while bytes > contentBytes / 16 || intervals.count > 1024 {
             bytes -= intervals.removeFirst().bytes
         }
-        (isNewestDamaged, needsReplacement) = (false, false)
+        (isNewestDamaged, needsReplacement, needsPrevious) = (false, false, false)
         inProgress = nil
         retryLogBytes = 0
         logBytes -= finished.logBytes
@@ -244,10 +246,16 @@ extension LocalSnapshots {
 
     /// The newest snapshot, if deleting the previous one and its log could free space.
     var candidateToKeepAlone: Snapshot? {
-        guard let newest, previous < newest.last || !intervals.isEmpty, !isNewestDamaged else {
+        guard let newest, previous < newest.last || !intervals.isEmpty, !isNewestDamaged,
+            !needsPrevious
+        else {
             return nil
         }
         return newest
+    }
+
+    mutating func keepPrevious(beside snapshot: Snapshot) {
+        if newest == snapshot { needsPrevious = true }
     }
 
     /// Records that all snapshots before a verified one have been deleted.

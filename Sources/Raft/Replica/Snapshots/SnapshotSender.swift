@@ -47,6 +47,8 @@ struct SnapshotSender: Sendable {
     /// The last snapshot that each follower has acknowledged in full. Never iterated.
     private var delivered: [MemberID: Snapshot] = [:]
 
+    private var failures: TransferFailures = TransferFailures()
+
     static let windowParts = 4
 
     init(partBytes: Int) { self.partBytes = partBytes }
@@ -54,8 +56,14 @@ struct SnapshotSender: Sendable {
     /// True while at least one transfer is in progress.
     var isSending: Bool { !transfers.isEmpty }
 
+    /// True while the next snapshot should wait for a transfer. One that will probably fail again delays nothing.
+    var holdsLog: Bool { transfers.contains { !failures.isFailing($0.follower) } }
+
     /// True if ``heard(from:at:)`` has anything to do.
-    var tracksContact: Bool { !transfers.isEmpty || !silent.isEmpty }
+    var tracksContact: Bool { !transfers.isEmpty || !silent.isEmpty || failures.isAnySuspended }
+
+    /// True while no transfer may start, because those to this follower keep failing.
+    func isSuspended(_ follower: MemberID) -> Bool { failures.isSuspended(follower) }
 
     /// When ``retransmit(at:)`` next has something to do.
     var deadline: MonotonicTime? {
@@ -100,9 +108,13 @@ struct SnapshotSender: Sendable {
         guard byteCount < snapshot.byteCount else {
             transfers.remove(at: index)
             (delivered[follower], slowPaces[follower]) = (snapshot, nil)
+            failures.forget(follower)
             return .delivered
         }
         var transfer = transfers[index]
+        if byteCount == 0, transfer.acknowledged > 0, failures.add(follower, at: now) {
+            return .continues(abandon(transfer))
+        }
         // A lower count is usually from a receipt that was overtaken. A follower that has started over reports zero,
         // or repeats its count after a retransmission.
         guard byteCount >= transfer.acknowledged || byteCount == 0 || transfer.unansweredCount > 0
@@ -156,26 +168,43 @@ struct SnapshotSender: Sendable {
         return reads
     }
 
-    /// Cancels the transfers to followers that are down, so that they do not delay snapshots or keep old files.
+    /// Cancels the transfers to followers that are down or accept no part, so that they do not delay snapshots or keep old files.
     /// - Returns: The jobs that close the snapshots which no other follower is being sent.
-    mutating func cancelSilent(at now: MonotonicTime) -> [LogReader.Job] {
+    mutating func cancelStalled(at now: MonotonicTime) -> [LogReader.Job] {
         var jobs: [LogReader.Job] = []
-        for transfer in transfers where now >= transfer.contactDeadline {
-            cancel(transfer.follower)
-            silent.append(transfer.follower)
-            guard !transfers.contains(where: { $0.snapshot == transfer.snapshot }) else { continue }
-            jobs.append(.snapshot(.close(transfer.snapshot.last.index)))
+        for transfer in transfers {
+            if now >= transfer.contactDeadline {
+                jobs += abandon(transfer)
+                silent.append(transfer.follower)
+            } else if transfer.acknowledged == 0, transfer.unansweredCount > 7 {
+                failures.suspend(transfer.follower, at: now)
+                jobs += abandon(transfer)
+            }
         }
         return jobs
     }
 
+    private mutating func abandon(_ transfer: Transfer) -> [LogReader.Job] {
+        cancel(transfer.follower)
+        guard !transfers.contains(where: { $0.snapshot == transfer.snapshot }) else { return [] }
+        return [.snapshot(.close(transfer.snapshot.last.index))]
+    }
+
+    /// Cancels a transfer whose file is gone or unreadable. That is not the follower's fault, so the next one holds the log.
+    mutating func fileWasLost(for follower: MemberID) {
+        cancel(follower)
+        failures.forget(follower)
+    }
+
     /// Records that a frame has arrived.
-    /// - Returns: True if the sender's last transfer was cancelled because it was silent.
+    /// - Returns: True if the sender's last transfer was cancelled, and it is time for the next.
     mutating func heard(from follower: MemberID, at now: MonotonicTime) -> Bool {
         if let index = transfers.firstIndex(where: { $0.follower == follower }) {
             transfers[index].lastContact = now
         }
-        guard let index = silent.firstIndex(of: follower) else { return false }
+        guard let index = silent.firstIndex(of: follower) else {
+            return failures.resume(follower, at: now)
+        }
         silent.remove(at: index)
         slowPaces[follower] = (slowPaces[follower] ?? TransferPace()).afterSilence
         return true
@@ -223,6 +252,7 @@ struct SnapshotSender: Sendable {
     mutating func cancelAll(except peers: [Peer]) {
         transfers.removeAll { transfer in !peers.contains { $0.id == transfer.follower } }
         silent.removeAll { follower in !peers.contains { $0.id == follower } }
+        failures.forgetAll(except: peers)
     }
 
     /// Cancels all transfers, including postponed ones.
@@ -231,5 +261,6 @@ struct SnapshotSender: Sendable {
         waiting.removeAll()
         silent.removeAll()
         slowPaces.removeAll()
+        failures = TransferFailures()
     }
 }

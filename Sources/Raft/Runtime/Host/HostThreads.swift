@@ -49,7 +49,7 @@ struct DiskPools: Sendable {
         let isSlow = batch.contains { job in
             switch job {
             case .load, .recover, .store: true
-            case .perform, .mark, .spare, .tryAgain, .check: false
+            case .perform, .mark, .spare, .tryAgain, .check, .recordPromise: false
             }
         }
         return isSlow ? background : nil

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Reads the values with which a manifest replaces the snapshot before it, which may have their last intact copies.
+struct ReplacementCheck {
+    let fileSystem: any FileSystem
+    let values: ValueDirectory
+
+    /// Whether the values of a snapshot are intact, apart from those in files that the previous snapshot names too.
+    ///
+    /// Deleting that snapshot cannot lose a shared file. So each file is read once, and the cost follows the recent writes.
+    /// A damaged value is reported for repair.
+    /// - Throws: `.logDamaged` or `.inputOutput` if the manifest cannot be read, or if damaged values cannot be repaired singly.
+    func hasIntactValues(_ newest: LogIndex) throws(RaftError) -> Bool {
+        guard values.exists, let manifest = try open(newest) else { return true }
+        let indexes: [LogIndex] = try reporting { () throws(FileError) in
+            try SnapshotStore.indexes(in: fileSystem)
+        }
+        guard let previous = indexes.first(where: { $0 < newest }) else { return true }
+        let shared: Set<UInt32> = Set((try? open(previous))?.files.map(\.number) ?? [])
+        guard manifest.files.contains(where: { !shared.contains($0.number) }) else { return true }
+        for block in 0..<manifest.blockCount {
+            for address in try manifest.addresses(inBlock: block).addresses
+            where !shared.contains(address.file) {
+                do throws(RaftError) { _ = try values.read(address) } catch {
+                    guard values.damage.isEnabled else { throw error }
+                    values.damage.report(address, error)
+                    return false
+                }
+            }
+        }
+        return true
+    }
+
+    private func open(_ index: LogIndex) throws(RaftError) -> Manifest? {
+        try Manifest(SnapshotStore.path(index), in: fileSystem, values)
+    }
+}
