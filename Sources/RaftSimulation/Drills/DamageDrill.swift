@@ -66,6 +66,14 @@ package struct DamageDrill {
                 DiskDamage(.rot, drill.flip() ? .log : .snapshot, choice: drill.random.next()))
         }
         group.values.scrub([member])
+        let files: SnapshotFiles = SnapshotFiles(disk: member.disk)
+        for index in files.indexes where files.bytes(at: index).map(SnapshotFiles.isIntact) != true
+        {
+            group.fail(
+                "a scrub leaves no damaged snapshot",
+                found: "\(member.id) still has the damaged snapshot at entry \(index)",
+                expected: "only intact snapshots")
+        }
         group.supervisor.crash(member, .kill)
         if trialStart(member, member.disk.clone())?.isWhole != true {
             group.fail(

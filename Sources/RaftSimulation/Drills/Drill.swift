@@ -140,6 +140,16 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
+    /// A leak would go unnoticed until the limit is used up, and then keep the member from helping with any repair.
+    private func checkLentReads(of member: SimulatedMember) {
+        guard member.isServing, member.readerJobs.isEmpty, member.inputs.isEmpty,
+            let count = member.replica?.glanceAtLentReads(), count > 0
+        else { return }
+        group.fail(
+            "a finished read no longer counts against its limit",
+            found: "\(member.id) counts \(count) reads for log repairs", expected: "none")
+    }
+
     private func runRepairRounds(_ drill: Drill) {
         // A machine that reads its state from the snapshot would go down with that file.
         guard Machine._disk == nil, !group.profile.valueFiles.damagesMajority else { return }
@@ -154,6 +164,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             }
             let count: Int = drill.healthy.count
             drill.converge("damaged files are repaired")
+            drill.healthy.forEach(checkLentReads)
             guard drill.healthy.count < count else { continue }
             group.fail(
                 "damaged files are repaired", found: "a member has stopped for good: \(states)",

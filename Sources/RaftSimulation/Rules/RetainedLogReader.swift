@@ -16,6 +16,13 @@ struct RetainedLogReader {
         member.disk.state.directories[directory]?.visible.keys.sorted() ?? []
     }
 
+    /// Whether the durable file of holds has a name, which follows its length in four bytes.
+    func hasStoredHold(named name: String) -> Bool {
+        var field: ByteWriter = ByteWriter()
+        field.write(counted: Array(name.utf8))
+        return member.disk.durableFile("wal/holds")?.durable.firstRange(of: field.bytes) != nil
+    }
+
     /// The last entry of a retained segment, from bytes 4 to 11 of its index file.
     func lastEntry(of segment: String) -> LogIndex? {
         guard let bytes = member.disk.visibleImage(segment.dropLast(4) + "index"), bytes.count >= 12

@@ -150,6 +150,12 @@ final class RetentionChecker: GroupPart {
         let shown: LogIndex? = status.holds.first { $0.name == claim.hold.name }?.index
         if shown != claim.hold.index { note("does not show \(claim.hold)") }
         guard let shown else { return }
+        if !claim.mayLose, !reader.hasStoredHold(named: claim.hold.name) {
+            fail(
+                "a hold that a member shows survives a power failure",
+                found: "\(member.id) has not stored \(claim.hold)",
+                expected: "its name in wal/holds")
+        }
         if shown < claim.shownIndex {
             fail(
                 "a hold only advances",

@@ -24,6 +24,7 @@ final class EarlyTimeouts {
     /// A group in which every proposal times out, for longer than a coordinator waits.
     private var outage: (group: GroupNumber, end: MonotonicTime)?
     private var hasOutageLeft: Bool
+    private var awaitsCommit: Bool = false
     private let spacing: UInt64
 
     init(_ cluster: ShardedCluster, random: SplitMix64) {
@@ -37,6 +38,12 @@ final class EarlyTimeouts {
     func aim(atDecision: Bool) {
         guard isActive else { return }
         if atDecision { aimedDecisions += 1 } else { countdowns.append(random.number(in: 0...5)) }
+    }
+
+    /// Lets the next commit of a transaction begin an outage of its group, and spares all other proposals.
+    func aimOutageAtCommit() {
+        (countdowns, aimedDecisions) = ([], 0)
+        (fixedRarity, awaitsCommit) = (.max, true)
     }
 
     /// Takes a batch that a replica is about to propose. An empty one stands for a membership change.
@@ -58,10 +65,12 @@ final class EarlyTimeouts {
         counts[kind, default: 0] += 1
         let rarity: UInt64 =
             fixedRarity ?? min(8 * spacing, 2 + counts[kind, default: 0] * spacing / 16)
-        guard isAimedAt || random.isOne(in: rarity) else { return }
-
-        if hasOutageLeft, fixedRarity == nil, steps.contains(.commit) {
-            (outage, hasOutageLeft) = ((group, now + .milliseconds(3300)), false)
+        guard isAimedAt || awaitsCommit && steps.contains(.commit) || random.isOne(in: rarity)
+        else { return }
+        if awaitsCommit || hasOutageLeft && fixedRarity == nil, steps.contains(.commit) {
+            (outage, hasOutageLeft, awaitsCommit) = (
+                (group, now + .milliseconds(3300)), false, false
+            )
             return strike(replica, after: .milliseconds(1), withholds: true, submits: false)
         }
         let delay: Interval = Interval(

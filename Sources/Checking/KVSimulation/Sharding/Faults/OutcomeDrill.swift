@@ -32,6 +32,7 @@ final class OutcomeDrill {
             moveSlot()
             closeSession(key: "closed:\(round)")
         }
+        LostReplyDrill(cluster: cluster, timeouts: timeouts).run()
     }
 
     /// On the client port, a flush empties only the groups that its node leads.
