@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Recognizes a log entry that waits for one value after the other, as a script in a loop over keys does.
+/// Recognizes a log entry that waits for one value after the other, as a script in a loop over keys does, or a long command.
 ///
 /// Each pause costs far more than a read from the page cache. Without a cache, each command would also evict the
 /// collections that the next one changes again. So such an entry gets a small cache, and reads cached values without a pause.

@@ -70,6 +70,16 @@ struct ValueFileTests {
         #expect(disk.statistics.blockingLoads == 0)
     }
 
+    @Test func `without a cache, a long command does not load its values for every slice`() throws {
+        let disk = ValueDisk(cacheBytes: 0)
+        let bench = StoreBench(on: disk)
+        let members = (0..<500).map { "a member that has the number \($0)".bytes }
+        _ = bench.apply(try KVCommand(["SADD".bytes, "s".bytes] + members), steps: 256)
+        bench.settle()
+        #expect(bench.apply(try KVCommand("SUNIONSTORE d s s s".words), steps: 2) == .integer(500))
+        #expect(disk.statistics.loadTimes.count < 150)
+    }
+
     @Test func `writes wait when the disk is behind`() throws {
         var context = ApplyContext(
             index: LogIndex(999), term: Term(1), now: bench.store.clusterTime,
