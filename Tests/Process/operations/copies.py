@@ -110,7 +110,7 @@ def move_of_running_member():
         new = copying.copy(old)
         new.folder = cluster.folder / "new"
         new.data = shutil.copytree(old.data, new.folder / "data")
-        new.client_port, new.peer_port, direct_port = free_ports(3)
+        new.client_port, new.peer_port, new.http_port, direct_port = free_ports(4)
         new.direct_port = old.direct_port and direct_port
         new.initial_cluster = old.initial_cluster.replace(old.peer_address, new.peer_address)
         new.start()
