@@ -137,7 +137,9 @@ def moves_keep_a_majority():
         text = kvcli(leader, "member", "move", str(second.id), addresses[1], code=1)
         expect("no reachable majority" in text, f"the second move: {text}")
         second.kill()
-        expect(not attempt(leader, "SET", "k", 1, timeout=3), "the old process completed a majority")
+        expect(
+            not attempt(leader, "SET", "k", 1, timeout=3), "the old process completed a majority"
+        )
 
 
 def deleted_lock_file():
