@@ -187,6 +187,9 @@ def body(options: argparse.Namespace) -> None:
     checks = [pipelined_scripts, laravel, dependent_scripts, intersection, large_results, many_keys]
     checks.append(many_keys_in_one_group)
     with Proxied(3, 3, snapshot_log="1gi") as cluster:
+        # With cold values, a node compacts its logs to free files. So the measured node has none.
+        cold = ["-u", "KVD_RESIDENT_MEMORY", "-u", "KVD_VALUE_CACHE"]
+        cluster.members[0].command[:0] = ["env", *cold]
         run_checks(select_checks(checks, options.names), cluster.start())
         cluster.wait_replicas_equal()
 
