@@ -202,6 +202,21 @@ import Testing
         #expect(client.answer == "*2|$1|q|$1|1")
     }
 
+    @Test func `a degraded member serves the first of more clients than there are elements`() throws
+    {
+        _ = client.call("BLPOP q 0")
+        _ = other.call("BLPOP q 0")
+        harness.changeStatus {
+            $0.health.degradedMembers = [DegradedMember(member: $0.member, cause: .applying)]
+        }
+        try harness.commitElsewhere("RPUSH q 1")
+        for _ in 0..<3 {
+            harness.turn()
+            _ = harness.confirmAll()
+        }
+        #expect(!harness.writes.isEmpty)
+    }
+
     @Test func `a client that has gone takes nothing`() {
         _ = client.call("BLPOP q 0")
         _ = other.call("BLPOP q 0", "PING")

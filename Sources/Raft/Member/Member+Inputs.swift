@@ -105,7 +105,7 @@ extension Member {
             retention.requestReview(at: now.monotonic)
             if error == nil, damage.replacement?.stage == .deleting { endReplacement() }
         case .keptOlder(let snapshot):
-            replica?.snapshots.local.keepPrevious(beside: snapshot)
+            replica?.snapshots.local.keepPrevious(beside: snapshot, at: now.monotonic)
             room.madeRoom(at: now.monotonic)
         case .digested(let mark): replica?.note(mark, at: now)
         case .failed(let error): take(damage: error)

@@ -217,8 +217,10 @@ package struct LogWriter: Sendable {
                 let check: ReplacementCheck? = restore.values.map {
                     ReplacementCheck(fileSystem: fileSystem, values: $0)
                 }
+                // Peers can repair a value, but only after this member has started.
+                let hasPeers: Bool = saved?.origin.step.configuration.voters.count ?? 0 > 1
                 if let newest = saved?.snapshot.last.index,
-                    (try? check?.hasIntactValues(newest) ?? true) == true
+                    hasPeers || (try? check?.hasIntactValues(newest) ?? true) == true
                 {
                     try? SnapshotStore.removeAll(before: newest, in: fileSystem)
                 }

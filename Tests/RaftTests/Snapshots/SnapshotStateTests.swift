@@ -117,6 +117,19 @@ private let epoch = MonotonicTime.zero + .seconds(1)
 }
 
 @Suite struct FullDiskSnapshotTests {
+    @Test func `a snapshot with a damaged value is checked again later`() {
+        var local = LocalSnapshots(newest: nil, logBytes: 0, minimumLogBytes: 100)
+        for index: UInt64 in [5, 9] {
+            local.begin(through: snapshot(index).last, laterLogBytes: 0)
+            _ = local.finish(snapshot(index))
+        }
+        local.keepPrevious(beside: snapshot(9), at: epoch)
+        local.reconsiderPrevious(at: epoch + .seconds(9))
+        #expect(local.candidateToKeepAlone == nil)
+        local.reconsiderPrevious(at: epoch + .seconds(10))
+        #expect(local.candidateToKeepAlone == snapshot(9))
+    }
+
     @Test func `a snapshot that was to free files is repeated after it has failed`() {
         var local = LocalSnapshots(newest: nil, logBytes: 0, minimumLogBytes: 100)
         local.requestToFreeFiles(hasNewFiles: false, at: epoch)

@@ -32,6 +32,7 @@ enum DiskSpaceHandler {
         into output: inout ReplicaOutput
     ) -> Bool {
         local.requestToReclaimSpace(applied: applied, at: now)
+        local.reconsiderPrevious(at: now)
         guard let newest = local.candidateToKeepAlone else { return false }
         output.readerJobs.append(.snapshot(.keepOnly(newest)))
         return true

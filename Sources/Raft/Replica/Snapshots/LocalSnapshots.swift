@@ -19,7 +19,7 @@ struct LocalSnapshots: Sendable {
     /// True if the file of ``newest`` is known to be corrupt.
     private(set) var isNewestDamaged = false
     /// True if ``newest`` names a damaged value, of which the previous snapshot may have the last copy.
-    private var needsPrevious: Bool = false
+    private var needsPreviousUntil: MonotonicTime?
     /// The last entry of the snapshot before ``newest``. The log is kept from there on, in case the newest is damaged.
     private(set) var previous = LogEnd.zero
     /// The bytes of entries that the log holds after ``newest``.
@@ -208,7 +208,7 @@ extension LocalSnapshots {
         while bytes > contentBytes / 16 || intervals.count > 1024 {
             bytes -= intervals.removeFirst().bytes
         }
-        (isNewestDamaged, needsReplacement, needsPrevious) = (false, false, false)
+        (isNewestDamaged, needsReplacement, needsPreviousUntil) = (false, false, nil)
         inProgress = nil
         retryLogBytes = 0
         logBytes -= finished.logBytes
@@ -247,15 +247,21 @@ extension LocalSnapshots {
     /// The newest snapshot, if deleting the previous one and its log could free space.
     var candidateToKeepAlone: Snapshot? {
         guard let newest, previous < newest.last || !intervals.isEmpty, !isNewestDamaged,
-            !needsPrevious
+            needsPreviousUntil == nil
         else {
             return nil
         }
         return newest
     }
 
-    mutating func keepPrevious(beside snapshot: Snapshot) {
-        if newest == snapshot { needsPrevious = true }
+    /// Keeps the previous snapshot while a damaged value of the newest one is repaired.
+    mutating func keepPrevious(beside snapshot: Snapshot, at now: MonotonicTime) {
+        if newest == snapshot { needsPreviousUntil = now + .seconds(10) }
+    }
+
+    /// Makes the newest snapshot a candidate again, so that its values are checked once more.
+    mutating func reconsiderPrevious(at now: MonotonicTime) {
+        if let until = needsPreviousUntil, now >= until { needsPreviousUntil = nil }
     }
 
     /// Records that all snapshots before a verified one have been deleted.

@@ -16,7 +16,12 @@ struct ReplacementCheck {
             try SnapshotStore.indexes(in: fileSystem)
         }
         guard let previous = indexes.first(where: { $0 < newest }) else { return true }
-        let shared: Set<UInt32> = Set((try? open(previous))?.files.map(\.number) ?? [])
+        let shared: Set<UInt32>
+        do throws(RaftError) { shared = Set(try open(previous)?.files.map(\.number) ?? []) } catch {
+            // A damaged snapshot cannot restore any value.
+            if error.code == .logDamaged { return true }
+            throw error
+        }
         guard manifest.files.contains(where: { !shared.contains($0.number) }) else { return true }
         for block in 0..<manifest.blockCount {
             for address in try manifest.addresses(inBlock: block).addresses

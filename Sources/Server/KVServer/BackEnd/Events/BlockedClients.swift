@@ -258,7 +258,7 @@ final class BlockedClients {
             timeouts.remove(at: timeoutIndex(of: blocked))
             // A degraded member may be far behind. It would pop an element long before it could deliver it.
             if member.isDegraded, !blocked.isRead {
-                blocked.stage = .checking
+                (blocked.stage, blocked.wasChosen) = (.checking, true)
                 check(blocked, .linearizable)
                 continue
             }

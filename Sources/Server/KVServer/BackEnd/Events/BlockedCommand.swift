@@ -37,6 +37,8 @@ final class BlockedCommand {
     /// Set while a check waits for values from the disk: the consistency with which to repeat it.
     var pendingCheck: ReadConsistency?
     var lease: ValueLease?
+    /// True once an element has been assigned to it, so that the commands behind it do not count against it.
+    var wasChosen: Bool = false
     /// True if `CLIENT UNBLOCK … ERROR` has ended it.
     var endsWithError = false
     /// True once its user has lost a permission that it needs.

@@ -141,11 +141,12 @@ struct KeyQueues {
         }
     }
 
-    /// True if a new command need not wait: a key has enough for it and all before it, or has the wrong type.
+    /// True if a command need not wait: a key has enough for it and all before it, or has the wrong type.
     func hasSomething(for command: BlockedCommand) -> Bool {
         command.keys.contains { key in
             guard let queue = queues[key], queue.type != nil else { return false }
-            return queue.type != command.type || queue.count >= queue.commands.count
+            return queue.type != command.type
+                || queue.count >= (command.wasChosen ? 1 : queue.commands.count)
         }
     }
 
