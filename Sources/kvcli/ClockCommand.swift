@@ -64,7 +64,8 @@ enum ClockCommand: Equatable {
                 "cannot reach the leader of every group; nothing was changed", .noLeader)
         }
         guard leaders.allSatisfy({ $0.majorityOffset != nil }) else { throw disagreement }
-        guard let jump = leaders.compactMap(\.majorityOffset).max(), jump > 0 else { return }
+        let jumps: [Int] = leaders.filter { $0["keeps_ttls"] == 0 }.compactMap(\.majorityOffset)
+        guard let jump = jumps.max(), jump > 0 else { return }
         Console.show(
             "Cluster time will move forward by \(jump / 1000) s. Keys, tokens and sessions with less\ntime left expire at once. This cannot be undone.\n\n",
             to: .standardError)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Raft
 import Testing
 
 @testable import KVStateMachine
@@ -10,7 +11,7 @@ import Testing
 
     init() throws {
         #expect(try kv.run("SET earlier 1 EX 60") == .ok)
-        #expect(kv.apply(ClockLead.command(600_000)) == .ok)
+        #expect(kv.apply(ClockSetting(lead: 600_000).command) == .ok)
     }
 
     @Test func `keeps the remaining time of a TTL`() throws {
@@ -48,5 +49,56 @@ import Testing
         restored.index = kv.index
         #expect(try restored.run("SET k 1 EXAT 410") == kv.run("SET k 1 EXAT 410"))
         #expect(restored.stateHash == kv.stateHash)
+    }
+}
+
+/// The store's time is 1,000 s, and the clients' time and the log's are an hour ahead.
+@Suite struct `A store whose time was corrected forward` {
+    private let kv: StoreBench = StoreBench()
+
+    init() throws {
+        #expect(try kv.run("SET lock 1 EX 60") == .ok)
+        #expect(kv.apply(ClockSetting(lead: -3_600_000, skipped: 3_600_000).command) == .ok)
+        #expect(kv.store.clusterTime.milliseconds == 4_600_000)
+        kv.pass(3_600_000)
+    }
+
+    @Test func `keeps the remaining time of a TTL, and ends it on time`() throws {
+        #expect(try kv.run("TTL lock") == .integer(60))
+        #expect(try kv.run("EXPIRETIME lock") == .integer(4660))
+        #expect(kv.store.nextDeadline?.milliseconds == 4_660_000)
+        kv.pass(59_999)
+        #expect(try kv.exists("lock") == .integer(1))
+        kv.pass(1)
+        #expect(try kv.exists("lock") == .integer(0))
+    }
+
+    @Test func `does not overflow on the earliest and latest times`() throws {
+        _ = try kv.run("PEXPIRE lock 9223372036853000000")
+        #expect(try kv.run("PEXPIRETIME lock") == .integer(.max - 1))
+        _ = try kv.run("PEXPIREAT lock -9223372036854775808")
+        #expect(try kv.exists("lock") == .integer(0))
+    }
+
+    @Test func `shows and restores the times of consumers in the clients' time`() throws {
+        for line in ["XADD s 1-1 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >"] {
+            _ = try kv.run(line)
+        }
+        let report = try kv.run("XINFO STREAM s FULL")
+        #expect("\(report)".contains("4600000"))
+        guard case .bytes(let payload) = try kv.run("DUMP s") else { throw KVError("no payload") }
+        #expect(kv.apply(try KVCommand("RESTORE s 0".words + [payload, "REPLACE".bytes])) == .ok)
+        #expect(try kv.run("XINFO STREAM s FULL") == report)
+    }
+
+    @Test func `keeps the setting in a snapshot`() throws {
+        let restored: StoreBench = try StoreBench(restoring: kv.captured)
+        #expect(restored.store.clockSetting == kv.store.clockSetting)
+        #expect(restored.store.clusterTime == kv.store.clusterTime)
+    }
+
+    @Test func `never lets the store's time jump by taking a skip back`() {
+        #expect(kv.apply(ClockSetting(lead: 5).command) == .ok)
+        #expect(kv.store.clockSetting == ClockSetting(lead: 5, skipped: 3_600_000))
     }
 }

@@ -9,7 +9,7 @@ package struct CommandCall {
     /// The cluster time in milliseconds: that of the entry, or what a member takes it to be, which may be later.
     let now: Int64
     let arguments: ByteView
-    /// The store's ``ClockLead``; set only when a write is executed.
+    /// The store's ``ClockSetting/lead``; set only when a write is executed.
     var lead: Int64 = 0
     /// Where in the arguments the next one is.
     var position = 0

@@ -166,7 +166,7 @@ package struct CommandSpec: Sendable {
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
             operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all,
-            ScriptSettingCommands.all, ClockLead.all, GrowthBan.all, SearchCommands.all,
+            ScriptSettingCommands.all, ClockCommands.all, GrowthBan.all, SearchCommands.all,
             CrossGroupCommands.all, GuestCommands.all,
         ]).flatMap(\.self)
 }

@@ -83,7 +83,7 @@ private struct RestoreOptions {
         guard let milliseconds = IntegerText.parse(ttl) else { throw .notAnInteger }
         guard milliseconds >= 0 else { throw KVError("ERR Invalid TTL value, must be >= 0") }
         guard milliseconds > 0 else { return nil }
-        return isAbsolute ? milliseconds.adding(lead: lead) : now + min(milliseconds, .max - now)
+        return isAbsolute ? milliseconds.shifted(by: lead) : now + min(milliseconds, .max - now)
     }
 }
 

@@ -55,7 +55,7 @@ enum ExpiryCommands: CommandFamily {
         ) {
             guard let entry = $0.entry(of: $1.key()) else { return .reply(.integer(-2)) }
             guard entry.hasDeadline else { return .reply(.integer(-1)) }
-            let time: Int64 = entry.deadline - $0.clock.lead
+            let time: Int64 = entry.deadline.shifted(by: -$0.clock.lead)
             return .reply(.integer(time / unit + (time % unit >= 500 ? 1 : 0)))
         }
     }
@@ -164,8 +164,8 @@ extension CommandCall {
         let (deadline, isTooLate) = time.addingReportingOverflow(start)
         guard !isTooLong, !isTooLate else { throw .invalidExpire(command) }
         // The last one stands for none.
-        return min(deadline, .max - 1).adding(
-            lead: unit == .seconds || unit == .milliseconds ? 0 : lead)
+        return min(deadline, .max - 1).shifted(
+            by: unit == .seconds || unit == .milliseconds ? 0 : lead)
     }
 
     /// The same for a key that is set: its time to live must be positive, and so must its time.

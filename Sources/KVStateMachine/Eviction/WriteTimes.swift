@@ -30,7 +30,7 @@ package struct WriteTimes {
 
     /// Call it after every entry, and with `isNext` false after a snapshot.
     package mutating func record(_ store: borrowing KVStore, isNext: Bool) {
-        let time: Int64 = store.clusterTime.milliseconds
+        let time: Int64 = store.now
         record(revision: store.index.rawValue, at: time, isNext: isNext)
         guard let incoming = store.sharding?.slots.incoming else { return }
         if incoming.stage == .owned, incoming.id == openMove, let owners = store.slots?.owners {

@@ -4,10 +4,9 @@ internal import Raft
 
 /// How far the store has applied the log. All its databases share one.
 final class LogClock {
-    /// The time of the newest entry.
+    /// The store's time at the newest entry.
     @safe @exclusivity(unchecked) var time: ClusterTime = .zero
-    /// See ``ClockLead``.
-    @safe @exclusivity(unchecked) var lead: Int64 = 0
+    @safe @exclusivity(unchecked) var setting: ClockSetting = ClockSetting()
     /// The newest entry with a command, plus one for each later entry that has purged fields.
     ///
     /// It includes ``KVStore/revisionOffset``.
@@ -19,10 +18,50 @@ final class LogClock {
     /// Set while commands of a ``CallRound`` run.
     @safe @exclusivity(unchecked) var repeatable: RepeatableRun?
 
+    @inline(__always) var lead: Int64 { setting.lead }
+
+    /// Converts a timestamp of the log to the store's time.
+    @inline(__always)
+    func storeTime(at logTime: ClusterTime) -> ClusterTime {
+        ClusterTime(milliseconds: logTime.milliseconds &- setting.skipped)
+    }
+
+    func logTime(at storeTime: ClusterTime) -> ClusterTime {
+        ClusterTime(milliseconds: storeTime.milliseconds.shifted(by: setting.skipped))
+    }
+
     func copy() -> LogClock {
         let copy: LogClock = LogClock()
-        (copy.time, copy.lead, copy.index) = (time, lead, index)
+        (copy.time, copy.setting, copy.index) = (time, setting, index)
         (copy.version, copy.reportedVersion) = (version, reportedVersion)
         return copy
+    }
+}
+
+extension LogClock {
+    /// Writes the time in 8 bytes. If its bits are inverted, a positive ``ClockSetting/lead`` follows in 8 more, or 0 and then all
+    /// three numbers of the setting.
+    func write(to writer: inout ByteWriter) {
+        guard setting != ClockSetting() else { return writer.write(time.milliseconds) }
+        writer.write(~time.milliseconds)
+        guard !setting.hasOnlyLead else { return writer.write(lead) }
+        for number in [0, lead, setting.skipped, setting.offset] { writer.write(number) }
+    }
+
+    static func read(from reader: inout ByteReader) throws(DecodingFailure) -> (
+        time: Int64, setting: ClockSetting
+    ) {
+        let (start, time): (Int, Int64) = (reader.position, try reader.read())
+        guard time < 0 else { return (time, ClockSetting()) }
+        var setting: ClockSetting = ClockSetting(lead: try reader.read())
+        let isShort: Bool = setting.lead != 0
+        if !isShort {
+            setting = try ClockSetting(
+                lead: reader.read(), skipped: reader.read(), offset: reader.read())
+        }
+        guard setting.isSound, setting.hasOnlyLead == isShort, setting.lead <= ~time else {
+            throw DecodingFailure("a cluster time, not \(time)", at: start)
+        }
+        return (~time, setting)
     }
 }

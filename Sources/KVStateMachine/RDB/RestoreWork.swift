@@ -90,12 +90,7 @@ final class RestoreWork: LongWork {
             for descriptor in DataType.descriptors where restorer == nil {
                 restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
             }
-            var element: RDBElement = element
-            if case .field(let name, let value, let expiry?) = element {
-                element = .field(
-                    name, value: value, expiry: expiry.adding(lead: keyspace.clock.lead))
-            }
-            try restorer?.add(element, at: keyspace.now)
+            try restorer?.add(element.inStoreTime(of: keyspace), at: keyspace.now)
         }
     }
 
@@ -121,6 +116,23 @@ final class RestoreWork: LongWork {
 }
 
 extension RDBElement {
+    /// Converts the element's times, which are those that clients see.
+    fileprivate func inStoreTime(of keyspace: borrowing Keyspace) -> RDBElement {
+        let lead: Int64 = keyspace.clock.lead
+        if case .field(let name, let value, let expiry?) = self {
+            return .field(name, value: value, expiry: expiry.shifted(by: lead))
+        }
+        guard case .stream(let part) = self, keyspace.semantics.has(.steadyTTLs) else {
+            return self
+        }
+        func convert(_ time: Int64) -> Int64 { time > 0 ? max(0, time.shifted(by: lead)) : time }
+        if case .pending(let id, let time, let count) = part {
+            return .stream(.pending(id, deliveryTime: convert(time), deliveryCount: count))
+        }
+        guard case .consumer(let name, let seen, let active) = part else { return self }
+        return .stream(.consumer(name, seenTime: convert(seen), activeTime: convert(active)))
+    }
+
     /// The bytes of the element's names and values.
     fileprivate var byteCount: Int {
         switch self {

@@ -224,15 +224,15 @@ struct SnapshotTranscoder {
         throws(DecodingFailure)
     {
         let parts: UInt8 = try reader.read(UInt8.self) &- SnapshotCodec.format
-        let (now, lead): (Int64, Int64) = try SnapshotCodec.readClock(from: &reader)
-        output.timeOffset = lead
+        let (now, clock): (Int64, ClockSetting) = try LogClock.read(from: &reader)
+        output.timeOffset = clock.lead
         _ = try reader.skip(parts & SnapshotCodec.secretInFormat == 0 ? 8 : 16)
         (self.parts, self.now, section) = (parts, now, .database(0))
         if selection == .outline, !isSharded { section = .end }
         guard selection == .keysAndFunctions else { return }
         output.write(.auxiliary)
         output.write(string: Array("ctime".utf8))
-        output.write(string: Array(String((now - lead) / 1000).utf8))
+        output.write(string: Array(String((now &- clock.lead) / 1000).utf8))
     }
 
     private mutating func readKey(from reader: inout ByteReader, to output: inout RDBOutput)

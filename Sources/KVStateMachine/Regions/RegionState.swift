@@ -41,7 +41,7 @@ extension KVStore: StandbyStateMachine {
     package var era: UInt64 { index.rawValue >> 44 }
 
     /// At least the order time of every entry that has begun; see ``OrderStamp``.
-    package var orderTime: Int64 { max(now, region.stamp) }
+    package var orderTime: Int64 { max(clusterTime.milliseconds, region.stamp) }
     package var orderStamp: Int64 { region.stamp }
 
     /// True if a standby or an archive has recently read this group's log.
@@ -66,7 +66,7 @@ extension KVStore: StandbyStateMachine {
             let change = command.withCall(
                 at: 0, { try? $0.next().bytes.decoded() as DirectoryChange })
         else { return nil }
-        return directory.apply(change, at: context.now.milliseconds, to: &self)
+        return directory.apply(change, at: clock.storeTime(at: context.now).milliseconds, to: &self)
     }
 
     /// The standby's own nodes and replicas.

@@ -236,7 +236,7 @@ struct ScriptRun: StoreWork {
             .gateway(.operations(.waitForDisks)) where store.semantics.has(.release4Replies):
             return try MemberCalls.wait(Array(words))
         case .gateway(let own):
-            return try answer(own, Array(words), at: store.now - store.clockLead)
+            return try answer(own, Array(words), at: store.now - store.clock.lead)
         case .transaction: throw .notInScript
         case .read, .storeRead: store.news.noteScriptRead(command, Array(words))
         case .write, .longWrite, .storeWrite, .longStoreWrite:

@@ -30,7 +30,9 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         state.slots = new
         if replacesDefinitions == true { state.definitionsVersion = 0 }
         state.transactions.keep(only: new, in: &store.databases)
-        store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
+        store.clock.time = max(
+            store.clock.time,
+            ClusterTime(milliseconds: time.shifted(by: store.clock.setting.offset)))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
         let (floor, current): (UInt64, UInt64) = (
             (era ?? 0) << 12 + UInt64(generation) << 8, store.index.rawValue >> 32

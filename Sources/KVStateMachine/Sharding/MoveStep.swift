@@ -43,6 +43,13 @@ package enum MoveStep: Codable, Equatable, Sendable {
         }
     }
 
+    /// True if a command is an `own` step.
+    package static func isHandover(_ command: KVCommand) -> Bool {
+        guard command.id.name == "kv.move" else { return false }
+        let step: MoveStep? = command.withCall(at: 0) { try? $0.next().bytes.decoded() as MoveStep }
+        return if case .own = step { true } else { false }
+    }
+
     func apply(with chunk: ByteView, to store: inout KVStore) throws(KVError) -> any StoreWork {
         guard version <= max(store.version, StoreFeature.sharding.version) else { throw .syntax }
         if case .initialize(let group, let secret) = self, store.sharding == nil {
@@ -114,7 +121,8 @@ private struct MoveSource {
             source: state.slots.group, slots: move.slots, time: store.now,
             revision: store.index.rawValue, logIndex: store.logIndex.rawValue,
             swappedAt: move.slots.database == 0
-                ? nil : store.databases.read(move.slots.database) { $0.swappedAt.rawValue })
+                ? nil : store.databases.read(move.slots.database) { $0.swappedAt.rawValue },
+            offset: store.clock.setting.offset == 0 ? nil : store.clock.setting.offset)
         state.slots.outgoing?.stage = .released(handover)
         state.slots.owners.assign(move.slots, to: .elsewhere)
         state.slots.lastRelease = handover.logIndex

@@ -54,11 +54,14 @@ struct MoveTarget {
             database == 0
             ? state.slots.owners.areAll(handover.slots, of: .elsewhere)
             : !state.slots.serves(handover.slots.lowerBound)
-        guard isForeign, handover.revision < 1 << 62, handover.time < 1 << 53
+        guard isForeign, handover.revision < 1 << 62, 0..<1 << 53 ~= handover.time,
+            ClockSetting.range.contains(handover.offset ?? 0)
         else { throw KVError("ERR the handover has invalid slots, or an invalid revision or time") }
         state.slots.incoming?.stage = .owned
         state.slots.owners.assign(handover.slots, to: state.slots.group, epoch: id)
-        store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: handover.time))
+        let shift: Int64 = Self.timeShift(of: handover, in: store)
+        // A key that had expired in the source must not come back.
+        store.clock.time = max(store.clock.time, ClusterTime(milliseconds: handover.time + shift))
         if store.index.rawValue <= handover.revision {
             // The offset is negative if the log of a promoted group is longer than that of its source.
             store.revisionOffset &+= handover.revision + 1 - store.index.rawValue
@@ -80,7 +83,16 @@ struct MoveTarget {
             }
         }
         store.search.endMove()
-        return SlotAdoption(slots: handover.slots[...])
+        let adoption: SlotAdoption = SlotAdoption(slots: handover.slots[...])
+        return shift == 0 ? adoption : StagedTimeShift(by: shift, then: adoption)
+    }
+
+    /// What to add to the source's times.
+    private static func timeShift(of handover: Handover, in store: borrowing KVStore) -> Int64 {
+        let shift: Int64 = store.clock.setting.offset - (handover.offset ?? 0)
+        guard store.semantics.has(.steadyTTLs) else { return shift }
+        // With right offsets, the release is less than a second ahead. More would end the target's own TTLs early.
+        return handover.time + shift > store.now + 1000 ? store.now - handover.time : shift
     }
 
     func discard(_ id: UInt32, from store: inout KVStore) throws(KVError) {

@@ -81,7 +81,7 @@ package struct BackupBarrier: Codable, Equatable, Sendable {
 package struct Handover: Codable, Equatable, Sendable {
     package let source: GroupNumber
     package let slots: SlotRange
-    /// The source's time at the release, below which the target's time must not be.
+    /// The source's time at the release.
     let time: Int64
     /// The source's latest revision, above which the target's revisions must be.
     let revision: UInt64
@@ -89,6 +89,8 @@ package struct Handover: Codable, Equatable, Sendable {
     package internal(set) var logIndex: UInt64
     /// ``Keyspace/swappedAt`` of a database that moves; nil for hash slots.
     var swappedAt: UInt64?
+    /// The source's ``ClockSetting/offset``; nil for 0.
+    var offset: Int64?
 }
 
 /// Everything that a store has in addition once it is part of a sharded cluster.

@@ -110,7 +110,7 @@ extension KVStore {
 
     @inline(__always)
     mutating func arrive(at context: ApplyContext) {
-        if clock.time < context.now { advance(to: context.now) }
+        if clock.time < clock.storeTime(at: context.now) { advance(to: context.now) }
         clock.index = LogIndex(context.index.rawValue &+ revisionOffset)
         guard clock.version != context.version else { return }
         clock.version = context.version

@@ -96,7 +96,7 @@ extension KVStore {
         sum &+= scripting.settings.digest
         sum &+= limits.digest &+ (sharding?.digest ?? 0) &+ revisionOffset &+ search.digest
         sum &+= UInt64(bitPattern: region.stamp) &* 0x94D0_49BB_1331_11EB
-        sum &+= subscribers.digest &+ UInt64(clock.lead) &* 0xBF58_476D_1CE4_E5B9
+        sum &+= subscribers.digest &+ clock.setting.digest
         let time =
             UInt64(bitPattern: now) &* 0x9FB2_1C65_1E98_DF25 ^ index.rawValue
             &* 0xD6E8_FEB8_6659_FD93

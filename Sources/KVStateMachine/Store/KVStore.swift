@@ -100,7 +100,7 @@ public struct KVStore: StateMachine, ~Copyable {
     }
 
     /// The time of the newest entry that was applied.
-    public var clusterTime: ClusterTime { clock.time }
+    public var clusterTime: ClusterTime { clock.logTime(at: clock.time) }
 
     @inline(__always) var clock: LogClock { databases.first.clock }
     @inline(__always) var now: Int64 { databases.first.now }
@@ -116,11 +116,11 @@ public struct KVStore: StateMachine, ~Copyable {
     /// The order is that of (deadline, key), so that a bound that is reached leaves the same keys on every member.
     /// - Complexity: O(p log n) for p purged of n keys with a deadline.
     public mutating func advance(to now: ClusterTime) {
-        clock.time = max(clock.time, now)
+        clock.time = max(clock.time, clock.storeTime(at: now))
         databases.purge()
         sharding?.transactions.chains.removeExpired(at: self.now)
     }
 
     /// When the next key or hash field expires; now, if more were due than one call purges.
-    public var nextDeadline: ClusterTime? { databases.nextDeadline }
+    public var nextDeadline: ClusterTime? { databases.nextDeadline.map { clock.logTime(at: $0) } }
 }

@@ -96,8 +96,7 @@ enum SnapshotCodec {
         var outline: [[UInt8]] = []
         var writer: ByteWriter = ByteWriter()
         writer.write(sections.filter(\.isPresent).reduce(format) { $0 &+ $1.flag })
-        writer.write(store.clockLead == 0 ? store.now : ~store.now)
-        if store.clockLead != 0 { writer.write(store.clockLead) }
+        store.clock.write(to: &writer)
         writer.write(store.index.rawValue)
         if secret != .none { writer.write(secret.rawValue) }
         for position in positions {
@@ -203,25 +202,12 @@ enum SnapshotCodec {
         throws(DecodingFailure) -> UInt8
     {
         let parts: UInt8 = try reader.read() &- format
-        let (time, lead): (Int64, Int64) = try readClock(from: &reader)
-        store.clock.lead = lead
+        let (time, setting): (Int64, ClockSetting) = try LogClock.read(from: &reader)
+        store.clock.setting = setting
         store.clock.time = ClusterTime(milliseconds: time)
         store.clock.index = LogIndex(try reader.read())
         if parts & secretInFormat != 0 { store.replaceSecret(by: PlaceSecret(try reader.read())) }
         return parts
-    }
-
-    /// Reads the time in 8 bytes. If its bits are inverted, the ``ClockLead`` follows in 8 more.
-    static func readClock(from reader: inout ByteReader) throws(DecodingFailure) -> (
-        time: Int64, lead: Int64
-    ) {
-        let (start, time): (Int, Int64) = (reader.position, try reader.read())
-        guard time < 0 else { return (time, 0) }
-        let lead: Int64 = try reader.read()
-        guard lead > 0, lead <= ~time else {
-            throw DecodingFailure("a cluster time, not \(time)", at: start)
-        }
-        return (~time, lead)
     }
 
     private static func restoreKeys(
@@ -346,7 +332,7 @@ extension KVStore {
     /// | bytes | |
     /// | --- | --- |
     /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit, 32 more for members' limits, 64 more if the store is sharded, 128 more for indexes; modulo 256 |
-    /// | 8 | cluster time |
+    /// | … | the time and its ``ClockSetting`` (``LogClock/write(to:)``) |
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
     /// | … | the keys of database 0 |

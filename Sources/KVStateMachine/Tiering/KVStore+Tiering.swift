@@ -30,6 +30,7 @@ extension KVStore: TieredStateMachine {
         guard let cache = allocator.cache, cache.coldBytes > 0, cache.hasRoomForPreloads else {
             return
         }
+        let now: ClusterTime = clock.storeTime(at: now)
         func preload(_ body: () -> Void) { if !cache.probing(body) { cache.loadWanted(for: nil) } }
         preload {
             for number in databases.visible {

@@ -25,12 +25,16 @@ struct DecisionWork: StoreWork {
             id: step.id, groups: [state.slots.group] + step.participants.map(\.group),
             starts: [store.logIndex.rawValue] + step.participants.map(\.preparedAt))
         self.marker = marker
-        let time: Int64 =
-            step.round.flatMap { $0.number > 0 ? min($0.time, store.now) : nil } ?? store.now
+        let offset: Int64 = store.clock.setting.offset
+        let start: Int64? = step.round.flatMap {
+            $0.number > 0 ? $0.time.stepTime(shiftedBy: offset) : nil
+        }
+        let time: Int64 = min(start ?? .max, store.now)
         repeatable = step.round == nil ? nil : RepeatableRun(of: step.id, at: time)
         commits = step.participants.map {
             TransactionStep.Commit(
-                marker: marker, slot: $0.slot, time: time, hasRounds: step.round != nil)
+                marker: marker, slot: $0.slot, time: time.stepTime(shiftedBy: $0.offset - offset),
+                hasRounds: step.round != nil)
         }
         imports =
             step.participants.enumerated().flatMap { index, its in its.images.map { (index, $0) } }[
@@ -77,8 +81,10 @@ struct DecisionWork: StoreWork {
         reply = if let repeatable { repeatable.slice(on: &store, slice) } else { slice(&store) }
         guard reply != nil, let workspace else { return reply }
         (state.workspace, state.scriptSlots) = (nil, nil)
-        workspace.endRound(step.round?.number ?? 0, at: repeatable?.time ?? store.now)
-        workspace.export(to: &commits, from: store)
+        let time: Int64 = repeatable?.time ?? store.now
+        workspace.endRound(
+            step.round?.number ?? 0, at: time.stepTime(shiftedBy: -store.clock.setting.offset))
+        workspace.export(to: &commits, from: &store)
         if workspace.failure == nil { marker.note(.transactionBegan, in: store.news) }
         return reply
     }

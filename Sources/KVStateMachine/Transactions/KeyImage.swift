@@ -37,6 +37,14 @@ struct KeyImage {
             keyspace.withStorage { (try? SnapshotCodec.stageKey(from: &reader, into: &$0)) != nil }
         }
     }
+
+    /// Converts the times of a key in the keyspace of the ``Workspace`` to another group's clock.
+    static func shiftTimes(of key: DatabaseKey, by milliseconds: Int64, in store: inout KVStore) {
+        guard milliseconds != 0 else { return }
+        store.databases.change(Databases.workspace + key.database) {
+            KeyTimeShift.run(key.name, by: milliseconds, in: &$0)
+        }
+    }
 }
 
 /// A key that the home has changed, on its way back to its group.
@@ -46,7 +54,7 @@ struct KeyResult {
         let kind: Change.Kind
         let cause: Change.Cause
         let value: [UInt8]?
-        let deadline: Int64?
+        var deadline: Int64?
 
         var byteCount: Int { 16 + (value?.count ?? 0) }
     }
@@ -78,6 +86,23 @@ struct KeyResult {
                 if let taken { keyspace.adopt(taken.entry, as: key, deadline: taken.deadline) }
             }
             for event in events { store.news.note(event, of: name, in: database) }
+        }
+    }
+}
+
+extension KeyResult {
+    /// Encodes a copy of the ``Workspace`` for the clock of its group. That changes the copy's times.
+    init(exporting copy: WorkspaceKey, shiftedBy milliseconds: Int64, from store: inout KVStore) {
+        key = copy.key
+        events = copy.events.map { event in
+            var event: Event = event
+            event.deadline = event.deadline?.shifted(by: milliseconds)
+            return event
+        }
+        guard !copy.key.isWhole else { return }
+        KeyImage.shiftTimes(of: copy.key, by: milliseconds, in: &store)
+        bytes = store.databases.read(Databases.workspace + copy.key.database) { keyspace in
+            copy.key.name.withView { KeyImage.bytes(of: keyspace.storedEntry(Key($0))) }
         }
     }
 }

@@ -145,7 +145,7 @@ struct StepApplier {
         return StepOutcome.prepared(
             TransactionStep.Participant(
                 group: state.slots.group, slot: lock.slot, preparedAt: store.logIndex.rawValue,
-                images: images)
+                images: images, offset: store.clock.setting.offset)
         ).reply
     }
 

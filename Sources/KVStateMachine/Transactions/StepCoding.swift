@@ -85,13 +85,21 @@ extension TransactionStep.Part: WireCodable {
 
 extension TransactionStep.Participant: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try self.init(
-            group: reader.read(), slot: reader.read(), preparedAt: reader.read(),
-            images: reader.field())
+        (group, slot) = try (reader.read(), reader.read())
+        let index: UInt64 = try reader.read()
+        (preparedAt, images) = (index & ~Self.hasOffset, try reader.field())
+        offset = index & Self.hasOffset == 0 ? 0 : try reader.read()
+        guard ClockSetting.range.contains(offset) else {
+            throw DecodingFailure("the offset of a clock", at: reader.position)
+        }
     }
 
+    /// This bit of the log index says that the offset follows.
+    private static var hasOffset: UInt64 { 1 << 63 }
+
     package func write(to writer: inout ByteWriter) {
-        writer.write(fields: group, slot, preparedAt, images)
+        writer.write(fields: group, slot, preparedAt | (offset == 0 ? 0 : Self.hasOffset), images)
+        if offset != 0 { writer.write(offset) }
     }
 }
 

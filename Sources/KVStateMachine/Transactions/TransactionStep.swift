@@ -82,12 +82,14 @@ package enum TransactionStep: Sendable {
         /// The log index of its `prepare`.
         let preparedAt: UInt64
         var images: [KeyImage]
+        /// Its ``ClockSetting/offset``. The home converts all times from and to the participant's clock.
+        var offset: Int64 = 0
     }
 
     package struct Commit: Sendable {
         package let marker: TransactionMarker
         package let slot: UInt16
-        /// The home's time at the decision.
+        /// The time of the decision, on the participant's clock.
         let time: Int64
         var results: [KeyResult] = []
         /// What the home has run on stand-ins, as a `MULTI` block.

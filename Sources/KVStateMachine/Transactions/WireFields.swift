@@ -79,3 +79,10 @@ extension [UInt8] {
         return value
     }
 }
+
+extension Int64 {
+    /// Converts a time to another group's clock, within the range that a step can carry.
+    func stepTime(shiftedBy milliseconds: Int64) -> Int64 {
+        Swift.min(Swift.max(0, shifted(by: milliseconds)), 1 << 53 - 1)
+    }
+}

@@ -22,6 +22,8 @@ final class Workspace {
     private let semantics: Semantics
     /// The time of the log entry. The commands may run at an earlier one.
     private let time: ClusterTime
+    /// How far the home's clock is ahead of each participant's.
+    private let shifts: [Int64]
     /// nil for a transaction without a ``CallRound``.
     private let recorder: CallRecorder?
     /// Only looked up.
@@ -41,6 +43,8 @@ final class Workspace {
 
     init(_ state: ShardState, for step: TransactionStep.Decide, in store: inout KVStore) {
         (self.state, time, semantics) = (state, store.clock.time, store.semantics)
+        let offset: Int64 = store.clock.setting.offset
+        shifts = step.participants.map { offset - $0.offset }
         (recorder, isBatch) = (step.round == nil ? nil : CallRecorder(), step.isBatch)
     }
 
@@ -63,6 +67,8 @@ final class Workspace {
         guard KeyImage.restore(image.bytes, as: image.key, in: &store) else {
             return failure = .ended(.error(.syntax))
         }
+        let shift: Int64 = shifts[participant]
+        KeyImage.shiftTimes(of: image.key, by: shift, in: &store)
         copy.remote = image.outline.map { RemoteKey(image.key, $0) }
         if recorder != nil, copy.remote == nil { copy.journal = [] }
         image.standInCreation?.withCall(at: store.now) { call in
@@ -75,7 +81,9 @@ final class Workspace {
             guard let position = keyspace.withStorage({ $0[key.hash].find(key) }) else { return }
             let old: Entry = position.entry
             let deadline: Int64? =
-                old.hasDeadline ? old.deadline : image.standIn?.deadline ?? image.outline?.deadline
+                old.hasDeadline
+                ? old.deadline
+                : (image.standIn?.deadline ?? image.outline?.deadline)?.shifted(by: shift)
             // With an earlier revision, every write changes the digest.
             keyspace.restoreDeadline(of: key, to: deadline, revision: keyspace.revision &- 1)
             copy.digest = keyspace.storedEntry(key)?.stateDigest(key.hash)
@@ -318,7 +326,7 @@ final class Workspace {
     // MARK: Results
 
     /// Adds the changes of the participants' keys to their commits, unless they are too large.
-    func export(to commits: inout [TransactionStep.Commit], from store: borrowing KVStore) {
+    func export(to commits: inout [TransactionStep.Commit], from store: inout KVStore) {
         collectEvents()
         var replays: [[KVCommand]] = commits.map { _ in [] }
         for (participant, command) in messages { replays[participant].append(command) }
@@ -338,7 +346,7 @@ final class Workspace {
             ship(copy.key.name.count + (entry?.contentBytes ?? 0))
             guard failure == nil else { return }
             commits[participant].results.append(
-                KeyResult(key: copy.key, bytes: KeyImage.bytes(of: entry), events: copy.events))
+                KeyResult(exporting: copy, shiftedBy: -shifts[participant], from: &store))
         }
         for index in commits.indices {
             commits[index].replays = KVCommand(atomically: replays[index])

@@ -98,6 +98,8 @@ package enum StoreFeature: Sendable {
     case bloomFilters
     /// The map records which data directory is that of an initial member.
     case replicaTags
+    /// Corrections of the clock, moves and transactions across groups keep the remaining length of every TTL.
+    case steadyTTLs
     /// The commands that are new in release 0.5.0.
     case release5Commands
 
@@ -134,7 +136,7 @@ package enum StoreFeature: Sendable {
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
-        case .release5Commands: 17
+        case .steadyTTLs, .release5Commands: 17
         }
     }
 }

@@ -61,8 +61,8 @@ public struct ReplicaOptions: Sendable, Hashable {
     }
     /// True once ``clockJumpLimit`` has been set.
     package var isClockJumpLimitExplicit = false
-    /// Whether the leader moves cluster time forward when it is behind the wall clocks of a majority, and no timer,
-    /// session or token would end because of that.
+    /// Whether the leader moves cluster time forward when it is behind the wall clocks of a majority, and the state has
+    /// no timer, session or token, which the jump would end early.
     ///
     /// Turn it off if several groups must keep the same time, and call ``RaftNode/correctClock()`` on all of them.
     public var correctsClock: Bool = true

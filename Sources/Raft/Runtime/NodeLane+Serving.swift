@@ -41,9 +41,7 @@ extension NodeLane where Machine: ~Copyable {
             }
             healthObserver.withLock { $0 }?(health)
         case .correctClock:
-            if lifecycle.isLoaded,
-                !(blocking?.summary.hasSessions ?? applier.sessions.hasClients(at: clusterTime))
-            {
+            if !hasRetryRecords {
                 member.replica?.correctClock(sparingTimers: true, at: now)
             }
         case .carryOut(let output): carryOut(output)

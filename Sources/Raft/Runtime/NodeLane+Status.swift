@@ -32,6 +32,12 @@ extension NodeLane where Machine: ~Copyable {
 
     var clusterTime: ClusterTime { member.replica?.glanceAtClock(at: moment) ?? .zero }
 
+    /// True if there are sessions or tokens, or if that is not known.
+    var hasRetryRecords: Bool {
+        !lifecycle.isLoaded
+            || blocking?.summary.hasSessions ?? applier.sessions.hasClients(at: clusterTime)
+    }
+
     var refusesGrowth: Bool {
         member.replica?.glanceAtFullDisks() == true
             && member.replica?.glanceAtRoom(at: moment) == true

@@ -54,12 +54,16 @@ extension RaftNode where Machine: ~Copyable {
     ///
     /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call this method on the event loop,
     /// and again after the node has loaded a state.
-    /// - Parameter milliseconds: The offset.
+    /// - Parameter milliseconds: The offset. It is negative if your service adds to cluster time.
     public func setClockLead(milliseconds: Int64) {
         precondition(eventLoop.isCurrent, "setClockLead was called outside the node's event loop")
         lane.member.replica?.timekeeper.lead = min(
-            max(0, milliseconds), FrameHeader.clockRange.upperBound)
+            max(-FrameHeader.clockRange.upperBound, milliseconds), FrameHeader.clockRange.upperBound
+        )
     }
+
+    /// Whether there are sessions or tokens, which a jump of cluster time would end early. Read it only on the event loop.
+    package var hasRetryRecords: Bool { lane.hasRetryRecords }
 
     /// Overrides ``ReplicaOptions/correctsClock`` for a group that has begun to share its time with others. Call it on the event loop.
     public func stopCorrectingClock() {

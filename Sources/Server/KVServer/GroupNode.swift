@@ -13,6 +13,9 @@ package protocol GroupNode: AnyObject {
     var logSpace: LogSpace { get }
     /// This machine's wall clock in milliseconds, or the largest number if it is unknown.
     var wallTime: Int64 { get }
+    /// True if the library keeps sessions or tokens for this group.
+    var hasRetryRecords: Bool { get }
+
     /// The latencies of the clients' writes and reads. They are empty unless the node measures them.
     var writeTimes: DurationHistogram { get }
     var readTimes: DurationHistogram { get }
@@ -88,6 +91,8 @@ extension GroupNode {
     package var logSpace: LogSpace { .sufficient }
 
     package var wallTime: Int64 { .max }
+
+    package var hasRetryRecords: Bool { false }
 
     package func advanceClock(to time: ClusterTime) {}
 

@@ -70,6 +70,8 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     var wallTime: Int64 { SystemClock.wallMilliseconds() }
 
+    var hasRetryRecords: Bool { node.hasRetryRecords }
+
     func advanceClock(to time: ClusterTime) { node.advanceClock(to: time) }
 
     func correctClock() { node.correctClock() }

@@ -25,6 +25,7 @@ import Testing
         try source.run("SET empty", [])
         // The short TTL of a field in `hash0` ends before the move.
         source.leader.now += 1000
+        target.leader.now = source.leader.now
     }
 
     @Test(arguments: quickSample(GroupBench.Disturbance.allCases))

@@ -10,6 +10,8 @@ import Testing
 final class TransactionBench {
     var now: Int64 = 2_000_000
     var owners = SlotOwners(1)
+    /// How far each group's clock is ahead of ``now``.
+    private var offsets: [Int64] = [0, 0, 0]
     /// False to coordinate as before machine version 16.
     var hasRemoteCalls = true
     /// The number of `decide` steps so far.
@@ -37,11 +39,19 @@ final class TransactionBench {
 
     /// A group, whose next entry has the time ``now``.
     subscript(number: GroupNumber) -> GroupBench {
-        groups[Int(number) - 1].leader.now = now - GroupBench.interval
+        groups[Int(number) - 1].leader.now = now + offsets[Int(number) - 1] - GroupBench.interval
         return groups[Int(number) - 1]
     }
 
     subscript(key: String) -> GroupBench { self[owners[key.slot].group] }
+
+    /// Moves the clocks of the groups ahead, and logs that as their leaders do.
+    func setClocks(ahead offsets: [Int64]) throws {
+        self.offsets = offsets
+        for (number, offset) in zip(GroupNumber(1)..., offsets) {
+            try self[number].require(ClockSetting(lead: offset, offset: offset).command)
+        }
+    }
 
     var loggedBytes: Int { groups.flatMap(\.log).reduce(0) { $0 + $1.byteCount } }
 

@@ -38,3 +38,18 @@ class WallClock:
         partial = self.file.with_suffix(".new")
         partial.write_text(f"{seconds:+d}\n")
         partial.rename(self.file)
+
+
+def clocks_of(cluster):
+    """Gives each member a wall clock, and keeps its other settings."""
+    clocks = []
+    for member in cluster.members:
+        settings = member.environment
+        clocks.append(WallClock(member))
+        member.environment |= settings
+    return clocks
+
+
+def set_hours(clocks, *hours):
+    for clock, offset in zip(clocks, hours, strict=True):
+        clock.set(offset * HOUR)

@@ -12,27 +12,13 @@
 import time
 
 import _harness  # noqa: F401
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
 from halts import kvcli
 from mishaps import attempt, await_log, call
-from proxied import IS_SHARDED, any_cluster
+from proxied import any_cluster
 from script import run
 from sharded import add_check_names, expect_equal, run_checks, select_checks
-from wall_clock import HOUR, WallClock
-
-
-def clocks_of(cluster):
-    clocks = []
-    for member in cluster.members:
-        settings = member.environment
-        clocks.append(WallClock(member))
-        member.environment |= settings
-    return clocks
-
-
-def set_hours(clocks, *hours):
-    for clock, offset in zip(clocks, hours, strict=True):
-        clock.set(offset * HOUR)
+from wall_clock import HOUR, clocks_of, set_hours
 
 
 def await_hours(cluster, hours):
@@ -56,24 +42,32 @@ def start_behind(cluster, *write):
 
 
 def behind():
-    """Without TTLs, time moves forward by itself."""
-    with Cluster() as cluster:
-        start_behind(cluster, "SET", "key", 1)
-        await_hours(cluster, 5)
-
-
-def behind_with_lock():
-    """If a key would expire early, time moves only by the command that the alarm names."""
+    """Time moves forward by itself, and a lock keeps its remaining length."""
     with any_cluster() as cluster:
         start_behind(cluster, "SET", "lock", 1, "EX", 600)
-        member = cluster.members[2]
-        await_log(member, "kvcli clock")
-        call(member, "BLPOP", "empty", 6)
-        expect("--yes" in kvcli(member, "clock", "correct", code=1), "no confirmation is needed")
-        expect_equal(call(member, "EXISTS", "lock"), 1, "the lock before the correction")
-        kvcli(member, "clock", "correct", "--yes")
         await_hours(cluster, 5)
-        expect_equal(call(member, "EXISTS", "lock"), 0, "the lock after the correction")
+        member = cluster.members[2]
+        ttl = call(member, "TTL", "lock")
+        expect(500 < ttl <= 600, f"the TTL of the lock is {ttl}")
+        kvcli(member, "clock", "correct")
+
+
+def refused_jump():
+    """After a jump was refused, time moves only by the command that the alarm names."""
+    with any_cluster() as cluster:
+        clocks = clocks_of(cluster)
+        call(cluster.start().leader(), "SET", "lock", 1, "EX", 600)
+        cluster.end()
+        set_hours(clocks, 1000, 1000, 1000)
+        for member in cluster.members:
+            member.environment["KVD_CLOCK_JUMP_LIMIT"] = "7"
+        member = cluster.start(30).leader()
+        await_log(member, "kvcli clock")
+        call(member, "BLPOP", "empty", 4)
+        await_hours(cluster, 0)
+        kvcli(member, "clock", "correct", "--yes")
+        await_hours(cluster, 1000)
+        expect_equal(call(member, "EXISTS", "lock"), 1, "the lock after the correction")
 
 
 def ahead():
@@ -96,8 +90,7 @@ def ahead():
             cluster.start(30)
 
 
-# In a sharded cluster, time moves forward only by the command.
-CHECKS = [behind_with_lock, ahead] if IS_SHARDED else [behind, behind_with_lock, ahead]
+CHECKS = [behind, refused_jump, ahead]
 
 
 def body(options):

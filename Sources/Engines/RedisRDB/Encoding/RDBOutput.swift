@@ -152,7 +152,8 @@ package struct RDBOutput {
 
     /// Writes milliseconds since 1970 in eight bytes.
     package mutating func write(time: Int64) {
-        let time: Int64 = time > 0 ? max(1, time - timeOffset) : time
+        let time: Int64 =
+            time > 0 ? max(1, min(time, .max + min(0, timeOffset)) - timeOffset) : time
         bytes.append(littleEndian: UInt64(bitPattern: time), width: 8)
     }
 

@@ -16,7 +16,7 @@ package struct CallRound: Sendable {
     }
 
     package var number: UInt8 = 0
-    /// The home's time in round 0, at which the later rounds run too.
+    /// The time of round 0 on the directory's clock, at which the later rounds run too.
     var time: Int64 = 0
     var questions: [Question] = []
 

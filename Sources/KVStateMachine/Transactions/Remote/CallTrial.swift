@@ -19,7 +19,8 @@ struct CallTrial: StoreWork {
         let calls: [DatabaseKey: KVCommand] = Dictionary(round.questions.map { ($0.key, $0.calls) })
         { first, _ in first }
         (id, self.participant, run) = (
-            step.id, participant, RepeatableRun(of: step.id, at: round.time)
+            step.id, participant,
+            RepeatableRun(of: step.id, at: round.time.stepTime(shiftedBy: participant.offset))
         )
         questions = ArraySlice(
             participant.images.enumerated().compactMap { index, image in

@@ -122,7 +122,7 @@ extension FieldExpiryCommands {
                     steps -= 4 + 4 * name.count / Semantics.bytesPerStep
                     let field: HashField? = fields.find(name)
                     let time: Int64? = field?.deadline.map { deadline in
-                        let milliseconds: Int64 = max(0, deadline - start)
+                        let milliseconds: Int64 = max(0, deadline.shifted(by: -start))
                         return milliseconds / factor + (milliseconds % factor > 0 ? 1 : 0)
                     }
                     replies.append(.integer(time ?? (field == nil ? -2 : -1)))

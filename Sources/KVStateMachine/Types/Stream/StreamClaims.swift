@@ -111,7 +111,7 @@ private struct ClaimRequest {
         } else if option.matches("IDLE"), !call.isEmpty {
             time = call.now &- (try Self.number(&call, "IDLE option"))
         } else if option.matches("TIME"), !call.isEmpty {
-            time = try Self.number(&call, "TIME option").adding(lead: call.lead)
+            time = try Self.number(&call, "TIME option").shifted(by: call.lead)
         } else if option.matches("RETRYCOUNT"), !call.isEmpty {
             let number = try Self.number(&call, "RETRYCOUNT option")
             deliveries = number < 0 ? nil : number

@@ -56,7 +56,8 @@ struct StreamQuestion {
             guard let full else {
                 return .reply(.grouped(outline + Self.edges(of: elements), .map))
             }
-            return StreamReport(elements, most: full, semantics).answer(
+            let lead: Int64 = semantics.has(.steadyTTLs) ? keyspace.clock.lead : 0
+            return StreamReport(elements, most: full, lead: lead, semantics).answer(
                 after: outline, in: keyspace)
         case .groups:
             return .list(elements, elements.groups, in: keyspace, semantics) { element in
@@ -146,9 +147,11 @@ private struct StreamReport {
     private let most: Int
     /// Where earlier machine versions cut every list short.
     private let cap: Int
+    /// See ``ClockSetting/lead``.
+    private let lead: Int64
 
-    init(_ elements: Elements, most: Int, _ semantics: Semantics) {
-        (self.elements, self.semantics) = (elements, semantics)
+    init(_ elements: Elements, most: Int, lead: Int64, _ semantics: Semantics) {
+        (self.elements, self.lead, self.semantics) = (elements, lead, semantics)
         progress = StreamProgress(elements, semantics)
         cap = semantics.lacks(.boundedWork) ? 1000 : .max
         self.most = min(most, cap)
@@ -193,8 +196,8 @@ private struct StreamReport {
             return Self.map(
                 [
                     .word("name"), .bytes(element.name(after: 9).bytes),
-                    .word("seen-time"), .integer(element.consumer.seen),
-                ] + newerField("active-time", .integer(element.consumer.active ?? -1)) + [
+                    .word("seen-time"), clientTime(element.consumer.seen),
+                ] + newerField("active-time", clientTime(element.consumer.active ?? -1)) + [
                     .word("pel-count"), .count(pending), .word("pending"),
                 ], list(shown) { delivery($0, of: group.number, withOwner: false) })
         }
@@ -223,7 +226,13 @@ private struct StreamReport {
         if withOwner {
             fields.append(.bytes(elements.name(ofConsumer: its.consumer, of: group).bytes))
         }
-        return .answer(.reply(.array(fields + [.integer(its.reportedTime), .integer(its.count)])))
+        return .answer(
+            .reply(.array(fields + [clientTime(its.reportedTime), .integer(its.count)])))
+    }
+
+    /// The values 0 and -1 stand for no time.
+    private func clientTime(_ time: Int64) -> KVReply {
+        .integer(time > 0 ? max(0, time.shifted(by: -lead)) : time)
     }
 
     private func list(_ places: Range<Int>, _ item: @escaping (Element) -> Part) -> Part {

@@ -58,7 +58,7 @@ enum ClockHandler {
     ) {
         guard sparesTimers ? needsTick(core, queue) : core.mayAppend,
             let time = timekeeper.agreedTime(core, options, at: now),
-            time > timekeeper.clusterTime(at: now), !sparesTimers || time <= queue.settledTime
+            time > timekeeper.clusterTime(at: now), !sparesTimers || queue.machineDeadline == nil
         else { return }
         timekeeper.jump(to: time, at: now, events: &output.clockEvents)
         output.request(.appendUrgentTick)

@@ -29,14 +29,21 @@ final class MemberState {
     private(set) var view: MemberView
     /// The start of the current iteration.
     private(set) var time: MonotonicTime
-    /// Cluster time at that moment, in milliseconds.
+    /// The time of the log at that moment, in milliseconds.
+    private(set) var logTime: Int64 = 0
+    /// The store's time at that moment, in which it keeps deadlines.
     private(set) var clusterTime: Int64 = 0
+    /// The store's setting, and its time when that was applied.
+    private(set) var clock: ClockSetting = ClockSetting()
+    private var clockSetAt: Int64 = 0
     /// True while the disks have no free space for more data.
     private(set) var refusesGrowth = false
     /// This machine's wall clock at the start of the iteration, in milliseconds.
     private(set) var wallTime: Int64 = .max
     /// True if a majority says that this machine's wall clock is wrong.
     var isWallClockOutvoted: Bool = false
+    /// True while a data group waits for its leader to compare its clock with the directory's. See ``GroupClock``.
+    var awaitsAlignment: Bool = false { didSet { if awaitsAlignment { restrictsWrites = true } } }
     /// True while ``WriteRestrictions`` apply.
     private(set) var restrictsWrites: Bool = false
     /// Whether this is the only member, and has a value that is damaged for good.
@@ -79,30 +86,47 @@ final class MemberState {
     var connectionCount: Int { counter.count }
 
     /// The time that clients see, in milliseconds.
-    var clientTime: Int64 { clusterTime &- clockLead }
+    var clientTime: Int64 { isStandby ? logTime : clusterTime &- clock.lead }
 
-    /// A standby's store has the lead of its source, which does not apply to the standby's own log.
-    var clockLead: Int64 { view.clockLead != 0 && isStandby ? 0 : view.clockLead }
+    /// How far the log is ahead of ``clientTime``. A standby's store has the setting of its source, which does not apply to its own log.
+    var logLead: Int64 { isStandby ? 0 : clock.logLead }
 
     var isWallClockBehind: Bool { wallTime < clientTime &- ClientClock.tolerance }
+
+    /// True if this machine's wall clock differs from ``clientTime``, and no majority has confirmed that time.
+    var questionsTime: Bool {
+        (isWallClockBehind || wallTime < .max && wallTime > clientTime &+ ClientClock.tolerance)
+            && !isWallClockOutvoted
+    }
+
+    /// True while ``clientTime`` is likely to be corrected within seconds.
+    var awaitsCorrection: Bool { awaitsAlignment || questionsTime && isDoubtRecent }
 
     /// True if ``clientTime`` may be ahead of the real time.
     var doubtsTime: Bool { isWallClockBehind && !isWallClockOutvoted }
 
-    /// False once ``doubtsTime`` has been true for some seconds.
+    /// False once ``questionsTime`` has been true for some seconds.
     var isDoubtRecent: Bool = true
 
     func beginIteration(now: MonotonicTime) {
         // Each use of an unowned reference retains it.
         let node: any GroupNode = node
         time = now
-        clusterTime = node.clusterTime.milliseconds
+        logTime = node.clusterTime.milliseconds
+        clusterTime = max(clockSetAt, logTime &- clock.skipped)
         refusesGrowth = node.refusesGrowth
         wallTime = node.wallTime
-        restrictsWrites = refusesGrowth || doubtsTime
+        restrictsWrites = refusesGrowth || doubtsTime || awaitsCorrection
         if options.process.residentMemory != nil {
             hasLostValues = node.inspect { $0.hasLostValues }
         }
+    }
+
+    func learn(_ setting: ClockSetting, at storeTime: Int64) {
+        // After a skip, the store's time stands still until the log has caught up.
+        (clock, clockSetAt) = (setting, setting.skipped == 0 ? 0 : storeTime)
+        clusterTime = max(clockSetAt, logTime &- setting.skipped)
+        if setting.lead != view.clockLead { changeView { $0.clockLead = setting.lead } }
     }
 
     func advanceTime(to now: MonotonicTime) { time = max(time, now) }

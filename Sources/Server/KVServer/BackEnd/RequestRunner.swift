@@ -228,7 +228,12 @@ final class RequestRunner {
                 ticket.answer { $0.append(reply, to: &$1) }
             }
         case .export(let options, let consistency): exports.begin(options, consistency, ticket)
-        case .admin(let request): admin.start(request, ticket)
+        case .admin(let request):
+            if case .time = request, member.awaitsCorrection {
+                inFlight.awaitRelease(client)
+                return .wait
+            }
+            admin.start(request, ticket)
         }
         return .done
     }

@@ -18,7 +18,7 @@ struct MemberView {
     var diversion: String?
     /// The error for commands that need the current state, while the member is halted.
     var haltError: String?
-    /// The store's `ClockLead`.
+    /// The store's `ClockSetting.lead`.
     var clockLead: Int64 = 0
     /// True once the member is shutting down.
     var isRetiring = false

@@ -284,7 +284,7 @@ extension ReplyWriter {
             if let bytes { bulk(bytes, to: &out) } else { null(to: &out) }
         }
         if let deadline = event.change?.deadline {
-            integer(deadline &- clockLead, to: &out)
+            integer(deadline.shifted(by: -clockLead), to: &out)
         } else {
             null(to: &out)
         }

@@ -29,7 +29,7 @@ struct OrderClockDriver {
         let elapsed: Int64 = Int64(member.now - base.at)
         // One less, or rounding would let the nodes push each other ahead.
         let own: Int64 = base.time > 0 ? base.time + elapsed - elapsed / 500 - 1 : 0
-        clock.raise(to: max(own, member.clusterTime))
+        clock.raise(to: max(own, member.logTime))
         let time: Int64 = clock.time
         if time > max(own + 1, base.time) { base = (time, member.now) }
     }

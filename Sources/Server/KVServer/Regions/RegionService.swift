@@ -60,7 +60,7 @@ final class RegionService {
     var status: RegionStatus? {
         guard var status = known else { return nil }
         status.record.peer.addresses = member.options.region.addresses(of: status.record.peer)
-        status.lag = status.replicatedTime.map { max(0, member.clusterTime - $0) }
+        status.lag = status.replicatedTime.map { max(0, member.logTime - $0) }
         return status
     }
 

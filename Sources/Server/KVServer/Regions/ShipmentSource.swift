@@ -131,7 +131,7 @@ final class ShipmentSource {
     private func reply(_ index: LogIndex, _ bytes: [UInt8]) -> KVReply {
         var header: GroupShipment.Header = GroupShipment.Header(
             node: switchboard.node, index: index,
-            time: max(member.clusterTime, member.node.inspect { $0.orderTime }),
+            time: max(member.logTime, member.node.inspect { $0.orderTime }),
             machineVersion: member.view.machineVersion.rawValue,
             fork: GroupNote(member.node.standby).fork)
         header.hash = latestHash

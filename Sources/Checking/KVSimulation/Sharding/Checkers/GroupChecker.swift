@@ -16,6 +16,10 @@ final class GroupChecker {
     /// The numbers of moves that sources have released and aborted.
     private(set) var releasedCount: Int = 0
     private(set) var abortedCount: Int = 0
+    /// How often a group has logged another relation of its clock to the directory's. That changes the expiry times that clients see.
+    private(set) var clockChangeCount: Int = 0
+    /// When a group that may have keys last took its time from wall clocks, because all its members had restarted.
+    private(set) var lastClockRestart: MonotonicTime?
     /// Called with a group's old and new record when it has changed.
     var onChange: ((GroupSlots?, GroupSlots) -> Void)?
 
@@ -23,9 +27,10 @@ final class GroupChecker {
     private let violations: Violations
     /// Each group's state hash after every entry. The first is for the empty log.
     private(set) var hashes: [GroupNumber: [UInt64?]] = [:]
-    /// The source's time at the release of each move, and the time below which each target must not fall.
-    private var releaseTimes: [UInt32: ClusterTime] = [:]
-    private var timeFloors: [GroupNumber: ClusterTime] = [:]
+    /// The source's time at the release of each move, on the directory's clock.
+    private var releaseTimes: [UInt32: Int64] = [:]
+    /// Each group's clock after its latest entry.
+    private var clocks: [GroupNumber: (time: Int64, setting: ClockSetting)] = [:]
 
     init(_ scheduler: Scheduler, _ violations: Violations) {
         self.scheduler = scheduler
@@ -37,20 +42,20 @@ final class GroupChecker {
         if group == .directory, let new = store.clusterMap { observe(new) }
         // A standby's groups agree only at cuts, which the region checker checks.
         guard !store.isStandby else {
-            if slots.removeValue(forKey: group) != nil {
-                (timeFloors[group], releaseTimes) = (nil, [:])
-            }
+            if slots.removeValue(forKey: group) != nil { releaseTimes = [:] }
             return
         }
-        let time: ClusterTime = store.clusterTime
+        let setting: ClockSetting = store.clockSetting
+        let old: (time: Int64, setting: ClockSetting) =
+            clocks.updateValue((store.storeTime, setting), forKey: group) ?? (0, ClockSetting())
+        if setting.lead != old.setting.lead { clockChangeCount += 1 }
         // The replacement of a lost group begins with that group's record.
-        if let new = store.slots, new.group == group, new != slots[group] { observe(new, at: time) }
-        if let floor = timeFloors[group], time < floor {
-            violations.report(
-                "time does not fall for keys that have moved",
-                found: "group \(group) is at \(time)",
-                expected: "at least \(floor), the source's time at the release")
-        }
+        guard let new = store.slots, new.group == group, new != slots[group] else { return }
+        observe(new, at: store.storeTime - setting.offset, after: old.time - setting.offset)
+    }
+
+    func noteClockRestart(of group: GroupNumber) {
+        if group == .directory || slots[group] != nil { lastClockRestart = scheduler.now }
     }
 
     /// Forgets a group that has lost its majority for good.
@@ -70,7 +75,8 @@ final class GroupChecker {
         map = new
     }
 
-    private func observe(_ new: GroupSlots, at time: ClusterTime) {
+    /// Both times are on the directory's clock.
+    private func observe(_ new: GroupSlots, at time: Int64, after previous: Int64) {
         let old: GroupSlots? = slots.updateValue(new, forKey: new.group)
         // A promoted group begins with the moves of its source.
         if let old, let move = new.outgoing, move != old.outgoing {
@@ -87,8 +93,14 @@ final class GroupChecker {
             (move.id, move.stage) != (old?.incoming?.id ?? 0, old?.incoming?.stage ?? .discarded)
         {
             scheduler.log("group \(new.group): incoming move \(move.id) is \(move.stage)")
-            if move.stage == .owned, let floor = releaseTimes[move.id] {
-                timeFloors[new.group] = floor
+            // A target that is further behind moves the keys' deadlines back instead.
+            if move.stage == .owned, let floor = releaseTimes[move.id],
+                time < min(floor, previous + 1000)
+            {
+                violations.report(
+                    "time does not fall for keys that have moved",
+                    found: "group \(new.group) is at \(time)",
+                    expected: "at least \(floor), the source's time at the release")
             }
         }
         if new.owners != old?.owners { checkOwners(of: new) }

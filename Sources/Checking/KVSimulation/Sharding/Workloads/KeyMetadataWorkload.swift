@@ -4,35 +4,42 @@ internal import RESP
 internal import Raft
 internal import RaftSimulation
 
-/// Owns what one client has seen of the expiry times and revisions of its keys, and checks that moves keep both.
+/// Owns what one client has seen of the expiry times and revisions of its keys, and checks that moves keep both,
+/// and that no TTL runs faster than the simulator's time.
 final class KeyMetadataWorkload {
     /// A key or a hash field that is written once.
     private final class ExpiringKey {
         let name: String
         /// True if its TTL is longer than any run, and it cannot be evicted.
         let isLasting: Bool
-        /// The last reply to `PEXPIRETIME`.
+        /// When the client sent the write.
+        let sentAt: MonotonicTime
+        /// The last reply to `PEXPIRETIME`, and ``GroupChecker/clockChangeCount`` when that was sent.
         var expiry: Int64?
+        var clockChangeCount: Int = 0
 
-        init(_ name: String, isLasting: Bool) {
-            self.name = name
-            self.isLasting = isLasting
+        init(_ name: String, isLasting: Bool, sentAt: MonotonicTime) {
+            (self.name, self.isLasting, self.sentAt) = (name, isLasting, sentAt)
         }
     }
 
     private let user: Int
     private let violations: Violations
     private let findings: Findings
+    private let groups: GroupChecker
+    private let scheduler: Scheduler
     private let profile: SimulationProfile
     /// By hash tag, or by hash.
     private var expiring: [String: [ExpiringKey]] = [:]
     private var revisions: [String: Int64] = [:]
     private var lastNumber: Int = 0
 
+    private static let longTTL: Int64 = 3_600_000
+
     init(user: Int, _ cluster: ShardedCluster) {
         self.user = user
         violations = cluster.violations
-        findings = cluster.findings
+        (findings, groups, scheduler) = (cluster.findings, cluster.groups, cluster.scheduler)
         profile = cluster.directory.profile
     }
 
@@ -44,32 +51,59 @@ final class KeyMetadataWorkload {
         let isLong: Bool = random.isOne(in: 4)
         let new: ExpiringKey = ExpiringKey(
             "expiring:\(user).\(lastNumber)\(tag)",
-            isLasting: isLong && (hash != nil || !profile.has(.eviction)))
-        let ttl: String = "\(isLong ? 3_600_000 : random.number(in: 1...600))"
+            isLasting: isLong && (hash != nil || !profile.has(.eviction)), sentAt: scheduler.now)
+        let ttl: String = "\(isLong ? Int(Self.longTTL) : random.number(in: 1...600))"
         let known: [ExpiringKey] = expiring[hash ?? tag, default: []].suffix(3)
+        let lasting: ExpiringKey? = known.first(where: \.isLasting)
+        func read(_ command: String, _ key: ExpiringKey) -> [String] {
+            hash.map { ["H" + command, $0, "FIELDS", "1", key.name] } ?? [command, key.name]
+        }
+        let write: [String] =
+            hash.map { ["HSETEX", $0, "PX", ttl, "FIELDS", "1", new.name, "x"] } ?? [
+                "SET", new.name, "x", "PX", ttl,
+            ]
         let commands: [[String]] =
-            if let hash {
-                known.map { ["HPEXPIRETIME", hash, "FIELDS", "1", $0.name] } + [
-                    ["HSETEX", hash, "PX", ttl, "FIELDS", "1", new.name, "x"]
-                ]
-            } else {
-                known.map { ["PEXPIRETIME", $0.name] } + [["SET", new.name, "x", "PX", ttl]]
-            }
+            known.map { read("PEXPIRETIME", $0) } + (lasting.map { [read("PTTL", $0)] } ?? []) + [
+                write
+            ]
+        let clockChangeCount: Int = groups.clockChangeCount
         return ClientCall(database: 0, commands: commands) { [self] result in
-            for (key, reply) in zip(known, result.replies) {
-                guard let time = reply.integer ?? reply[position: 0].integer else { continue }
+            let numbers: [Int64?] = result.replies.map { $0.integer ?? $0[position: 0].integer }
+            for case (let key, let time?) in zip(known, numbers) {
                 if hash != nil, time == -2 { findings.exercise(.fieldTTLs) }
-                if time == -1 || (time == -2 ? key.isLasting : time != key.expiry ?? time) {
-                    violations.report(
-                        "a key keeps its expiry time, and does not return once it has expired",
-                        found: "\(time) for \(key.name)",
-                        expected: key.expiry.map { "\($0)" } ?? "a time")
-                }
-                key.expiry = time
+                checkExpiry(time, of: key)
+                (key.expiry, key.clockChangeCount) = (time, clockChangeCount)
+            }
+            if let lasting, case let left?? = numbers.dropFirst(known.count).first {
+                checkTimeLeft(left, of: lasting)
             }
             if case .reply = result.outcome { expiring[hash ?? tag] = known + [new] }
             return nil
         }
+    }
+
+    private func checkExpiry(_ time: Int64, of key: ExpiringKey) {
+        let mustStay: Bool = key.expiry == -2 || key.clockChangeCount == groups.clockChangeCount
+        guard time == -1 || (time == -2 ? key.isLasting : mustStay && time != key.expiry ?? time)
+        else { return }
+        violations.report(
+            "a key keeps its expiry time, and does not return once it has expired",
+            found: "\(time) for \(key.name)", expected: key.expiry.map { "\($0)" } ?? "a time")
+    }
+
+    /// Boot clocks drift by up to 5 %, and each of two groups may be half a second off its logged offset, before and after a move.
+    private func checkTimeLeft(_ left: Int64, of key: ExpiringKey) {
+        // Earlier machine versions do not convert deadlines.
+        guard profile.versions.count <= 1, groups.lastClockRestart ?? .zero < key.sentAt else {
+            return
+        }
+        let elapsed: Int64 = Int64((scheduler.now - key.sentAt).nanoseconds / 1_000_000)
+        let least: Int64 = Self.longTTL - elapsed - elapsed / 10 - 2000
+        guard left < least else { return }
+        violations.report(
+            "a TTL does not end early",
+            found: "\(left) ms left for \(key.name), \(elapsed) ms after it was set",
+            expected: "at least \(least)")
     }
 
     /// Writes a key, and reads its revision.

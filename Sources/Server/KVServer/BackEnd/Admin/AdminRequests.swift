@@ -89,7 +89,7 @@ final class AdminRequests {
             ticket.send(.output(.ok))
         case .clockStatus: clock.describe(ticket)
         case .correctClock:
-            member.node.correctClock()
+            clock.correct()
             ticket.send(.output(.ok))
         case .scrubStatus: cluster.describeDisk(ticket)
         case .readSnapshot(let index, let offset, let count):

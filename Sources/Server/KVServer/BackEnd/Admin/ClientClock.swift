@@ -4,8 +4,11 @@ import KVStateMachine
 import RESP
 import Raft
 
-/// Keeps the time that clients see with the wall clocks of a majority while cluster time is ahead of them. See `ClockLead`.
+/// Keeps the time that clients see with the wall clocks of a majority, and the log's time with that. See `ClockSetting`.
 final class ClientClock {
+    /// Set in a data group that shows the directory's time: how far that is ahead of the group's, in milliseconds.
+    var directoryLead: Int64?
+
     private let member: MemberState
     private let writes: WriteBatcher
     private var isProposing: Bool = false
@@ -22,60 +25,111 @@ final class ClientClock {
         (self.member, self.writes) = (member, writes)
     }
 
+    /// Before this version, only a jump of the log can move time forward, which ends TTLs early.
+    private var keepsTTLs: Bool { member.view.supports(StoreFeature.steadyTTLs.version) }
+
     /// Call it after each entry.
     @inline(__always)
     func learn(from store: borrowing KVStore) {
-        let lead: Int64 = store.clockLead
-        if lead != member.view.clockLead { member.changeView { $0.clockLead = lead } }
+        if store.clockSetting != member.clock {
+            member.learn(store.clockSetting, at: store.storeTime)
+        }
         catchUp(with: store.clusterTime)
     }
 
-    func reconcile(_ status: NodeStatus) {
-        let lead: Int64 = member.clockLead
-        member.node.setClockLead(milliseconds: lead)
-        if member.node.inspect({ $0.isSharded }) { member.node.stopCorrectingClock() }
-        catchUp(with: member.node.inspect { $0.clusterTime })
-        let isConfirmed: Bool =
-            status.agreedClockOffset.map { $0 + lead >= -Self.tolerance } ?? false
-        outvotedSince = isConfirmed && member.isWallClockBehind ? outvotedSince ?? member.now : nil
-        // The other members' readings are up to a second old.
-        member.isWallClockOutvoted = outvotedSince.map { member.now - $0 > 2000 } ?? false
-        doubtedSince = member.doubtsTime ? doubtedSince ?? member.now : nil
-        member.isDoubtRecent = doubtedSince.map { member.now - $0 < 4000 } ?? true
-
+    func reconcile(_ status: NodeStatus, atOnce: Bool = false) {
+        member.node.setClockLead(milliseconds: member.logLead)
+        if keepsTTLs || member.node.inspect({ $0.isSharded }) { member.node.stopCorrectingClock() }
+        let storeTime: ClusterTime = member.node.inspect { $0.clusterTime }
+        catchUp(with: storeTime)
+        judgeWallClock(status)
         let since: UInt64 = wrongSince.take() ?? member.now
-        guard status.role == .leader, !isProposing, member.view.isServing, !member.isStandby,
-            !member.isHalted, member.wallTime < .max,
-            member.view.supports(StoreFeature.release4Commands.version),
-            let offset = status.agreedClockOffset
-        else { return }
-        let wanted: Int64 = -offset > (lead == 0 ? Self.tolerance : 1000) ? -offset : 0
-        // Steering slows cluster time down, so the lead shrinks by a second every half hour.
-        guard abs(wanted - lead) >= 1000 else { return }
-        guard member.now - since >= 2000 else { return wrongSince = since }
-        isProposing = true
-        writes.append(own: ClockLead.command(wanted)) { [weak self] _ in self?.isProposing = false }
+        guard status.role == .leader, storeTime <= status.clusterTime else { return }
+        var setting: ClockSetting = member.clock
+        // A restart, a restore and a promotion take the log's time from the wall clocks, so it must not stay behind them.
+        if keepsTTLs, setting.logLead < -Self.tolerance, !member.node.hasRetryRecords {
+            setting.skipped = -setting.lead
+            return propose(setting)
+        }
+        guard let wanted = wantedLogLead(status) else { return }
+        guard atOnce || member.now - since >= patience(for: wanted, status) else {
+            return wrongSince = since
+        }
+        setting.lead = wanted - setting.skipped
+        propose(setting)
     }
 
-    /// A move or a repair can give the store a later time than its log has. No key would expire until the log got there.
+    /// Answers `KV.CLOCK CORRECT`.
+    func correct() {
+        guard keepsTTLs else { return member.node.correctClock() }
+        member.node.status { [weak self] in self?.reconcile($0, atOnce: true) }
+    }
+
+    /// Logs a setting, unless this member does not lead or another one is on its way.
+    func propose(_ setting: ClockSetting) {
+        guard !isProposing, member.view.isLeader, member.view.isServing, !member.isStandby,
+            !member.isHalted
+        else { return }
+        isProposing = true
+        writes.append(own: setting.command) { [weak self] _ in self?.isProposing = false }
+    }
+
+    /// - Returns: nil if the lead is right, or is not for this group's wall clocks to decide.
+    private func wantedLogLead(_ status: NodeStatus) -> Int64? {
+        guard directoryLead == nil, member.wallTime < .max,
+            member.view.supports(StoreFeature.release4Commands.version),
+            let offset = status.agreedClockOffset
+        else { return nil }
+        let lead: Int64 = member.logLead
+        let needed: Int64 = keepsTTLs ? -offset : max(0, -offset)
+        let wanted: Int64 = abs(needed) > (lead == 0 ? Self.tolerance : 1000) ? needed : 0
+        // Steering moves the log's time towards the wall clocks, so the lead shrinks by a second every half hour.
+        return abs(wanted - lead) >= 1000 ? wanted : nil
+    }
+
+    /// How long the wall clocks must ask for a lead, in milliseconds.
+    private func patience(for wanted: Int64, _ status: NodeStatus) -> UInt64 {
+        guard wanted < min(0, member.logLead) - Self.tolerance else { return 2000 }
+        if case .jumpRefused = status.clockAlarm { return .max }
+        // The log cannot go back afterwards, and nothing confirms the clock of a sole voter.
+        return status.voters.count > 1 ? 2000 : 60_000
+    }
+
+    private func judgeWallClock(_ status: NodeStatus) {
+        if directoryLead == nil {
+            member.isWallClockOutvoted = false
+            let isConfirmed: Bool =
+                status.agreedClockOffset.map {
+                    ($0 + member.logLead) * (member.isWallClockBehind ? -1 : 1) <= Self.tolerance
+                } ?? false
+            outvotedSince = isConfirmed && member.questionsTime ? outvotedSince ?? member.now : nil
+            // The other members' readings are up to a second old.
+            member.isWallClockOutvoted = outvotedSince.map { member.now - $0 > 2000 } ?? false
+        }
+        doubtedSince =
+            member.questionsTime && member.view.isServing ? doubtedSince ?? member.now : nil
+        member.isDoubtRecent = doubtedSince.map { member.now - $0 < 4000 } ?? true
+    }
+
+    /// A skip, a move or a repair can give the store a later time than its log has. No key would expire until the log got there.
     @inline(__always)
     private func catchUp(with storeTime: ClusterTime) {
         // A standby's store follows the time of the primary.
-        guard storeTime.milliseconds > member.clusterTime, member.view.isLeader, !member.isStandby
+        guard storeTime.milliseconds > member.logTime, member.view.isLeader, !member.isStandby
         else { return }
         member.node.advanceClock(to: storeTime)
     }
 
     /// Answers `KV.CLOCK STATUS`.
     func describe(_ ticket: Ticket) {
-        member.node.status { [member] status in
-            let lead: Int64 = member.clockLead
+        member.node.status { [member, directoryLead, keepsTTLs] status in
+            let lead: Int64 = member.logLead
+            let majority: Int64? = directoryLead ?? status.agreedClockOffset.map { $0 + lead }
             let fields: KeyValuePairs<String, Int64> = [
                 "time": status.clusterTime.milliseconds - lead, "log_lead_ms": lead,
                 "wall_offset_ms": status.wallClockOffset ?? 0,
-                "majority_agrees": status.agreedClockOffset == nil ? 0 : 1,
-                "majority_offset_ms": status.agreedClockOffset.map { $0 + lead } ?? 0,
-                "leader": status.role == .leader ? 1 : 0,
+                "majority_agrees": majority == nil ? 0 : 1, "majority_offset_ms": majority ?? 0,
+                "leader": status.role == .leader ? 1 : 0, "keeps_ttls": keepsTTLs ? 1 : 0,
             ]
             ticket.answer { writer, out in
                 writer.beginMap(fields.count, to: &out)

@@ -137,7 +137,10 @@ final class SaveRequests {
     func observe(_ status: NodeStatus) {
         if status.snapshotIndex != snapshotIndex, member.view.isServing {
             snapshotIndex = status.snapshotIndex
-            kept.removeAll { $0.index < status.snapshotIndex && $0.until() < member.clusterTime }
+            kept.removeAll {
+                $0.index < status.snapshotIndex
+                    && $0.until() < member.clusterTime - member.clock.offset
+            }
             // The node keeps a file that has been read since the previous snapshot.
             for (index, _) in kept where index <= status.snapshotIndex {
                 member.node.readSnapshot(at: index, from: 0, count: 1) { _ in }

@@ -25,9 +25,7 @@ struct WriteRestrictions {
         }
         guard survey.isOptional else { return nil }
         // Most doubts end within seconds: time is corrected, or a majority confirms it.
-        if member.doubtsTime, member.isDoubtRecent,
-            survey.hasScripts || survey.expiryTimes.contains(where: { $0 > member.wallTime })
-        {
+        if member.awaitsCorrection, dependsOnCorrection(command, survey) {
             inFlight.awaitRelease(ticket.client)
             return .wait
         }
@@ -43,6 +41,16 @@ struct WriteRestrictions {
         }
         inFlight.awaitRelease(ticket.client)
         return .wait
+    }
+
+    private func dependsOnCorrection(_ command: LogCommand, _ survey: WriteSurvey) -> Bool {
+        guard !member.awaitsAlignment else {
+            return command.id.spec.number == TransactionStep.number || survey.hasScripts
+                || !survey.expiryTimes.isEmpty
+        }
+        // If the time is behind, a script can only make a key last too long. One stepped clock should not stall scripts for that.
+        return member.doubtsTime && survey.hasScripts
+            || survey.expiryTimes.contains { $0 > min(member.wallTime, member.clientTime) }
     }
 
     private func refusal(of survey: WriteSurvey, byteCount: Int) -> String? {

@@ -44,6 +44,7 @@ final class Switchboard: Sendable {
     let machineVersion: Mutex<MachineVersion> = Mutex(.first)
     let memory: NodeMemory
     let clock: OrderClock = OrderClock()
+    let directoryClock: DirectoryClock = DirectoryClock()
     /// The clusters for which the directory holds its log.
     let logHolders: Mutex<[String]> = Mutex([])
     /// The directory's ``Lineage/forgotten``.

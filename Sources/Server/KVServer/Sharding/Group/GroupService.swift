@@ -20,6 +20,9 @@ final class GroupService {
     let retainer: LogRetainer
     private var steward: GroupSteward
     private var gate: ReplyGate
+    private var clock: GroupClock = GroupClock()
+    /// True once every node supports the offsets of ``GroupClock``.
+    private var hasClockOffsets: Bool = false
     private let memory: ReplicaMemory
     let victims: VictimChooser
     /// In the order in which they were opened.
@@ -91,6 +94,11 @@ final class GroupService {
         let messages: [GroupMessage] = inbox.take()
         // After the messages are taken, so that the levels show every deletion that their senders have seen.
         memory.beginIteration()
+        if group == .directory {
+            clock.publish(to: switchboard.directoryClock, from: backEnd)
+        } else {
+            clock.align(backEnd, with: switchboard.directoryClock, isEnabled: hasClockOffsets)
+        }
         for message in messages { receive(message) }
         if gate.nextCheck != .max, let step = gate.resume(at: backEnd.member.now),
             backEnd.view.isLeader
@@ -252,6 +260,9 @@ final class GroupService {
         guard let command else {
             return finish(.number(backEnd.member.node.inspect { $0.totalCount }))
         }
+        if backEnd.member.awaitsAlignment, MoveStep.isHandover(command) {
+            return calls.after(milliseconds: 10) { [weak self] in self?.answer(id, command) }
+        }
         guard command.id.spec.number == TransactionStep.number else {
             return backEnd.writes.append(own: command, completion: finish)
         }
@@ -330,6 +341,10 @@ final class GroupService {
     }
 
     func observe(_ status: NodeStatus) {
+        let version: MachineVersion = max(
+            backEnd.view.machineVersion, switchboard.machineVersion.withLock { $0 })
+        hasClockOffsets =
+            version >= StoreFeature.steadyTTLs.version && calls.table?.isStandby != true
         publishIndexes()
         let isLeader: Bool = status.role == .leader
         if isLeader { ledTerm = status.term }

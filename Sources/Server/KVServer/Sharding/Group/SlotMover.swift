@@ -53,6 +53,8 @@ final class SlotMover {
             member.view.isLeader || copy != nil, !member.isStandby, calls.table?.isStandby == false
         else { return copy = nil }
         guard !isBusy else { return }
+        // A release carries the group's offset.
+        guard !member.awaitsAlignment else { return nextCheck = member.now + 10 }
         isBusy = true
         // A read runs between commands, and after everything that this member has had a reply to.
         member.node.read(NodeRead(consistency: .stale)) { [weak self] store, _ in

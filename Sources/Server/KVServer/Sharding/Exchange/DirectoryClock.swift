@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Synchronization
+
+/// The directory's clock as this node's replica knows it. That replica sets it, and the data groups read it. It is thread-safe.
+final class DirectoryClock: Sendable {
+    /// The directory's `ClockSetting.lead`.
+    let lead: Atomic<Int64> = Atomic(0)
+    /// True if the directory's voters say that this machine's wall clock is wrong.
+    let isWallClockOutvoted: Atomic<Bool> = Atomic(false)
+
+    private let storedOrigin: Atomic<Int64> = Atomic(.min)
+
+    /// The time of the directory's store minus the monotonic clock, in milliseconds; nil while it is not certain.
+    var origin: Int64? {
+        get {
+            let origin: Int64 = storedOrigin.load(ordering: .acquiring)
+            return origin == .min ? nil : origin
+        }
+        set { storedOrigin.store(newValue ?? .min, ordering: .releasing) }
+    }
+}

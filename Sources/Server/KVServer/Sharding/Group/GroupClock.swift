@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import Synchronization
+
+/// Relates the clocks of all groups to the directory's.
+///
+/// Groups can have very different times, for example after a start with a wrong wall clock. Every node has a replica of the
+/// directory. So a group's leader can read both clocks at one moment, and log the difference as its `ClockSetting.offset`.
+struct GroupClock {
+    /// The directory's origin that was published last, and its log index then.
+    private var published: (origin: Int64, index: LogIndex)?
+    /// Since when the clocks have not been as expected, and the directory's commit index then.
+    private var mismatch: (since: UInt64, index: LogIndex)?
+    /// A data group's offset in the previous iteration.
+    private var lastOffset: Int64?
+
+    /// Smaller offsets are not logged. A follower's clock is behind its leader's by the network delay, which must stay below this.
+    private static var tolerance: Int64 { 500 }
+    /// Two readings of a clock confirm each other if they differ by at most this many milliseconds.
+    private static var precision: Int64 { 100 }
+
+    /// Call it in each iteration of the directory's back end.
+    mutating func publish(to shared: DirectoryClock, from backEnd: BackEnd) {
+        let member: MemberState = backEnd.member
+        // A replica that rebuilds its state passes through old settings.
+        guard backEnd.hasCaughtUp, member.status?.wallClockOffset != nil,
+            member.appliedIndex >= published?.index ?? .zero
+        else { return }
+        let origin: Int64 = member.clusterTime - Int64(member.now)
+        if let old = published?.origin, abs(origin - old) > Self.tolerance / 2 {
+            // This replica may have heard of a jump of the log before it has applied the skip that belongs to it.
+            let first: (since: UInt64, index: LogIndex) =
+                mismatch ?? (member.now, member.status?.commitIndex ?? .zero)
+            guard member.now - first.since >= 2000, member.appliedIndex >= first.index else {
+                return (mismatch, shared.origin) = (first, nil)
+            }
+        }
+        (published, mismatch) = ((origin, member.appliedIndex), nil)
+        if shared.lead.load(ordering: .relaxed) != member.clock.lead {
+            shared.lead.store(member.clock.lead, ordering: .relaxed)
+        }
+        if shared.isWallClockOutvoted.load(ordering: .relaxed) != member.isWallClockOutvoted {
+            shared.isWallClockOutvoted.store(member.isWallClockOutvoted, ordering: .relaxed)
+        }
+        if shared.origin.map({ abs(origin - $0) > 10 }) ?? true { shared.origin = origin }
+    }
+
+    /// Call it in each iteration of a data group's back end, before the requests.
+    ///
+    /// While the logged setting is wrong, the member holds back what depends on it. It does so for at most 4 seconds,
+    /// because a group has to serve without the directory.
+    mutating func align(_ backEnd: BackEnd, with shared: DirectoryClock, isEnabled: Bool) {
+        let member: MemberState = backEnd.member
+        var isAligned: Bool = true
+        if !isEnabled || !backEnd.hasCaughtUp || member.isStandby {
+            backEnd.admin.clock.directoryLead = nil
+        } else if let origin = shared.origin {
+            isAligned = compare(backEnd, with: origin + Int64(member.now), shared)
+        } else {
+            isAligned = false
+        }
+        mismatch = isAligned ? nil : mismatch ?? (member.now, .zero)
+        let waits: Bool = mismatch.map { member.now - $0.since < 4000 } ?? false
+        guard waits != member.awaitsAlignment else { return }
+        member.awaitsAlignment = waits
+        if !waits { backEnd.inFlight.release(0) }
+    }
+
+    /// - Returns: Whether the logged setting is right. If not, a leader proposes the right one.
+    private mutating func compare(_ backEnd: BackEnd, with time: Int64, _ shared: DirectoryClock)
+        -> Bool
+    {
+        let member: MemberState = backEnd.member
+        let (offset, lead): (Int64, Int64) = (
+            member.clusterTime - time, shared.lead.load(ordering: .relaxed)
+        )
+        let previous: Int64? = exchange(&lastOffset, with: offset)
+        member.isWallClockOutvoted = shared.isWallClockOutvoted.load(ordering: .relaxed)
+        backEnd.admin.clock.directoryLead = time - lead - member.clientTime
+        var setting: ClockSetting = member.clock
+        if abs(offset - setting.offset) > Self.tolerance {
+            // The thread may have been paused between reading the two clocks.
+            guard let previous, abs(offset - previous) <= Self.precision else { return false }
+            setting.offset = abs(offset) > Self.tolerance ? offset : 0
+        }
+        setting.lead = setting.offset + lead
+        guard setting != member.clock else { return true }
+        // After a stop of weeks, the library may be about to move the log's time, so that the stop counts against TTLs.
+        if case .jumpRefused = member.status?.clockAlarm,
+            member.now - (mismatch?.since ?? member.now) < 2000
+        {
+            return false
+        }
+        backEnd.admin.clock.propose(setting)
+        return false
+    }
+}

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A TTL keeps its remaining length through corrections, and between groups with different times."""
+
+# [test]
+# topic = "time"
+# tier = "nightly"
+# needs = ["binaries", "last-release"]
+# seconds = 60
+# cores = 0.5
+# no_sharded_setting = "it builds its own sharded clusters"
+
+import time
+
+import _harness  # noqa: F401
+from cluster import Cluster, binary, expect, wait_until
+from mishaps import call
+from releases import LAST_RELEASE, older_program
+from script import run
+from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
+from wall_clock import HOUR, clocks_of, set_hours
+
+STEAL = "return redis.call('SET', KEYS[2], 'thief', 'NX', 'EX', 600)"
+
+
+class Locks:
+    """Keys and hash fields with a TTL of ten minutes."""
+
+    def __init__(self, connection, names):
+        self.names, self.start = names, time.monotonic()
+        for name in names:
+            connection.call("SET", name, "owner", "EX", 600)
+            connection.call("HSETEX", f"{name}:hash", "EX", 600, "FIELDS", 1, "field", 1)
+        self.slack = time.monotonic() - self.start + 2
+
+    def check(self, connection, when):
+        for name in self.names:
+            field = connection.call("HTTL", f"{name}:hash", "FIELDS", 1, "field")[0]
+            for left in (connection.call("TTL", name), field):
+                wanted = 600 - (time.monotonic() - self.start)
+                is_right = wanted - 2 <= left <= wanted + self.slack
+                expect(is_right, f"{when}: {name} has {left} s left, not {wanted:.0f}")
+
+
+def seconds_ahead(member):
+    return int(call(member, "TIME")[0]) - time.time()
+
+
+def log_leads(member, groups):
+    with member.connect(15) as connection:
+        for group in groups:
+            if group:
+                connection.call("KV.GROUP", "SELECT", group)
+            status = connection.call("KV.CLOCK", "STATUS")
+            yield status[status.index(b"log_lead_ms") + 1]
+
+
+def step_forward(cluster, connect, names, groups):
+    clocks = clocks_of(cluster)
+    cluster.start()
+    with connect() as connection:
+        locks = Locks(connection, names())
+        set_hours(clocks, 1, 1, 1)
+        member = cluster.members[0]
+        wait_until("TIME follows", lambda: abs(seconds_ahead(member) - HOUR) < 3, 30, 0.1)
+        locks.check(connection, "after the step")
+    wait_until("the logs follow", lambda: min(log_leads(member, groups)) > -3000, 30, 0.1)
+    cluster.end()
+    cluster.start(30)
+    with connect() as connection:
+        locks.check(connection, "after a restart")
+
+
+def forward():
+    """All wall clocks step forward by an hour. Locks stay, also after a restart."""
+    with Cluster() as cluster:
+        step_forward(cluster, lambda: cluster.leader().connect(15), lambda: ["lock"], [0])
+
+
+def forward_sharded():
+    """A sharded cluster corrects itself in the same way."""
+    with Sharded(groups=2, election_timeout=300) as cluster:
+        step_forward(cluster, cluster.proxy, lambda: names_in(cluster), [0, 1, 2])
+
+
+def old_lead():
+    """After a stop that has used up the log's lead, the first absolute expiry time is right."""
+    with Cluster() as cluster:
+        clocks = clocks_of(cluster)
+        set_hours(clocks, 2, 2, 2)
+        member = cluster.start().members[0]
+        set_hours(clocks, 0, 0, 0)
+        wait_until("TIME follows", lambda: abs(seconds_ahead(member)) < 3, 30, 0.1)
+        cluster.end()
+        set_hours(clocks, 3, 3, 3)
+        cluster.start(30)
+        call(member, "SET", "key", 1, "EXAT", int(time.time()) + 3 * HOUR + 100)
+        left = call(member, "TTL", "key")
+        expect(90 <= left <= 101, f"a key that expires in 100 s has {left} s left")
+
+
+def names_in(cluster):
+    return [group.key("lock") for group in cluster.groups()]
+
+
+def cross_all_groups(cluster, locks):
+    """Scripts of all groups try to take each lock. Then each lock moves to the next group."""
+    with cluster.proxy() as connection:
+        for home in locks.names:
+            for name in locks.names:
+                reply = connection.call("EVAL", STEAL, 2, f"{home}:other", name)
+                expect_equal(reply, None, f"the reply to a script of {home} that takes {name}")
+                for old, new in ((name, f"{home}:other"), (f"{home}:other", name)):
+                    connection.call("RENAME", old, new)
+        locks.check(connection, "after the transactions")
+        groups = cluster.groups()
+        for name in locks.names:
+            owner = cluster.owner(name).id
+            cluster.move(name, next((group for group in groups if group.id > owner), groups[0]))
+        locks.check(connection, "after the moves")
+
+
+def restart_with_one_wrong_clock():
+    """Each group has one replica, and one of them starts an hour ahead."""
+    with Sharded(groups=3, replicas=1, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        names = names_in(cluster.start())
+        cluster.end()
+        set_hours(clocks, 0, 0, 1)
+        cluster.start()
+        with cluster.proxy() as connection:
+            locks = Locks(connection, names)
+            for name in names:
+                connection.call("SET", f"{name}:at", 1, "EXAT", int(time.time()) + 100)
+                left = connection.call("TTL", f"{name}:at")
+                expect(95 <= left <= 101, f"{name}:at expires in 100 s, and has {left} s left")
+        cross_all_groups(cluster, locks)
+
+
+def new_groups_with_one_wrong_clock():
+    """A group that is created on a node with a fast clock loses no keys."""
+    with Sharded(groups=2, replicas=1, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        with cluster.start().proxy() as connection:
+            locks = Locks(connection, [f"lock{{{number}}}" for number in range(100)])
+            set_hours(clocks, 0, 0, 1)
+            cluster.admin("ADD", 3, "CONFIRM")
+            cluster.settle()
+            fast = [group.id for group in cluster.groups() if group.members == [3]]
+            expect(max(log_leads(cluster.node(3), fast)) > 3_000_000, "no group is ahead")
+            locks.check(connection, "after the groups were added")
+
+
+def upgrade():
+    """A rolling upgrade from 0.4.0 keeps the TTLs of groups that have different times."""
+    with Sharded(groups=2, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        for member in cluster.members:
+            member.command = [str(older_program(LAST_RELEASE))]
+        cluster.start()
+        set_hours(clocks, 1, 1, 1)
+        cluster.admin("ADD", 1, "CONFIRM")
+        cluster.settle()
+        set_hours(clocks, 0, 0, 0)
+        first = cluster.members[0]
+        wait_until("a group is ahead", lambda: max(log_leads(first, [1, 2, 3])) > 3_000_000, 30, 0.1)
+        with cluster.proxy() as connection:
+            locks = Locks(connection, names_in(cluster))
+        for member in cluster.members:
+            member.terminate()
+            member.command = [binary("kvd")]
+            cluster.restart(member)
+            cluster.settle()
+
+        def versions():
+            return {member.status()["raft_machine_version"] for member in cluster.members}
+
+        wait_until("the upgrade is complete", lambda: "16" not in versions(), 30, 0.1)
+        cross_all_groups(cluster, locks)
+
+
+CHECKS = [
+    forward,
+    forward_sharded,
+    old_lead,
+    restart_with_one_wrong_clock,
+    new_groups_with_one_wrong_clock,
+    upgrade,
+]
+
+
+def body(options):
+    run_checks(select_checks(CHECKS, options.names))
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=600)
