@@ -44,6 +44,11 @@ package final class UserTable: Sendable {
         return name == User.defaultName ? .initialDefault : nil
     }
 
+    /// True if this table differs from an older one at most by additional users.
+    package func keepsAll(of old: UserTable) -> Bool {
+        (old.users + [old.defaultUser]).allSatisfy { user(named: $0.name)?.digest == $0.digest }
+    }
+
     /// Everybody who doesn't say who he is.
     package var defaultUser: User { user(named: User.defaultName) ?? .initialDefault }
 

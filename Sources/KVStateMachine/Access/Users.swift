@@ -36,3 +36,9 @@ enum UserCommands: CommandFamily {
         return .small
     }
 }
+
+extension CommandID {
+    /// True for `kv.setuser` and `kv.deluser`.
+    @inline(__always)
+    package var changesUsers: Bool { 310...311 ~= spec.number }
+}

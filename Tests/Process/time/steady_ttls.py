@@ -162,7 +162,9 @@ def upgrade():
         cluster.settle()
         set_hours(clocks, 0, 0, 0)
         first = cluster.members[0]
-        wait_until("a group is ahead", lambda: max(log_leads(first, [1, 2, 3])) > 3_000_000, 30, 0.1)
+        wait_until(
+            "a group is ahead", lambda: max(log_leads(first, [1, 2, 3])) > 3_000_000, 30, 0.1
+        )
         with cluster.proxy() as connection:
             locks = Locks(connection, names_in(cluster))
         for member in cluster.members:

@@ -30,6 +30,8 @@ package final class BackEnd {
     private lazy var eventListeners: EventListeners = EventListeners(self)
     let admission: WriteAdmission
     let locks: LockQueue
+    let fence: PermissionFence
+    private let events: EntryEvents
     /// Set if the back end can serve slots of a sharded cluster.
     weak var service: GroupService?
     /// Set in the directory's back end.
@@ -54,9 +56,12 @@ package final class BackEnd {
         memory = ClientMemory(member, clients)
         inFlight = InFlightLimit(options.maximumInFlightBytes)
         longReads = LongReads(member)
-        reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory, longReads))
+        let lease: StateLease = StateLease(member)
+        reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory, longReads), lease)
+        fence = PermissionFence(member, clients, reads, lease)
         pubSub = PubSub(member, memory, reads)
-        writes = WriteBatcher(member, memory, inFlight, pubSub)
+        writes = WriteBatcher(member, memory, inFlight, pubSub, lease)
+        writes.awaitMembers = { [weak fence] in fence?.awaitMembers($0) }
         subscribers = SubscriberReporter(member, writes)
         pubSub.reporter = subscribers
         dataLimit = DataLimit(member, writes)
@@ -77,10 +82,13 @@ package final class BackEnd {
             clients: clients, memory: memory, pubSub: pubSub, watchers: watchers, blocked: blocked,
             tracking: tracking, operations: operations, admin: admin, exports: exports,
             locks: locks,
-            longReads: longReads)
+            longReads: longReads, fence: fence)
         runner = RequestRunner(
             member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking,
-            exports, locks)
+            exports, locks, fence)
+        events = EntryEvents(
+            clients: clients, pubSub: pubSub, watchers: watchers, blocked: blocked,
+            tracking: tracking)
     }
 
     deinit {
@@ -197,6 +205,7 @@ package final class BackEnd {
         // A snapshot may be just one entry ahead, but it carries no record of changes or messages.
         let isNext = index == member.appliedIndex.next && store.news.isWatched
         longReads.applied(isNext: isNext)
+        fence.applied(store, at: index, isNext: isNext)
         member.appliedIndex = index
         statusBackoff.noteActivity()
         let messages = store.news.takeMessages()
@@ -204,23 +213,8 @@ package final class BackEnd {
         let service: GroupService? = store.isSharded ? service : nil
         service?.applied(store, isNext: isNext, messages)
         if service != nil { agent?.applied(store, at: index, isNext: isNext) }
-        guard isNext else { return restartEvents(from: store) }
-        var isInParts = false
-        let hasUnchanged: Bool = store.news.takeHasUnchanged()
-        while let all = store.news.takeChanges() {
-            if let changes = hasUnchanged ? all.withoutUnchanged : all {
-                isInParts = changes.numbers.lowerBound > 0
-                if !isInParts { blocked.checkKeys(in: changes.bytes, of: store) }
-                watchers.record(changes, at: index)
-                tracking.record(changes)
-            }
-            pubSub.publishKeyEvents(all.bytes)
-            service?.relayKeyEvents(all.bytes)
-        }
-        tracking.finishEntry(at: index, store.news)
-        // Fewer keys are waited for than have changed.
-        if isInParts { blocked.checkAllKeys(of: store) }
-        pubSub.publish(messages)
+        guard isNext else { return stateWasReplaced(by: store) }
+        events.distribute(from: store, at: index, messages, through: service)
     }
 
     @inline(never)
@@ -237,16 +231,10 @@ package final class BackEnd {
         admin.logRefusal(refusal, .script, user: user, client: "")
     }
 
-    private func restartEvents(from store: borrowing KVStore) {
-        while store.news.takeChanges() != nil {}
-        store.news.isWatched = true
+    private func stateWasReplaced(by store: borrowing KVStore) {
         store.news.hasEventListeners = { [weak eventListeners] in eventListeners?.exist == true }
         store.report(activeVersion: member.view.machineVersion)
-        pubSub.publish([])
-        watchers.restartHistory()
-        blocked.checkAllKeys(of: store)
-        clients.broadcast(.messagesLost)
-        tracking.restart(store.news)
+        events.restart(from: store)
         member.indexes.stateWasReplaced(by: store, at: member.now)
     }
 
@@ -299,6 +287,7 @@ package final class BackEnd {
                 }
             }
         }
+        fence.receivedBatch()
     }
 
     @inline(never)

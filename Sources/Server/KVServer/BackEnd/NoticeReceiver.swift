@@ -15,6 +15,7 @@ struct NoticeReceiver {
     let exports: Exports
     let locks: LockQueue
     let longReads: LongReads
+    let fence: PermissionFence
     var audit: ((String) -> Void)?
 
     func receive(_ notice: Notice, _ frontEnd: Int, _ slot: UInt32) {
@@ -54,6 +55,7 @@ struct NoticeReceiver {
         case .tracking(let notice): tracking.receive(notice, from: client)
         case .permissionsChanged(let user):
             client.recheckDeferred(as: user)
+            fence.permissionsChanged(of: client, to: user)
             blocked.recheck(client, as: user)
             if client.deferred.isEmpty, !blocked.contains(clientID: client.id) {
                 locks.withdraw(client)

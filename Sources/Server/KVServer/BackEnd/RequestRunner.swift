@@ -22,13 +22,15 @@ final class RequestRunner {
     private let tracking: KeyTracking
     private let exports: Exports
     private let locks: LockQueue
+    private let fence: PermissionFence
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
         _ writes: WriteBatcher, _ admission: WriteAdmission, _ pubSub: PubSub, _ watchers: Watchers,
         _ blocked: BlockedClients, _ admin: AdminRequests, _ tracking: KeyTracking,
-        _ exports: Exports, _ locks: LockQueue
+        _ exports: Exports, _ locks: LockQueue, _ fence: PermissionFence
     ) {
+        self.fence = fence
         self.locks = locks
         self.member = member
         self.inFlight = inFlight
@@ -57,6 +59,8 @@ final class RequestRunner {
         if client.deferred.isEmpty, case .done = unsafe start(request, details, bytes, of: client) {
             return
         }
+        var request: Request = request
+        request.deferredAt = member.time
         unsafe client.deferRequest(
             request, details, bytes, limit: member.options.maximumUnreadBytes)
     }
@@ -65,7 +69,7 @@ final class RequestRunner {
     @inline(never)
     private func logGatheredReads(of client: Client) {
         guard client.deferred.isEmpty, locks.isQuiet, !client.chain.isBroken, !member.isStandby,
-            !member.isHalted
+            !member.isHalted, fence.isOpen
         else { return }
         var logged: LoggedReads = LoggedReads(at: member.clusterTime)
         let areLoggable: Bool = member.node.inspect { store in
@@ -142,11 +146,15 @@ final class RequestRunner {
                     rebasing: bytes[LogCommand.headerBytes...])
                 return unsafe read(command.id, arguments, consistency, ticket)
             }
+            if !fence.isOpen, let step = fence.admit(request, ticket) { return step }
             let extra: LogDetails? = if case .log(let extra) = details { extra } else { nil }
             return unsafe admission.propose(command, extra, bytes, ticket)
         case .other:
             guard case .other(let other) = details else {
                 preconditionFailure("a request lacks its details")
+            }
+            if !fence.isOpen, other.mayWrite, let step = fence.admit(request, ticket) {
+                return step
             }
             return unsafe start(other, bytes, ticket)
         }

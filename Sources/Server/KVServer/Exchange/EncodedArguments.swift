@@ -31,22 +31,28 @@ enum EncodedArguments {
 extension Request {
     /// True if a user may make the request. Only single data commands can be checked, and anything else counts as denied.
     func isPermitted(for user: User, _ bytes: UnsafeRawBufferPointer) -> Bool {
-        let id: CommandID
-        var start = 0
         switch body {
-        case .read(let command, _): id = command
-        case .log(let command): (id, start) = (command.id, LogCommand.headerBytes)
-        case .other: return false
+        case .read(let command, _): unsafe user.permits(command, bytes)
+        case .log(let command):
+            unsafe user.permits(
+                command.id, UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...]))
+        case .other: false
         }
+    }
+}
+
+extension User {
+    /// Checks a command whose arguments are in their log format.
+    func permits(_ id: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool {
         // A script or a search without a caller would run with all permissions.
         guard id.kind != .transaction, !id.spec.isInternal, id.needsCaller == id.hasCaller else {
             return false
         }
         var words = unsafe [UnsafeRawBufferPointer(start: nil, count: 0)]
-        unsafe EncodedArguments.forEach(in: UnsafeRawBufferPointer(rebasing: bytes[start...])) {
+        unsafe EncodedArguments.forEach(in: arguments) {
             unsafe words.append($1)
         }
         let count = unsafe words.count - (id.hasCaller ? 1 : 0)
-        return unsafe user.refusal(of: id, count: count, argument: { unsafe words[$0] }) == nil
+        return unsafe refusal(of: id, count: count, argument: { unsafe words[$0] }) == nil
     }
 }

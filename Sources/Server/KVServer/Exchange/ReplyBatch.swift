@@ -125,6 +125,8 @@ struct ChangeEvent {
 /// A message for all front ends.
 enum Broadcast {
     case view(MemberView)
+    /// The logins from this time on, in milliseconds, may have been checked against outdated users.
+    case recheckLogins(since: UInt64)
     /// The member has installed a snapshot, so its subscribers have missed messages.
     case messagesLost
     /// Close every connection after its replies.

@@ -15,6 +15,8 @@ struct Request {
     let body: Body
     /// The bytes of the arrays in its ``RequestDetails``.
     var ownedBytes = 0
+    /// When the back end began to keep it waiting.
+    var deferredAt: MonotonicTime = MonotonicTime(nanoseconds: .max)
 
     /// The memory that the request takes while it waits.
     var byteCount: Int { bytes.count + ownedBytes + MemoryLayout<Request>.stride }
@@ -139,6 +141,12 @@ enum OtherRequest {
     case users(UserQuestion)
     case export(ExportOptions, ReadConsistency)
     case admin(AdminRequest)
+
+    /// True if it may change the data or the members.
+    var mayWrite: Bool {
+        if case .blocking(let command, _, _, _) = self { return command.id.kind != .read }
+        return if case .admin(.changeMembers) = self { true } else { false }
+    }
 }
 
 /// The arguments of `KV.WATCH`.

@@ -50,6 +50,7 @@ enum AccessControl {
             return refuseLogin(as: name, on: connection)
         }
         connection.login.change(to: found.user, password: found.password)
+        connection.login.since = connection.context.now
         return connection.answerOK()
     }
 
@@ -83,17 +84,23 @@ enum AccessControl {
         guard hasOtherUsers || beginsServing || view.password != old.password else { return }
         for connection in connections.all {
             if hasOtherUsers { updateUser(of: connection, in: view) }
-            guard connection.login.isAuthenticated,
-                beginsServing || connection.login.endsWithPassword,
-                !connection.login.isStillValid(in: view)
-            else { continue }
-            recheckRequests(of: connection, as: nil)
-            if connection.login.password == nil, !connection.login.endsWithPassword {
-                OperatorCommands.stopMonitoring(connection)
-                connection.login.change(to: nil)
-            } else {
-                connection.beginClosing()
+            if beginsServing || connection.login.endsWithPassword {
+                recheckLogin(of: connection, in: view)
             }
+        }
+    }
+
+    /// Ends a connection's login unless the client could log in again in the same way.
+    static func recheckLogin(of connection: Connection, in view: MemberView) {
+        guard connection.login.isAuthenticated, !connection.login.isStillValid(in: view) else {
+            return
+        }
+        recheckRequests(of: connection, as: nil)
+        if connection.login.password == nil, !connection.login.endsWithPassword {
+            OperatorCommands.stopMonitoring(connection)
+            connection.login.change(to: nil)
+        } else {
+            connection.beginClosing()
         }
     }
 

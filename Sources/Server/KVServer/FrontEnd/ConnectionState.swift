@@ -70,8 +70,11 @@ struct Login {
     /// See ``FrontEnd/Kind/http``.
     var endsWithPassword = false
 
-    init(_ user: User?) {
-        self.user = user
+    /// When the client logged in, in milliseconds on the monotonic clock.
+    var since: UInt64
+
+    init(_ user: User?, since: UInt64) {
+        (self.user, self.since) = (user, since)
         isRestricted = !(user?.mayDoEverything ?? false)
     }
 

@@ -238,6 +238,10 @@ struct ReplyRouter {
     @inline(never)
     private func deliver(_ broadcast: Broadcast) {
         switch broadcast {
+        case .recheckLogins(let time):
+            for connection in connections.all where connection.login.since >= time {
+                AccessControl.recheckLogin(of: connection, in: context.view)
+            }
         case .view(let view):
             let old = context.view
             context.view = view

@@ -68,6 +68,12 @@ final class ReplyOutbox {
         if inTransit.count(in: sequence) > 0 { sequence.requestAcknowledgement() }
     }
 
+    /// Makes the front end acknowledge the current batch at once, and returns its number.
+    func requestReceipt() -> UInt64 {
+        sequence.requestAcknowledgement()
+        return sequence.current
+    }
+
     func awaitAcknowledgement(for client: Client) {
         waiting.append(client)
         sequence.requestAcknowledgement()

@@ -96,8 +96,10 @@ final class ReadAnswerer {
         client.reads.lease = nil
     }
 
-    func fail(_ ticket: Ticket, _ error: ReadError) {
-        ticket.refuse(error.replyText)
+    func fail(_ ticket: Ticket, _ error: ReadError) { refuse(ticket, error.replyText) }
+
+    func refuse(_ ticket: Ticket, _ text: String) {
+        ticket.refuse(text)
         finish(ticket)
     }
 

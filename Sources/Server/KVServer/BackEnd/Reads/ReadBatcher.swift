@@ -55,6 +55,7 @@ final class ReadBatcher {
 
     private let member: MemberState
     private let inFlight: InFlightLimit
+    private let lease: StateLease
     private var gathering: [Batch] = []
     private var pending = RoundQueue<Batch>()
     /// No stale batch below this number is pending.
@@ -62,6 +63,8 @@ final class ReadBatcher {
     private var spare: [Batch] = []
     private var wantsStatus = false
     private var hasAnswered = false
+    /// The numbers of the batches that the node has confirmed since ``suspend()``; nil unless reads are suspended.
+    private var suspended: [UInt64]?
 
     private static var prefetchedReads: Int { 16 }
 
@@ -72,6 +75,7 @@ final class ReadBatcher {
         /// The arguments of all commands, in their log format.
         var arguments: [UInt8] = []
         var inFlightBytes = 0
+        var submittedAt: MonotonicTime = .zero
     }
 
     /// One read in a batch: a command of the store, or a task.
@@ -87,6 +91,8 @@ final class ReadBatcher {
         let isOrdered: Bool
         let run: (borrowing KVStore) -> Void
         let fail: (ReadError) -> Void
+        /// Set if the request is refused when its permissions change.
+        var ticket: Ticket?
 
         init(
             _ client: Client, isOrdered: Bool, _ run: @escaping (borrowing KVStore) -> Void,
@@ -106,7 +112,11 @@ final class ReadBatcher {
         }
     }
 
-    init(_ member: MemberState, _ inFlight: InFlightLimit, _ answerer: ReadAnswerer) {
+    init(
+        _ member: MemberState, _ inFlight: InFlightLimit, _ answerer: ReadAnswerer,
+        _ lease: StateLease
+    ) {
+        self.lease = lease
         self.member = member
         self.inFlight = inFlight
         self.answerer = answerer
@@ -134,8 +144,10 @@ final class ReadBatcher {
         run: @escaping (borrowing KVStore) -> Void, fail: ((ReadError) -> Void)? = nil
     ) {
         let batch = batch(ticket.client.reads.add(wanting: consistency, in: pending.nextNumber))
-        let fail = fail ?? { ticket.refuse($0.replyText) }
-        batch.queries.append(.task(ReadTask(ticket.client, isOrdered: true, run, fail)))
+        let task: ReadTask = ReadTask(
+            ticket.client, isOrdered: true, run, fail ?? { ticket.refuse($0.replyText) })
+        if fail == nil { task.ticket = ticket }
+        batch.queries.append(.task(task))
         batch.inFlightBytes += byteCount
         inFlight.add(byteCount)
     }
@@ -237,6 +249,12 @@ final class ReadBatcher {
         if pending.isEmpty { firstStale = number }
         pending.append(batch)
         member.statistics.readRounds += 1
+        batch.submittedAt = member.time
+        submit(batch, number, mayRunInline: mayRunInline)
+    }
+
+    @inline(__always)
+    private func submit(_ batch: Batch, _ number: UInt64, mayRunInline: Bool) {
         let read = NodeRead(
             consistency: batch.consistency, count: batch.queries.count, mayRunInline: mayRunInline)
         member.node.read(read) { [self] store, _ in
@@ -257,7 +275,10 @@ final class ReadBatcher {
         guard let batch = pending[number] else {
             return answerer.longReads.continueExclusive(in: store)
         }
-        if batch.consistency == .linearizable {
+        if suspended != nil, batch.consistency != .stale {
+            suspended?.append(number)
+        } else if batch.consistency == .linearizable {
+            lease.confirm(asOf: batch.submittedAt)
             while let earlier = pending.takeFirst(through: number) { answer(earlier, from: store) }
         } else if batch.consistency == .stale {
             while firstStale <= number {
@@ -323,6 +344,38 @@ final class ReadBatcher {
         batch.arguments.removeAll(keepingCapacity: true)
         batch.inFlightBytes = 0
         spare.append(batch)
+    }
+
+    // MARK: Changes of permissions
+
+    /// Answers only stale reads until ``resume(rechecking:)``.
+    func suspend() { suspended = suspended ?? [] }
+
+    /// - Parameter users: The clients whose permissions have changed, by id. Their reads are refused unless still permitted.
+    func resume(rechecking users: [UInt64: User?]) {
+        for batch in users.isEmpty ? [] : gathering + pending.all {
+            batch.queries.removeAll { refuse($0, in: batch, unlessPermittedFor: users) }
+        }
+        for number in suspended.take() ?? [] {
+            if let batch = pending[number] { submit(batch, number, mayRunInline: false) }
+        }
+    }
+
+    private func refuse(_ query: Query, in batch: Batch, unlessPermittedFor users: [UInt64: User?])
+        -> Bool
+    {
+        switch query {
+        case .command(let command, let range, let ticket):
+            guard let user = users[ticket.client.id],
+                unsafe batch.arguments[range].withUnsafeBytes({ unsafe user?.permits(command, $0) })
+                    != true
+            else { return false }
+            answerer.refuse(ticket, ErrorText.permissionsChanged)
+        case .task(let task):
+            guard let ticket = task.ticket, users[ticket.client.id] != nil else { return false }
+            answerer.refuse(ticket, ErrorText.permissionsChanged)
+        }
+        return true
     }
 
     /// Drops all reads, whose closures refer to the objects that added them.

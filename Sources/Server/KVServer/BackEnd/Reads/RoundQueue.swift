@@ -17,6 +17,9 @@ struct RoundQueue<Round> {
     /// True if no round is pending.
     var isEmpty: Bool { start == rounds.count }
 
+    /// The pending rounds, oldest first.
+    var all: [Round] { rounds[start...].compactMap(\.self) }
+
     /// Appends a round, which gets the current ``nextNumber``.
     mutating func append(_ round: Round) { rounds.append(round) }
 

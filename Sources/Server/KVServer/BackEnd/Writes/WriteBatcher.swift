@@ -35,6 +35,8 @@ final class WriteBatcher {
     var popOutcome: ((Client, Result<Applied<KVReply>, ProposalError>) -> Bool)?
     /// Gets each command of a client with the index of its log entry, or nil if it has failed, before the reply is sent.
     var observeOutcome: ((Ticket, LogIndex?) -> Void)?
+    /// Delays the reply to a change of users; see ``PermissionFence/awaitMembers(_:)``.
+    var awaitMembers: ((@escaping () -> Void) -> Void)?
     var scripts = ScriptLimit()
     private(set) var progress: CommitProgress = CommitProgress()
     var stamper: BatchStamper = BatchStamper()
@@ -49,6 +51,7 @@ final class WriteBatcher {
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
     private let pubSub: PubSub
+    private let lease: StateLease
     private var batch: ProposalBatch
     private var round = Round()
     private var groupCommit = GroupCommit()
@@ -64,6 +67,7 @@ final class WriteBatcher {
         var isBlockingPop = false
         /// True if it is logged without its chain, because the replica had not applied the version that has chains.
         var lacksChain: Bool = false
+        var changesUsers: Bool = false
     }
 
     /// The commands of one batch, and what they have reserved together.
@@ -79,8 +83,11 @@ final class WriteBatcher {
         var scriptTime = 0
     }
 
-    init(_ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit, _ pubSub: PubSub)
-    {
+    init(
+        _ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit, _ pubSub: PubSub,
+        _ lease: StateLease
+    ) {
+        self.lease = lease
         self.member = member
         self.memory = memory
         self.inFlight = inFlight
@@ -127,7 +134,8 @@ final class WriteBatcher {
 
         let client = ticket.client
         var entry = Command(
-            ticket: ticket, isBlockingPop: reservation.isBlockingPop, lacksChain: lacksChain)
+            ticket: ticket, isBlockingPop: reservation.isBlockingPop, lacksChain: lacksChain,
+            changesUsers: command.id.changesUsers)
         if reservation.answerBytes > 0 || bytes.count > member.options.assuredBytes {
             reserve(reservation, byteCount: bytes.count, for: &entry, of: client)
         }
@@ -270,6 +278,7 @@ final class WriteBatcher {
         if round.finishedCount == round.commands.count {
             let hasFailed: Bool = if case .failure = results.last?.result { true } else { false }
             progress.finished(submittedAt: round.submittedAt, hasFailed: hasFailed, at: member.time)
+            if !hasFailed { lease.confirm(asOf: round.submittedAt) }
             answerBytes -= round.answerBytes
             longCommands -= round.longCommands
             inFlight.release(round.byteCount)
@@ -315,6 +324,9 @@ final class WriteBatcher {
         case .success(let applied):
             if case .error(let error) = applied.output, member.hasLostValues, error == .skipped {
                 return ticket.refuse(KVError.valueLost.text)
+            }
+            if command.changesUsers, let awaitMembers {
+                return awaitMembers { ticket.send(output: applied.output, byteCount: 0) }
             }
             if command.lacksChain, applied.output.isLocked { return ticket.turnAwayUnchained() }
             ticket.send(

@@ -80,7 +80,7 @@ final class NodeAgent {
         backEnd.member.regions = regions
         backEnd.member.groups = admin
         backEnd.agent = self
-        backEnd.admin.survey.calls = service.calls
+        (backEnd.admin.survey.calls, backEnd.fence.calls) = (service.calls, service.calls)
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
     }
 
