@@ -37,10 +37,9 @@ def succeeds(connection, skipped):
     try:
         for _ in range(skipped):
             connection.receive()
-        connection.receive()
-    except (wire.ReplyError, wire.Disconnected, ConnectionError):
+        return not isinstance(connection.receive(), wire.ReplyError)
+    except wire.Disconnected:
         return False
-    return True
 
 
 def check(admin, stalled, change, logs_in_later):
