@@ -83,7 +83,8 @@ extension KVStore {
     /// - Parameter outputs: The contents of the session table.
     public mutating func take(_ outputs: CachedOutputs) {
         sharding?.awaitsCachedOutputs = false
-        sharding?.retries.adopt(outputs, at: now, except: .error(.notRouted))
+        let clock: LogClock = clock
+        sharding?.retries.adopt(outputs, on: clock, except: .error(.notRouted))
     }
 
 }

@@ -68,7 +68,7 @@ struct MoveTarget {
             store.clock.index = LogIndex(handover.revision + 1)
         }
         var retries: ByteReader = ByteReader(state.incomingRetries)
-        try? state.retries.merge(from: &retries)
+        try? state.retries.merge(from: &retries, shiftedBy: shift)
         // A new group may not have the machine version of transactions yet. If the source has used them, all nodes support it.
         if retries.remaining > 0 {
             try? state.transactions.ended.merge(from: &retries)

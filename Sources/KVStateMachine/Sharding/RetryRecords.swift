@@ -282,7 +282,8 @@ struct RetryRecords {
     // MARK: Moving
 
     /// Takes over the library's records, which do not say which slots they are for.
-    mutating func adopt(_ cached: CachedOutputs, at now: Int64, except refusal: KVReply) {
+    mutating func adopt(_ cached: CachedOutputs, on clock: LogClock, except refusal: KVReply) {
+        let now: Int64 = clock.time.milliseconds
         var writer: ByteWriter = ByteWriter()
         refusal.write(to: &writer)
         func record(_ output: CachedOutputs.Output) -> Record? {
@@ -294,7 +295,9 @@ struct RetryRecords {
             guard let record = record(token.output) else { continue }
             set(
                 token.bytes,
-                Token(record: record, command: 0, begin: now, end: token.end.milliseconds))
+                Token(
+                    record: record, command: 0, begin: now,
+                    end: clock.storeTime(at: token.end).milliseconds))
         }
         for session in cached.sessions {
             use(session.id.rawValue, acknowledging: session.acknowledgedThrough, at: now)
@@ -355,7 +358,13 @@ struct RetryRecords {
     }
 
     /// Adds what ``write(_:to:)`` has written.
-    mutating func merge(from reader: inout ByteReader) throws(DecodingFailure) {
+    /// - Parameter shift: How far this store's time is ahead of the writer's.
+    mutating func merge(from reader: inout ByteReader, shiftedBy shift: Int64 = 0)
+        throws(DecodingFailure)
+    {
+        func time(_ reader: inout ByteReader) throws(DecodingFailure) -> Int64 {
+            try reader.read(Int64.self).shifted(by: shift)
+        }
         func record(_ reader: inout ByteReader) throws(DecodingFailure) -> Record {
             let (slot, index): (UInt16, UInt64) = (try reader.read(), try reader.read())
             let reply: [UInt8] = try reader.readCounted()
@@ -363,13 +372,13 @@ struct RetryRecords {
         }
         for _ in 0..<(try reader.read(UInt32.self)) {
             let (name, command): ([UInt8], UInt64) = (try reader.readCounted(), try reader.read())
-            let (begin, end): (Int64, Int64) = (try reader.read(), try reader.read())
+            let (begin, end): (Int64, Int64) = (try time(&reader), try time(&reader))
             let token = Token(record: try record(&reader), command: command, begin: begin, end: end)
             if tokens[name]?.end ?? .min < end { set(name, token) }
         }
         for _ in 0..<(try reader.read(UInt32.self)) {
             let id: UInt64 = try reader.read()
-            use(id, acknowledging: try reader.read(), at: try reader.read())
+            use(id, acknowledging: try reader.read(), at: try time(&reader))
             raise(id, end: try reader.read(), regions: try reader.read())
             for _ in 0..<(try reader.read(UInt32.self)) {
                 let sequence: UInt64 = try reader.read()

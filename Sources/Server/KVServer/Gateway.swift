@@ -73,6 +73,9 @@ package final class Gateway {
     /// How this node routes requests; nil unless the cluster is sharded.
     package var routing: RoutingTable? { backEnd.view.routing }
 
+    /// See `ClockSetting.skipped`.
+    package var skippedTime: Int64 { backEnd.member.clock.skipped }
+
     /// The state of this node's replicas, the directory's first.
     package var groupReports: [GroupReport] { agent?.switchboard.reports ?? [] }
 

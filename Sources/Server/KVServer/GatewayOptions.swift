@@ -162,5 +162,9 @@ package struct ProcessDescription: Sendable {
     package var residentMemory: ResidentMemory?
     /// Returns `byteCount` cryptographically secure random bytes as hexadecimal digits.
     package var randomHexadecimal: (@Sendable (_ byteCount: Int) -> String)?
+    /// Reads the clock. The time of an iteration is too early for a request that arrived while the process was paused.
+    package var currentTime: (@Sendable () -> MonotonicTime)?
+    /// The longest step, in milliseconds, by which the time that clients see moves forward by itself.
+    package var clockJumpLimit: Int64 = .max
     package var services = ProcessServices()
 }

@@ -102,7 +102,9 @@ final class ClientServer: @unchecked Sendable {
         }
         report.writeTimes = group.writeTimes
         report.readTimes = group.readTimes
-        report.sharding = gateway.routing.map { ShardingReport($0, gateway.groupReports) }
+        report.sharding = gateway.routing.map {
+            ShardingReport($0, gateway.groupReports, skipped: gateway.skippedTime)
+        }
         report.groupCounters = gateway.groupCounters
         report.isCreatingGroups = gateway.isCreatingGroups
         report.startingGroups = gateway.startingGroups

@@ -46,6 +46,11 @@ extension ServerOptions {
         gateway.process.services = .system
         gateway.process.residentBytes = { ProcessMemory.residentBytes }
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
+        gateway.process.currentTime = {
+            MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds())
+        }
+        gateway.process.clockJumpLimit =
+            clockJumpLimit.map { Int64($0.nanoseconds / 1_000_000) } ?? .max
         gateway.region.hasArchive = archive != nil
         gateway.region.links = RegionConnections(standby)
         gateway.region.primaryAddresses = standby.primary

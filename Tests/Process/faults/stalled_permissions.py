@@ -5,10 +5,12 @@
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 25
 # cores = 0.25
 # settings = ["io-threads", "sharded"]
 
+import random
+import time
 from contextlib import ExitStack
 
 import _harness  # noqa: F401
@@ -20,16 +22,20 @@ from script import run, say
 #: A change of the user `bob`, and whether the client logs in only after it.
 CHANGES = [
     ("DELUSER bob", False),
-    ("SETUSER bob -del -get -acl -eval -blpop", False),
+    ("SETUSER bob -@all", False),
     ("DELUSER bob", True),
     ("SETUSER bob resetpass >other", True),
     ("SETUSER bob off", True),
 ]
+PINGS = 200
 COMMANDS = [
     ["DEL", "key"],
     ["GET", "key"],
     ["BLPOP", "jobs", 1],
     ["ACL", "SETUSER", "intruder", "on", "nopass", "+@all"],
+    ["KV.SESSION", "NEW"],
+    ["KV.GROUP", "ADD", 1, "CONFIRM"],
+    ["CONFIG", "SET", "script-max-steps", 1_000_000],
 ]
 
 
@@ -68,6 +74,31 @@ def check(admin, stalled, change, logs_in_later):
     say(f"ACL {change}: refused")
 
 
+def check_while_busy(admin, stalled):
+    """The member is stopped in the middle of reading its sockets, if the scheduler allows."""
+    admin.call("ACL", "SETUSER", "bob", "reset", "on", ">secret", "~*", "+@all")
+    with ExitStack() as stack:
+        clients = [stack.enter_context(stalled.connect(30)) for _ in range(100)]
+        for client in clients:
+            client.call("AUTH", "other", "secret")
+            client.call("SET", "recent", "write")
+            client.call("AUTH", "bob", "secret")
+        stalled.pause()
+        for client in clients:
+            client.send_bytes(wire.encode("PING") * PINGS)
+        stalled.resume()
+        time.sleep(random.uniform(0.0002, 0.002))
+        stalled.pause()
+        try:
+            admin.call("ACL", "DELUSER", "bob")
+            for client in clients:
+                client.send("SET", "late", 1)
+        finally:
+            stalled.resume()
+        expect(not any(succeeds(client, PINGS) for client in clients), "a late SET succeeded")
+    expect(admin.call("EXISTS", "late") == 0, "a late SET was executed")
+
+
 def main(_):
     with any_cluster() as cluster:
         cluster.start()
@@ -77,6 +108,9 @@ def main(_):
             for change, logs_in_later in CHANGES:
                 cluster.wait_caught_up()
                 check(admin, stalled, change, logs_in_later)
+            for _ in range(4):
+                cluster.wait_caught_up()
+                check_while_busy(admin, stalled)
 
 
 if __name__ == "__main__":

@@ -5,8 +5,8 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries", "last-release"]
-# seconds = 60
-# cores = 0.5
+# seconds = 65
+# cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
 import time
@@ -43,6 +43,10 @@ class Locks:
 
 def seconds_ahead(member):
     return int(call(member, "TIME")[0]) - time.time()
+
+
+def uptime(member):
+    return int(member.info("server")["uptime_in_seconds"])
 
 
 def log_leads(member, groups):
@@ -150,6 +154,41 @@ def new_groups_with_one_wrong_clock():
             locks.check(connection, "after the groups were added")
 
 
+def retries_in_a_new_group():
+    """Tokens and sessions keep their records when they move to a group whose time is ahead."""
+    with Sharded(groups=2, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        member = cluster.start().members[0]
+        set_hours(clocks, 1, 1, 1)
+        wait_until("TIME follows", lambda: abs(seconds_ahead(member) - HOUR) < 3, 30, 0.1)
+        cluster.admin("ADD", 1, "CONFIRM")
+        cluster.settle()
+        old, *_, new = cluster.groups()
+        key = old.key("counter")
+        with cluster.proxy() as connection:
+            session = connection.call("KV.SESSION", "NEW", "TTL", 600)
+            writes = [["KV.IDEM", "token", "INCR", key], ["KV.ONCE", session, 1, "INCR", key]]
+            first = [connection.call(*words) for words in writes]
+            cluster.move(key, new)
+            expect_equal([connection.call(*words) for words in writes], first, "the retries")
+
+
+def mistaken_step():
+    """The log does not follow a step of a year, and --clock-jump-limit keeps TIME from it too."""
+    for limit, hours in ((None, 8760), ("1", 0)):
+        with Cluster() as cluster:
+            clocks = clocks_of(cluster)
+            for member in cluster.members if limit else []:
+                member.environment["KVD_CLOCK_JUMP_LIMIT"] = limit
+            leader = cluster.start().leader()
+            set_hours(clocks, 8760, 8760, 8760)
+            end = uptime(leader) + 8
+            wait_until("a correction is overdue", lambda m=leader, e=end: uptime(m) >= e, 30, 0.2)
+            expect(abs(seconds_ahead(leader) - hours * HOUR) < 3, f"TIME with the limit {limit}")
+            (lead,) = log_leads(leader, [0])
+            expect(abs(lead + hours * HOUR * 1000) < 3000, f"the log's lead is {lead} ms")
+
+
 def upgrade():
     """A rolling upgrade from 0.4.0 keeps the TTLs of groups that have different times."""
     with Sharded(groups=2, election_timeout=300) as cluster:
@@ -186,6 +225,8 @@ CHECKS = [
     old_lead,
     restart_with_one_wrong_clock,
     new_groups_with_one_wrong_clock,
+    retries_in_a_new_group,
+    mistaken_step,
     upgrade,
 ]
 

@@ -271,6 +271,7 @@ package final class BackEnd {
 
     func receive(_ batch: RequestBatch) {
         clients.receive(headerOf: batch)
+        if !batch.entries.isEmpty { fence.lease.noteArrival() }
         statusBackoff.noteActivity()
         member.statistics.add(frontEnd: batch.statistics)
         member.diagnostics.add(batch.commands, at: member.clientTime)

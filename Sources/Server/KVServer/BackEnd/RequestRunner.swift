@@ -60,7 +60,7 @@ final class RequestRunner {
             return
         }
         var request: Request = request
-        request.deferredAt = member.time
+        request.deferredAt = fence.lease.now
         unsafe client.deferRequest(
             request, details, bytes, limit: member.options.maximumUnreadBytes)
     }

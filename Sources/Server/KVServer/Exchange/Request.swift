@@ -142,10 +142,16 @@ enum OtherRequest {
     case export(ExportOptions, ReadConsistency)
     case admin(AdminRequest)
 
-    /// True if it may change the data or the members.
+    /// True if it may change the replicated state. Such a request needs a leader, so it can wait for the ``PermissionFence``.
     var mayWrite: Bool {
-        if case .blocking(let command, _, _, _) = self { return command.id.kind != .read }
-        return if case .admin(.changeMembers) = self { true } else { false }
+        switch self {
+        case .session: true
+        case .blocking(let command, _, _, _): command.id.kind != .read
+        case .admin(let request): request.mayWrite
+        case .turn, .reserve, .revisions, .measure, .subscribe, .unsubscribe, .watchChanges, .track,
+            .users, .export:
+            false
+        }
     }
 }
 
@@ -205,6 +211,18 @@ enum AdminRequest {
     /// `CLIENT LIST` for all members. The others parse its words again.
     case clientsOfCluster(ClientSurvey, words: [[UInt8]])
     case unblock(clientID: UInt64, withError: Bool)
+
+    /// See ``OtherRequest/mayWrite``. Skipping a command and transferring leadership must work while reads do not.
+    fileprivate var mayWrite: Bool {
+        if case .setConfig(let changes) = self {
+            return changes.contains { if case .scriptLimits = $0 { true } else { false } }
+        }
+        if case .changeMembers = self { return true }
+        if case .region(.change) = self { return true }
+        if case .groups(.change) = self { return true }
+        if case .groups(.pause) = self { return true }
+        return if case .groups(.repair) = self { true } else { false }
+    }
 
     /// The bytes of the arrays that a client can make long.
     var byteCount: Int {

@@ -2,6 +2,7 @@
 
 internal import KVStateMachine
 internal import RESP
+internal import Raft
 
 /// Authenticates connections and checks their permissions against the ``MemberView``. It owns nothing.
 enum AccessControl {
@@ -50,7 +51,7 @@ enum AccessControl {
             return refuseLogin(as: name, on: connection)
         }
         connection.login.change(to: found.user, password: found.password)
-        connection.login.since = connection.context.now
+        connection.login.since = connection.context.loginTime
         return connection.answerOK()
     }
 
@@ -124,5 +125,12 @@ enum AccessControl {
         connection.transaction.abort()
         if !connection.subscriptions.arePermitted(for: changed) { connection.beginClosing() }
         if connection.calls.isMonitor, !OperatorCommands.mayMonitor(changed) { connection.evict() }
+    }
+}
+
+extension FrontEndContext {
+    /// The value of ``Login/since`` for a login that happens now.
+    var loginTime: UInt64 {
+        options.process.currentTime.map { $0().nanoseconds / 1_000_000 } ?? now
     }
 }

@@ -45,7 +45,7 @@ final class Connection {
         self.id = id
         self.info = info
         self.context = context
-        login = Login(context.view.anonymousUser, since: context.now)
+        login = Login(context.view.anonymousUser, since: context.loginTime)
         calls.needsObserver = context.view.observation.hasMonitors
     }
 

@@ -8,11 +8,13 @@ internal import SwiftRaftJSON
 /// What a node knows about its sharded cluster: the map, and the state of its own replicas.
 package struct ShardingReport: Sendable {
     let table: RoutingTable
+    /// How far the log's time is ahead of that of the directory's store, in milliseconds.
+    private let skipped: Int64
     /// The replicas on this node that have reported a status, the directory's first.
     let replicas: [(report: GroupReport, status: NodeStatus)]
 
-    package init(_ table: RoutingTable, _ reports: [GroupReport]) {
-        self.table = table
+    package init(_ table: RoutingTable, _ reports: [GroupReport], skipped: Int64) {
+        (self.table, self.skipped) = (table, skipped)
         replicas = reports.compactMap { report in report.status.map { (report, $0) } }
     }
 
@@ -43,7 +45,8 @@ package struct ShardingReport: Sendable {
         let steps: [JSON] = ClusterPlan(of: map).steps(from: map).map { .string($0) }
         return .object([
             ("sharded", .bool(true)), ("settled", .bool(map.isSettled)),
-            ("paused", .bool(map.pausedUntil > time)), ("replicas", .integer(map.replicaCount)),
+            ("paused", .bool(map.pausedUntil > time - skipped)),
+            ("replicas", .integer(map.replicaCount)),
             ("slotsPlanned", .integer(map.plannedSlotCount)),
             ("slotsRemaining", .integer(map.remainingSlotCount)),
             ("groups", .array(directory + map.groups.map(group))),

@@ -17,6 +17,10 @@ final class ClientClock {
     /// Since when the lead has been wrong.
     private var wrongSince: UInt64?
     private var doubtedSince: UInt64?
+    /// Since when the log has been behind the time that clients see.
+    private var behindSince: UInt64?
+    /// Until when `KV.CLOCK CORRECT` lets the log follow at once.
+    private var forcedUntil: UInt64 = 0
 
     /// Clocks agree if they differ by at most this many milliseconds.
     static var tolerance: Int64 { 10_000 }
@@ -44,10 +48,11 @@ final class ClientClock {
         catchUp(with: storeTime)
         judgeWallClock(status)
         let since: UInt64 = wrongSince.take() ?? member.now
-        guard status.role == .leader, storeTime <= status.clusterTime else { return }
         var setting: ClockSetting = member.clock
+        behindSince = setting.logLead < -Self.tolerance ? behindSince ?? member.now : nil
+        guard status.role == .leader, storeTime <= status.clusterTime else { return }
         // A restart, a restore and a promotion take the log's time from the wall clocks, so it must not stay behind them.
-        if keepsTTLs, setting.logLead < -Self.tolerance, !member.node.hasRetryRecords {
+        if mayLogFollow {
             setting.skipped = -setting.lead
             return propose(setting)
         }
@@ -62,6 +67,7 @@ final class ClientClock {
     /// Answers `KV.CLOCK CORRECT`.
     func correct() {
         guard keepsTTLs else { return member.node.correctClock() }
+        forcedUntil = member.now + 60_000
         member.node.status { [weak self] in self?.reconcile($0, atOnce: true) }
     }
 
@@ -72,6 +78,13 @@ final class ClientClock {
         else { return }
         isProposing = true
         writes.append(own: setting.command) { [weak self] _ in self?.isProposing = false }
+    }
+
+    private var mayLogFollow: Bool {
+        guard let behindSince, keepsTTLs, !member.node.hasRetryRecords else { return false }
+        // The log cannot go back, and archives expire by its time. So a step of more than a day has to last ten minutes.
+        return member.clock.logLead >= -86_400_000 || member.now < forcedUntil
+            || member.now - behindSince >= 600_000
     }
 
     /// - Returns: nil if the lead is right, or is not for this group's wall clocks to decide.
@@ -91,6 +104,7 @@ final class ClientClock {
     private func patience(for wanted: Int64, _ status: NodeStatus) -> UInt64 {
         guard wanted < min(0, member.logLead) - Self.tolerance else { return 2000 }
         if case .jumpRefused = status.clockAlarm { return .max }
+        guard member.logLead - wanted <= member.options.process.clockJumpLimit else { return .max }
         // The log cannot go back afterwards, and nothing confirms the clock of a sole voter.
         return status.voters.count > 1 ? 2000 : 60_000
     }

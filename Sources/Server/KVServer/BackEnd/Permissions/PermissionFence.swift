@@ -21,6 +21,8 @@ final class PermissionFence {
     /// By client id, the new permissions of clients whose reads may be pending. Only looked up.
     private var changed: [UInt64: User?] = [:]
     private var waiting: WaitList = WaitList()
+    /// The store's time at the previous entry.
+    private var storeTime: Int64 = 0
     /// The latest entry that may have taken a permission away, and a time in milliseconds after it was applied.
     private var restriction: (index: LogIndex, appliedBy: UInt64?)?
 
@@ -41,7 +43,7 @@ final class PermissionFence {
             waiting.add(ticket.client)
             return .wait
         }
-        return lease.admit(ticket, arrivedAt: min(request.deferredAt, member.time))
+        return lease.admit(ticket, arrivedAt: min(request.deferredAt, lease.now))
     }
 
     // MARK: Changes that this member applies
@@ -50,8 +52,10 @@ final class PermissionFence {
     @inline(__always)
     func applied(_ store: borrowing KVStore, at index: LogIndex, isNext: Bool) {
         if !isNext { lease.revoke() }
+        let previous: Int64 = exchange(&storeTime, with: store.storeTime)
         guard member.view.users !== users else { return }
-        usersChanged(at: index, age: isNext ? member.clusterTime &- store.storeTime : .max)
+        // A snapshot does not say when the users changed.
+        usersChanged(at: index, age: member.clusterTime &- (isNext ? storeTime : previous))
     }
 
     /// - Parameter age: How many milliseconds ago the change was logged.

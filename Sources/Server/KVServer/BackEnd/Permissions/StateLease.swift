@@ -13,6 +13,9 @@ final class StateLease {
     private let member: MemberState
     /// Requests that arrive before this time are covered.
     private var end: MonotonicTime = .zero
+    /// A time after the latest requests have arrived.
+    private var lastArrival: MonotonicTime = .zero
+    private let currentTime: (@Sendable () -> MonotonicTime)?
     /// When the latest read began.
     private var probedAt: MonotonicTime?
     private var failure: (probedAt: MonotonicTime, error: ReadError)?
@@ -21,11 +24,21 @@ final class StateLease {
     /// Members rely on each other's value, so a later release must not raise it.
     static var milliseconds: UInt64 { 2000 }
 
-    init(_ member: MemberState) { self.member = member }
+    init(_ member: MemberState) {
+        (self.member, currentTime) = (member, member.options.process.currentTime)
+    }
+
+    /// No request that the back end has is younger than this time.
+    @inline(__always)
+    var now: MonotonicTime { max(member.time, lastArrival) }
+
+    /// Call it before the requests of a batch are started.
+    @inline(__always)
+    func noteArrival() { if isEnabled, let currentTime { lastArrival = currentTime() } }
 
     /// True if a request that arrives now is covered.
     @inline(__always)
-    var isValid: Bool { member.time < end || !isEnabled }
+    var isValid: Bool { now < end || !isEnabled }
 
     /// Records that the member has applied everything that was committed before a time.
     @inline(__always)
@@ -52,7 +65,7 @@ final class StateLease {
     }
 
     private func probe() {
-        let start: MonotonicTime = member.time
+        let start: MonotonicTime = now
         probedAt = start
         member.node.read(NodeRead(consistency: .linearizable)) { [weak self] _, _ in
             self?.confirm(asOf: start)
@@ -64,7 +77,7 @@ final class StateLease {
     }
 
     private func probeFailed(startedAt start: MonotonicTime, _ error: ReadError) {
-        if error == .overloaded, member.time - start > .milliseconds(500) {
+        if error == .overloaded, now - start > .milliseconds(500) {
             // The member is applying long commands, which a write has to wait for anyway.
             probedAt = nil
         } else if start >= failure?.probedAt ?? .zero {

@@ -62,7 +62,7 @@ enum ConnectionCommands {
         }
         if let login {
             connection.login.change(to: login.user, password: login.password)
-            connection.login.since = connection.context.now
+            connection.login.since = connection.context.loginTime
         } else if !connection.login.isAuthenticated {
             return connection.refuse(ErrorText.helloWithoutPassword)
         }
@@ -142,7 +142,7 @@ enum ConnectionCommands {
         connection.stopTracking()
         connection.modes.replies = .on
         connection.login.change(to: connection.context.view.anonymousUser)
-        connection.login.since = connection.context.now
+        connection.login.since = connection.context.loginTime
         return connection.answer { $0.simpleString("RESET", to: &$1) }
     }
 }
