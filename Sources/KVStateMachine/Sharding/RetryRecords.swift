@@ -357,14 +357,10 @@ struct RetryRecords {
         }
     }
 
-    /// Adds what ``write(_:to:)`` has written.
-    /// - Parameter shift: How far this store's time is ahead of the writer's.
+    /// Adds what ``write(_:to:)`` has written in a store whose time is `shift` behind.
     mutating func merge(from reader: inout ByteReader, shiftedBy shift: Int64 = 0)
         throws(DecodingFailure)
     {
-        func time(_ reader: inout ByteReader) throws(DecodingFailure) -> Int64 {
-            try reader.read(Int64.self).shifted(by: shift)
-        }
         func record(_ reader: inout ByteReader) throws(DecodingFailure) -> Record {
             let (slot, index): (UInt16, UInt64) = (try reader.read(), try reader.read())
             let reply: [UInt8] = try reader.readCounted()
@@ -372,13 +368,15 @@ struct RetryRecords {
         }
         for _ in 0..<(try reader.read(UInt32.self)) {
             let (name, command): ([UInt8], UInt64) = (try reader.readCounted(), try reader.read())
-            let (begin, end): (Int64, Int64) = (try time(&reader), try time(&reader))
+            let begin: Int64 = try reader.read(Int64.self).shifted(by: shift)
+            let end: Int64 = try reader.read(Int64.self).shifted(by: shift)
             let token = Token(record: try record(&reader), command: command, begin: begin, end: end)
             if tokens[name]?.end ?? .min < end { set(name, token) }
         }
         for _ in 0..<(try reader.read(UInt32.self)) {
             let id: UInt64 = try reader.read()
-            use(id, acknowledging: try reader.read(), at: try time(&reader))
+            try use(
+                id, acknowledging: reader.read(), at: (reader.read() as Int64).shifted(by: shift))
             raise(id, end: try reader.read(), regions: try reader.read())
             for _ in 0..<(try reader.read(UInt32.self)) {
                 let sequence: UInt64 = try reader.read()
