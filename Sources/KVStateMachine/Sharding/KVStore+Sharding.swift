@@ -83,7 +83,6 @@ extension KVStore {
     /// - Parameter outputs: The contents of the session table.
     public mutating func take(_ outputs: CachedOutputs) {
         sharding?.awaitsCachedOutputs = false
-        let clock: LogClock = clock
         sharding?.retries.adopt(outputs, on: clock, except: .error(.notRouted))
     }
 
