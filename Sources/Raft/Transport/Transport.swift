@@ -204,6 +204,8 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
     public let text: String
     /// True if this member does not run at its logged address, and no member has called it.
     package var isMisplaced: Bool = false
+    /// This member's address in the log of a peer that is not behind it, if that is another one than it advertises.
+    package var loggedAddress: String?
 
     /// Creates a refusal.
     public init(_ cause: Cause, _ text: String) {

@@ -144,6 +144,15 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
     /// The start of the text of ``wrongAddress(_:advertised:logged:)``, by which the dialer recognizes it.
     static var wrongAddressPrefix: String { "wrong address: " }
 
+    /// The logged address that the text of ``wrongAddress(_:advertised:logged:)`` names; nil for any other text.
+    static func loggedAddress(in text: String) -> String? {
+        guard text.hasPrefix(wrongAddressPrefix) else { return nil }
+        let words: [Substring] = text.split(separator: " ")
+        guard let word = words.drop(while: { $0 != "is" }).dropFirst().first else { return nil }
+        let address: String = String(word.dropLast())
+        return PeerTarget.isValid(address) ? address : nil
+    }
+
     /// What a member may have to act on.
     package var cause: TransportRefusal.Cause {
         switch self {

@@ -281,6 +281,8 @@ extension OutboundLink {
         _ reason: String, _ cause: TransportRefusal.Cause = .other, at now: MonotonicTime
     ) -> Action {
         state = .backingOff(until: now + backoff.nextAfterRefusal())
-        return .closeRefused(TransportRefusal(cause, reason))
+        var refusal: TransportRefusal = TransportRefusal(cause, reason)
+        refusal.loggedAddress = Refusal.loggedAddress(in: reason)
+        return .closeRefused(refusal)
     }
 }

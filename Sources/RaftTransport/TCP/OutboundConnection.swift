@@ -151,7 +151,9 @@ extension OutboundConnection {
         case .close: closeSocket()
         case .closeRefused(let refusal):
             closeSocket()
-            endpoint.reportRefusal(of: target.id, failure(refusal.cause, refusal.text))
+            var reported: TransportRefusal = failure(refusal.cause, refusal.text)
+            reported.loggedAddress = refusal.loggedAddress
+            endpoint.reportRefusal(of: target.id, reported)
         }
     }
 

@@ -142,6 +142,21 @@ def moves_keep_a_majority():
         )
 
 
+def move_over_closed_connections():
+    """A process that never receives the entry of its move stops when its peers refuse it."""
+    with any_cluster() as cluster:
+        old, leader = cluster.start().followers()[0], cluster.leader()
+        old.pause()
+        # The leader stops sending to a follower that does not read.
+        for number in range(40):
+            call(leader, "SET", number % 2, "x" * 1_000_000)
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        kvcli(leader, "member", "move", str(old.id), address)
+        old.resume()
+        expect_equal(old.wait(30), 3, "the exit code at the old address")
+        await_log(old, f"was moved to {address}")
+
+
 def deleted_lock_file():
     """A directory stays locked without its lock file."""
     with any_cluster(size=1) as cluster:

@@ -13,8 +13,8 @@ struct GroupClock {
     private var published: (origin: Int64, index: LogIndex)?
     /// Since when the clocks have not been as expected, and the directory's commit index then.
     private var mismatch: (since: UInt64, index: LogIndex)?
-    /// A data group's offset in the previous iteration.
-    private var lastOffset: Int64?
+    /// An offset that differs from the logged one, and since when all readings have confirmed it.
+    private var candidate: (offset: Int64, since: UInt64)?
 
     /// Smaller offsets are not logged. A follower's clock is behind its leader's by the network delay, which must stay below this.
     private static var tolerance: Int64 { 500 }
@@ -59,7 +59,7 @@ struct GroupClock {
         } else if let origin = shared.origin {
             isAligned = compare(backEnd, with: origin + Int64(member.now), shared)
         } else {
-            isAligned = false
+            (isAligned, candidate) = (false, nil)
         }
         mismatch = isAligned ? nil : mismatch ?? (member.now, .zero)
         let waits: Bool = mismatch.map { member.now - $0.since < 4000 } ?? false
@@ -76,13 +76,18 @@ struct GroupClock {
         let (offset, lead): (Int64, Int64) = (
             member.clusterTime - time, shared.lead.load(ordering: .relaxed)
         )
-        let previous: Int64? = exchange(&lastOffset, with: offset)
+        let previous: (offset: Int64, since: UInt64)? = candidate.take()
         member.isWallClockOutvoted = shared.isWallClockOutvoted.load(ordering: .relaxed)
         backEnd.admin.clock.directoryLead = time - lead - member.clientTime
         var setting: ClockSetting = member.clock
         if abs(offset - setting.offset) > Self.tolerance {
-            // The thread may have been paused between reading the two clocks.
-            guard let previous, abs(offset - previous) <= Self.precision else { return false }
+            // A thread may have been paused between reading two clocks. That explains seconds, so a small offset has to last.
+            let confirmed: (offset: Int64, since: UInt64)? = previous.flatMap {
+                abs(offset - $0.offset) <= Self.precision ? $0 : nil
+            }
+            candidate = confirmed ?? (offset, member.now)
+            let patience: UInt64 = abs(offset - setting.offset) < 5000 ? 1000 : 0
+            guard let confirmed, member.now - confirmed.since >= patience else { return false }
             setting.offset = abs(offset) > Self.tolerance ? offset : 0
         }
         setting.lead = setting.offset + lead
