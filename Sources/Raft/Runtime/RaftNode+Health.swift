@@ -63,7 +63,10 @@ extension RaftNode where Machine: ~Copyable {
     }
 
     /// Whether there are sessions or tokens, which a jump of cluster time would end early. Read it only on the event loop.
-    package var hasRetryRecords: Bool { lane.hasRetryRecords }
+    public var hasRetryRecords: Bool {
+        precondition(eventLoop.isCurrent, "hasRetryRecords was read outside the node's event loop")
+        return lane.hasRetryRecords
+    }
 
     /// Overrides ``ReplicaOptions/correctsClock`` for a group that has begun to share its time with others. Call it on the event loop.
     public func stopCorrectingClock() {

@@ -90,7 +90,10 @@ struct GroupClock {
             guard let confirmed, member.now - confirmed.since >= patience else { return false }
             setting.offset = abs(offset) > Self.tolerance ? offset : 0
         }
-        setting.lead = setting.offset + lead
+        // After a refused jump, the directory's time is no better than the group's, and would only change the expiry times that clients have set.
+        let isDirectoryWrong: Bool =
+            member.wallTime < .max && abs(time - lead - member.wallTime) > ClientClock.tolerance
+        if !(member.questionsTime && isDirectoryWrong) { setting.lead = setting.offset + lead }
         guard setting != member.clock else { return true }
         // After a stop of weeks, the library may be about to move the log's time, so that the stop counts against TTLs.
         if case .jumpRefused = member.status?.clockAlarm,
