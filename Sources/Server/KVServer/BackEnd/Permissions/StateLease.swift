@@ -18,7 +18,8 @@ final class StateLease {
     private let currentTime: (@Sendable () -> MonotonicTime)?
     /// When the latest read began.
     private var probedAt: MonotonicTime?
-    private var failure: (probedAt: MonotonicTime, error: ReadError)?
+    /// Requests that arrived until this time are refused.
+    private var failure: (through: MonotonicTime, error: ReadError)?
     private var waiting: WaitList = WaitList()
 
     /// Members rely on each other's value, so a later release must not raise it.
@@ -55,7 +56,7 @@ final class StateLease {
     /// - Returns: nil if a request that arrived at that time may go on.
     func admit(_ ticket: Ticket, arrivedAt arrival: MonotonicTime) -> Step? {
         guard isEnabled, arrival >= end else { return nil }
-        if let failure, arrival <= failure.probedAt {
+        if let failure, arrival <= failure.through {
             ticket.refuse(Self.text(for: failure.error))
             return .done
         }
@@ -67,7 +68,10 @@ final class StateLease {
     private func probe() {
         let start: MonotonicTime = now
         probedAt = start
-        member.node.read(NodeRead(consistency: .linearizable)) { [weak self] _, _ in
+        // A write waits for a leader as long as a proposal would.
+        let timeout: Interval? = member.status?.leader == nil ? .seconds(2) : nil
+        member.node.read(NodeRead(consistency: .linearizable, timeout: timeout)) {
+            [weak self] _, _ in
             self?.confirm(asOf: start)
             self?.waiting.scheduleAll()
             return true
@@ -80,8 +84,11 @@ final class StateLease {
         if error == .overloaded, now - start > .milliseconds(500) {
             // The member is applying long commands, which a write has to wait for anyway.
             probedAt = nil
-        } else if start >= failure?.probedAt ?? .zero {
-            failure = (start, error)
+        } else {
+            // Requests that have waited behind another for a second do not get a read of their own.
+            let waited: MonotonicTime = MonotonicTime(
+                nanoseconds: max(now.nanoseconds, 1_000_000_000) - 1_000_000_000)
+            failure = (max(start, waited, failure?.through ?? .zero), error)
         }
         waiting.scheduleAll()
     }
