@@ -109,6 +109,9 @@ def settled(read):
 def stalled(cluster, senders, look):
     """Has commands sent while nothing is committed; what `look(leader)` found then."""
     leader, followers = cluster.leader(), cluster.followers()
+    # The first write after a pause would wait for the followers before it is proposed.
+    with leader.connect() as connection:
+        connection.call("SET", "recent", 1)
     made = senders(leader)
     for follower in followers:
         follower.pause()
