@@ -93,9 +93,9 @@ final class GroupChecker {
             (move.id, move.stage) != (old?.incoming?.id ?? 0, old?.incoming?.stage ?? .discarded)
         {
             scheduler.log("group \(new.group): incoming move \(move.id) is \(move.stage)")
-            // A target that is further behind moves the keys' deadlines back instead.
+            // A target that is more than a second behind keeps its time, and moves the keys' deadlines back instead.
             if move.stage == .owned, let floor = releaseTimes[move.id],
-                time < min(floor, previous + 1000)
+                floor <= previous + 1000, time < floor
             {
                 violations.report(
                     "time does not fall for keys that have moved",
