@@ -57,7 +57,7 @@ final class ClientClock {
             return propose(setting)
         }
         guard let wanted = wantedLogLead(status) else { return }
-        guard atOnce || member.now - since >= patience(for: wanted, status) else {
+        guard atOnce || member.now - since >= requiredDuration(for: wanted, status) else {
             return wrongSince = since
         }
         setting.lead = wanted - setting.skipped
@@ -101,7 +101,7 @@ final class ClientClock {
     }
 
     /// How long the wall clocks must ask for a lead, in milliseconds.
-    private func patience(for wanted: Int64, _ status: NodeStatus) -> UInt64 {
+    private func requiredDuration(for wanted: Int64, _ status: NodeStatus) -> UInt64 {
         guard wanted < min(0, member.logLead) - Self.tolerance else { return 2000 }
         if case .jumpRefused = status.clockAlarm { return .max }
         guard member.logLead - wanted <= member.options.process.clockJumpLimit else { return .max }

@@ -86,8 +86,10 @@ struct GroupClock {
                 abs(offset - $0.offset) <= Self.precision ? $0 : nil
             }
             candidate = confirmed ?? (offset, member.now)
-            let patience: UInt64 = abs(offset - setting.offset) < 5000 ? 1000 : 0
-            guard let confirmed, member.now - confirmed.since >= patience else { return false }
+            let requiredDuration: UInt64 = abs(offset - setting.offset) < 5000 ? 1000 : 0
+            guard let confirmed, member.now - confirmed.since >= requiredDuration else {
+                return false
+            }
             setting.offset = abs(offset) > Self.tolerance ? offset : 0
         }
         // After a refused jump, the directory's time is no better than the group's, and would only change the expiry times that clients have set.
