@@ -22,7 +22,7 @@ extension Member {
             if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
             if takesPart { replica?.logJobsDone(done, at: now) }
         case .needsSpare(let part, let isForBulk):
-            if takesPart { replica?.prepareSegment(part, isForBulk: isForBulk) }
+            if takesPart { prepareSegment(part, isForBulk: isForBulk) }
         case .needsRoom: lacksRoom(for: .log, at: now)
         case .foundRoom: hasRoom(for: .log)
         case .failed(let error): fail(error)
@@ -79,6 +79,7 @@ extension Member {
             if replica?.isCopy(snapshot) == true { return beginAnew() }
             if let state { actions.append(.rest(on: state)) }
             replica?.snapshotFinished(snapshot, at: now)
+            shareReserve()
             retention.requestReview(at: now.monotonic)
             noteForReplacement(finished: snapshot, at: now.monotonic)
             actions.append(.tell(.snapshotTaken(through: snapshot.last.index, snapshot.byteCount)))
@@ -229,6 +230,7 @@ extension Member {
             actions.append(.read(.removeSegments(before: recovered.firstSegment)))
         }
         replica?.disks.logBudget.segmentBytes = logOptions.segmentBytes
+        shareReserve()
         if !room.isFull { replica?.snapshots.local.noteFreeSpace(recovered.freeBytes) }
         damage.begin(logEnd: recovered.lastIndex)
         scrub.resume(at: now.monotonic)

@@ -57,6 +57,22 @@ extension Member {
         actions.append(.tell(room.isFull ? .diskFull : .diskHasRoom))
     }
 
+    /// Orders part of a spare segment, which has to leave the space that the nodes on this disk need.
+    mutating func prepareSegment(_ part: Range<Int>, isForBulk: Bool = false) {
+        shareReserve()
+        replica?.prepareSegment(part, isForBulk: isForBulk)
+    }
+
+    /// Tells the other nodes on this disk what this one needs, and notes what they need.
+    mutating func shareReserve() {
+        let stateBytes: Int = replica?.snapshots.local.nextSizeBound ?? 0
+        replica?.disks.logBudget.fit(toStateBytes: stateBytes)
+        // Hundreds of small groups must not claim a whole disk for logs that they do not write.
+        let logBytes: Int = min(stateBytes, replica?.disks.logBudget.reserve ?? 0)
+        let others: Int = diskClaim.update(to: stateBytes + logBytes)
+        replica?.snapshots.sharedReserve = others
+    }
+
     /// With less free space than this beside the reserve for a snapshot, the disk is about to be full.
     var scarceBytes: Int { 8 * logOptions.segmentBytes }
 
@@ -79,7 +95,7 @@ extension Member {
             case .reserve: lacksReserve(at: now)
             case .log: actions.append(.write(.tryAgain))
             // Recovery throws a spare away, and whoever takes part orders one. All of it: only that shows that there is room.
-            case .spare: if takesPart { replica?.prepareSegment(0..<logOptions.segmentBytes) }
+            case .spare: if takesPart { prepareSegment(0..<logOptions.segmentBytes) }
             }
         }
         if !due.isEmpty { replica?.leaveToOneWithRoom(at: now) }

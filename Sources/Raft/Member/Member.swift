@@ -104,6 +104,7 @@ package struct Member: Sendable {
     var unmarkedSince: MonotonicTime?
     var disk = DiskWatch()
     var room = DiskRoom()
+    let diskClaim: DiskReserves.Claim
     var failure: RaftError?
     /// When it ends by itself, as it was removed.
     var departure: MonotonicTime?
@@ -130,6 +131,7 @@ package struct Member: Sendable {
         secret: UInt64
     ) {
         self.configuration = configuration
+        diskClaim = configuration.logRetentionBudget.reserves.makeClaim()
         usesLeases = configuration.options.core.usesLeases
         self.abilities = abilities
         self.isCommand = isCommand

@@ -11,9 +11,12 @@ struct MemberDisks: Sendable {
     /// The peers whose last frame said that they are full. A leader says so for the whole group.
     private var fullMembers: [MemberID] = []
 
-    /// Those of them whose ``LogSpace`` is not sufficient. Only looked up.
-    private var shortMembers: [MemberID: LogSpace] = [:]
+    /// Those of them whose ``LogSpace`` is not sufficient, and since when. Only looked up.
+    private var shortMembers: [MemberID: (space: LogSpace, since: MonotonicTime)] = [:]
     var logBudget: LogBudget = LogBudget()
+
+    /// How long a full group waits for the snapshot of a member that it does not need for a majority.
+    static var snapshotWait: Interval { .seconds(30) }
 
     var isAnyFull: Bool { isFull || !fullMembers.isEmpty }
 
@@ -32,9 +35,15 @@ struct MemberDisks: Sendable {
 
     /// Records what a frame says about its sender's disk.
     /// - Returns: Whether the sender was full and has free space again.
-    mutating func heard(from peer: MemberID, isFull: Bool, _ space: LogSpace = .sufficient) -> Bool
+    mutating func heard(from peer: MemberID, isFull: Bool, _ space: LogSpace, at now: MonotonicTime)
+        -> Bool
     {
-        if isFull { shortMembers[peer] = space == .sufficient ? nil : space }
+        if isFull {
+            shortMembers[peer] =
+                space == .sufficient ? nil : (space, shortMembers[peer]?.since ?? now)
+        } else if !shortMembers.isEmpty {
+            shortMembers[peer] = nil
+        }
         guard isFull != fullMembers.contains(peer) else { return false }
         if isFull { fullMembers.append(peer) } else { fullMembers.removeAll { $0 == peer } }
         return !isFull
@@ -49,15 +58,25 @@ struct MemberDisks: Sendable {
         return !core.configuration.quorumSatisfies { $0 == core.id || hasSpace($0, core, at: now) }
     }
 
-    /// What the leader and a majority can take.
-    func logSpace(_ core: RaftCore) -> LogSpace {
+    /// What the leader and a majority can take, and while the group refuses growth, also the other members.
+    ///
+    /// A member whose log has taken the space for its next snapshot cannot recover by itself. So the group waits for a slow
+    /// one, but not for one whose snapshots keep failing.
+    func logSpace(_ core: RaftCore, at now: MonotonicTime) -> LogSpace {
         func space(of id: MemberID) -> LogSpace {
             if id == core.id { return isFull ? logBudget.space : .sufficient }
-            return fullMembers.contains(id) ? shortMembers[id] ?? .sufficient : .sufficient
+            return shortMembers[id]?.space ?? .sufficient
         }
-        guard core.role == .leader else { return core.leader.map(space) ?? .sufficient }
+        guard let leadership = core.leadership else { return core.leader.map(space) ?? .sufficient }
+        var required: [MemberID] = [core.id]
+        if refusesGrowth(core, at: now) {
+            for progress in leadership.progress where core.isHeard(progress, at: now) {
+                guard let since = shortMembers[progress.member]?.since else { continue }
+                if now - since < Self.snapshotWait { required.append(progress.member) }
+            }
+        }
         return [LogSpace.sufficient, .low].first { level in
-            space(of: core.id).rawValue <= level.rawValue
+            required.allSatisfy { space(of: $0).rawValue <= level.rawValue }
                 && core.configuration.quorumSatisfies { space(of: $0).rawValue <= level.rawValue }
         } ?? .critical
     }

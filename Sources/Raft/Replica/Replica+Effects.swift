@@ -165,7 +165,8 @@ extension Replica {
         header.takesHealthReports = true
         header.takesSyncNotices = true
         if header.isFull {
-            header.logSpace = isLeader ? disks.logSpace(core) : disks.logBudget.space
+            header.logSpace =
+                isLeader ? disks.logSpace(core, at: now.monotonic) : disks.logBudget.space
         }
         return header
     }

@@ -180,7 +180,9 @@ extension Replica {
     }
 
     @inline(never)
-    package mutating func glanceAtLogSpace() -> LogSpace { disks.logSpace(core) }
+    package mutating func glanceAtLogSpace(at now: Moment) -> LogSpace {
+        disks.logSpace(core, at: now.monotonic)
+    }
 
     @inline(never)
     package mutating func glanceAtHealth() -> GroupHealth { health.summary }

@@ -20,7 +20,8 @@ extension Replica {
         timekeeper.heard(
             header, from: peer, at: now.monotonic, keeping: options.core.electionTimeoutMaximum)
         DiskSpaceHandler.heard(
-            header, from: peer, &disks, &snapshots.local, applied: applyQueue.applied)
+            header, from: peer, &disks, &snapshots.local, applied: applyQueue.applied,
+            at: now.monotonic)
         health.heard(frame, takesReports: header.takesHealthReports, at: now.monotonic)
         if health.ignored?.leader == peer, HealthHandler.ignores(message, health, in: core.term) {
             return

@@ -14,7 +14,7 @@ extension RaftNode where Machine: ~Copyable {
     /// that the commands that free space always fit.
     public var logSpace: LogSpace {
         precondition(eventLoop.isCurrent, "logSpace was read outside the node's event loop")
-        return lane.member.replica?.glanceAtLogSpace() ?? .sufficient
+        return lane.member.replica?.glanceAtLogSpace(at: lane.moment) ?? .sufficient
     }
 
     /// Moves cluster time forward to the time on which the wall clocks of a majority agree.

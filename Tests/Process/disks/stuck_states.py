@@ -5,12 +5,12 @@
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 55
+# seconds = 75
 # cores = 0.5
 # settings = ["sharded"]
 
 import shutil
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import _harness  # noqa: F401
@@ -22,9 +22,10 @@ from cluster import Cluster, expect, wait_until
 from disk_filling import Books, write_until_full
 from halts import kvcli
 from mishaps import attempt, call
-from proxied import any_cluster
+from proxied import any_cluster, leader_of
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, pipeline, run_checks, select_checks
+from strace import Tracer
 
 
 def flood(member, command, count):
@@ -37,8 +38,8 @@ def flood(member, command, count):
                 expect(is_full or not is_error, f"{command[0]}: {reply}")
 
 
-def full_disks():
-    """Deletes work on full disks whatever clients have sent, also after a restart."""
+@contextmanager
+def full_cluster():
     power.require_loop_device()
     with any_cluster() as cluster, ExitStack() as stack:
         for member in cluster.members:
@@ -49,6 +50,30 @@ def full_disks():
         stack.callback(cluster.end)
         books = Books()
         write_until_full(cluster.start().leader(), books)
+        yield cluster, books
+
+
+def full_and_slow():
+    """While all disks are full, a member with slow snapshots keeps the space for them."""
+    with full_cluster() as (cluster, books):
+        keys = [f"missing-{number}" * 350 for number in range(10)]
+        leader = leader_of(cluster, keys[0])
+        slow = next(member for member in cluster.members if member is not leader)
+        tracer = Tracer(slow.process.pid, cluster.folder, "slow", delay_renames=1_000_000)
+        try:
+            for key in [keys[0]] * 10 + keys * 2:
+                flood(leader, ("DEL", key), 1000)
+        finally:
+            tracer.stop()
+        for member in cluster.members:
+            books.delete(member, 10)
+            wait_until("log space", lambda m=member: attempt(m, "DEL", keys[0]) == 0, 30, 0.2)
+        cluster.wait_equal()
+
+
+def full_disks():
+    """Deletes work on full disks whatever clients have sent, also after a restart."""
+    with full_cluster() as (cluster, books):
         job = ("EVAL", "return redis.call('RPUSH', KEYS[1], ARGV[1])", 1, "jobs", "x" * 8000)
         floods = [
             (job, 10_000),
@@ -119,7 +144,7 @@ def small_limits():
         expect("open files" not in member.log.read_text(), "the member ran out of descriptors")
 
 
-CHECKS = [missing_files, damaged_logs, small_limits, full_disks]
+CHECKS = [missing_files, damaged_logs, small_limits, full_disks, full_and_slow]
 
 
 def body(options):

@@ -54,7 +54,8 @@ def parse(text):
 class Tracer:
     """strace on all threads of a running process."""
 
-    def __init__(self, pid, folder, name, delay_sync=None, calls=_CALLS, delay_reads=None):
+    def __init__(self, pid, folder, name, delay_sync=None, calls=_CALLS, delay_reads=None,
+                 delay_renames=None):
         """`delay_sync`: so many microseconds are added to the beginning of every fdatasync. `delay_reads`: of every
         file read, and reads that must not block find nothing in the page cache."""
         self.prefix = Path(folder) / f"trace-{name}"
@@ -62,6 +63,9 @@ class Tracer:
         if delay_reads:
             calls = "pread64,preadv,preadv2"
             more = [f"--inject=pread64,preadv:delay_enter={delay_reads}", "--inject=preadv2:error=EAGAIN"]
+        if delay_renames:
+            calls = "/^rename"
+            more = [f"--inject={calls}:delay_enter={delay_renames}"]
         self.process = subprocess.Popen(
             ["strace", "-f", "-ff", "-p", str(pid), "-o", str(self.prefix), "-yy", "-s", "1048576",
              "--absolute-timestamps=format:unix,precision:ns", "--syscall-times=ns",

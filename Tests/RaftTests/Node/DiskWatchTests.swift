@@ -74,6 +74,44 @@ import Testing
         let successor = MemberDisks().successor(leader.replica.core, at: leader.now.monotonic)
         #expect(successor == ids[3 - degraded])
     }
+
+    /// The leader has heard from both followers, and only member 3 has used up its log budget.
+    private func logSpace(isFull: Bool, shortFor time: Interval) throws -> LogSpace {
+        var leader = try HearingReplica.started(isLeader: true)
+        let ids = HearingReplica.ids
+        let accepted = AppendAccepted(term: Term(1), match: LogIndex(1))
+        try leader.hear(.promise(.appendAccepted(accepted)), from: ids[2])
+        let now = leader.now.monotonic + time
+        for place in 0..<2 { leader.replica.core.leadership?.progress[place].lastContact = now }
+        var disks = MemberDisks()
+        disks.isFull = isFull
+        _ = disks.heard(from: ids[1], isFull: isFull, .sufficient, at: now)
+        _ = disks.heard(from: ids[2], isFull: true, .low, at: leader.now.monotonic)
+        _ = disks.heard(from: ids[2], isFull: true, .critical, at: now)
+        return disks.logSpace(leader.replica.core, at: now)
+    }
+
+    @Test func `it waits for a slow member's snapshot, but not for ever`() throws {
+        #expect(try logSpace(isFull: true, shortFor: .seconds(29)) == .critical)
+        #expect(try logSpace(isFull: true, shortFor: .seconds(30)) == .sufficient)
+    }
+
+    @Test func `a group with space does not wait for one full member`() throws {
+        #expect(try logSpace(isFull: false, shortFor: .seconds(1)) == .sufficient)
+    }
+}
+
+@Suite struct `Nodes on one disk` {
+    @Test func `each leaves the space that the others claim, while they exist`() {
+        let reserves = DiskReserves()
+        let own = reserves.makeClaim()
+        do {
+            let others = [reserves.makeClaim(), reserves.makeClaim()]
+            for bytes in [500, 20] { for other in others { _ = other.update(to: bytes) } }
+            withExtendedLifetime(others) { #expect(own.update(to: 7) == 40) }
+        }
+        #expect(own.update(to: 7) == 0)
+    }
 }
 
 /// Reads that may be a little old.

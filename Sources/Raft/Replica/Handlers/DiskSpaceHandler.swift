@@ -6,9 +6,11 @@ enum DiskSpaceHandler {
     @inline(__always)
     static func heard(
         _ header: FrameHeader, from peer: MemberID, _ disks: inout MemberDisks,
-        _ local: inout LocalSnapshots, applied: LogIndex
+        _ local: inout LocalSnapshots, applied: LogIndex, at now: MonotonicTime
     ) {
-        guard disks.heard(from: peer, isFull: header.isFull, header.logSpace) else { return }
+        guard disks.heard(from: peer, isFull: header.isFull, header.logSpace, at: now) else {
+            return
+        }
         // The peer has freed space, so a snapshot may free some here too. This is the last chance: a majority with free
         // space lets the data grow again, and then no snapshot may fit beside the log.
         if disks.isFull, applied > local.pendingIndex { local.request() }

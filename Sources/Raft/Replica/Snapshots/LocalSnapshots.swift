@@ -136,7 +136,10 @@ extension LocalSnapshots {
     mutating func requestToReclaimSpace(applied: LogIndex, at now: MonotonicTime) {
         let growth = logBytes - reclaimAttempt.logBytes
         let isDue = growth > newestBytes / 4 || now >= reclaimAttempt.retryAt
-        guard inProgress == nil, applied > index, growth != 0, isDue else { return }
+        // After a failure, another node on this disk may have finished its own snapshot and freed the space.
+        guard inProgress == nil, applied > index, growth != 0 || retryLogBytes > 0, isDue else {
+            return
+        }
         reclaimAttempt = (logBytes, now + .seconds(10))
         needsFresh = true
     }

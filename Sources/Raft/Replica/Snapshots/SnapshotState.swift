@@ -10,9 +10,11 @@ struct SnapshotState: Sendable {
     var stall: Stall?
     /// What a member with value files needs to free space, besides a snapshot. See ``ValueSpace/Reserve``.
     var valueReserve: Int = 0
+    /// What the other nodes on this disk need. See ``DiskReserves``.
+    var sharedReserve: Int = 0
 
     /// The disk space that the log must leave free.
-    var reserve: Int { local.nextSizeBound + valueReserve }
+    var reserve: Int { local.nextSizeBound + valueReserve + sharedReserve }
 
     /// The stall, until the member has applied its entry.
     func stall(after applied: LogIndex) -> Stall? {

@@ -5,10 +5,12 @@ internal import SwiftRaftPlatform
 /// The disk space that one or more nodes may use together for their ``LogHold``s.
 ///
 /// It is half of the space that would be free without the retained files, less what the nodes need for themselves.
-/// Give the nodes on one disk the same object. This class is thread-safe.
+/// Give the nodes on one disk the same object. They then also leave each other the space for their next snapshots.
+/// This class is thread-safe.
 public final class LogRetentionBudget: Sendable {
     /// The upper limit in bytes, or `nil` if only the free space limits the budget.
     public let maximumBytes: Int?
+    let reserves: DiskReserves = DiskReserves()
     private let users: Locked<(lastID: Int, all: [Usage])> = Locked((0, []))
 
     private struct Usage: Sendable {
