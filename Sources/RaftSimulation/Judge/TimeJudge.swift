@@ -22,7 +22,8 @@ struct TimeJudge {
     private var ages = (longest: 0, next: 0)
     /// How much may be lost when leadership changes, in nanoseconds: the old leader's word reaches a voter
     /// in one frame and the new leader in another.
-    private var loss: Int { max(1_000_000_000, ages.longest + ages.next) }
+    private var loss: Int { max(1_000_000_000, frameAges) }
+    var frameAges: Int { ages.longest + ages.next }
     /// Clocks show whole milliseconds, and so do those they are set by.
     static let grain = 2_000_000
 
@@ -60,6 +61,8 @@ struct TimeJudge {
     private(set) var gain = 0
     /// By how many it fell behind.
     private(set) var delay = 0
+    /// The clock of each newest leader.
+    private(set) var record: ClockRecord = ClockRecord()
     private let docket: Docket
 
     init(docket: Docket) { self.docket = docket }
@@ -154,6 +157,7 @@ struct TimeJudge {
         }
         measure(shown - Int(now.nanoseconds))
         guard term == newest.term else { return }
+        record.note(error: clock.milliseconds - Int64(now.nanoseconds / 1_000_000))
         let earliest = slowest(newest.slowest, at: now) - Self.grain
         if shown < earliest {
             fail(

@@ -13,6 +13,20 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The group's last committed configuration.
     package var configuration: Configuration { group.checks.memberships.configuration }
 
+    /// How the group's cluster time has differed from true time. The time judge checks each such difference.
+    package var clockRecord: ClockRecord { group.checks.times.record }
+
+    /// How long the group's two slowest frames took together.
+    package var frameAgeMilliseconds: Int64 { Int64(group.checks.times.frameAges / 1_000_000) }
+
+    /// What each host's wall clock shows now, less true time, in milliseconds.
+    package var wallClockErrors: [Int64] {
+        let now: MonotonicTime = scheduler.now
+        return hosts.map {
+            $0.clock.moment(now).wall.milliseconds - Int64(now.nanoseconds / 1_000_000)
+        }
+    }
+
     /// Reads the state after the last committed entry.
     package func peekAtReference<Value>(_ body: (borrowing Machine) -> Value) -> Value {
         body(machines.reference.applier.machine)

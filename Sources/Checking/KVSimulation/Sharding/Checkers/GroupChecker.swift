@@ -16,10 +16,7 @@ final class GroupChecker {
     /// The numbers of moves that sources have released and aborted.
     private(set) var releasedCount: Int = 0
     private(set) var abortedCount: Int = 0
-    /// How often a group has logged another relation of its clock to the directory's. That changes the expiry times that clients see.
-    private(set) var clockChangeCount: Int = 0
-    /// When a group that may have keys last took its time from wall clocks, because all its members had restarted.
-    private(set) var lastClockRestart: MonotonicTime?
+    let clocks: ClockChecker
     /// Called with a group's old and new record when it has changed.
     var onChange: ((GroupSlots?, GroupSlots) -> Void)?
 
@@ -29,12 +26,11 @@ final class GroupChecker {
     private(set) var hashes: [GroupNumber: [UInt64?]] = [:]
     /// The source's time at the release of each move, on the directory's clock.
     private var releaseTimes: [UInt32: Int64] = [:]
-    /// Each group's clock after its latest entry.
-    private var clocks: [GroupNumber: (time: Int64, setting: ClockSetting)] = [:]
 
     init(_ scheduler: Scheduler, _ violations: Violations) {
         self.scheduler = scheduler
         self.violations = violations
+        clocks = ClockChecker(violations)
     }
 
     func observe(_ store: borrowing KVStore, of group: GroupNumber) {
@@ -43,19 +39,14 @@ final class GroupChecker {
         // A standby's groups agree only at cuts, which the region checker checks.
         guard !store.isStandby else {
             if slots.removeValue(forKey: group) != nil { releaseTimes = [:] }
-            return
+            return clocks.forget(group)
         }
-        let setting: ClockSetting = store.clockSetting
-        let old: (time: Int64, setting: ClockSetting) =
-            clocks.updateValue((store.storeTime, setting), forKey: group) ?? (0, ClockSetting())
-        if setting.lead != old.setting.lead { clockChangeCount += 1 }
+        let (previous, offset): (Int64, Int64) = (
+            clocks.observe(store, of: group), store.clockSetting.offset
+        )
         // The replacement of a lost group begins with that group's record.
         guard let new = store.slots, new.group == group, new != slots[group] else { return }
-        observe(new, at: store.storeTime - setting.offset, after: old.time - setting.offset)
-    }
-
-    func noteClockRestart(of group: GroupNumber) {
-        if group == .directory || slots[group] != nil { lastClockRestart = scheduler.now }
+        observe(new, at: store.storeTime - offset, after: previous - offset)
     }
 
     /// Forgets a group that has lost its majority for good.
@@ -93,9 +84,9 @@ final class GroupChecker {
             (move.id, move.stage) != (old?.incoming?.id ?? 0, old?.incoming?.stage ?? .discarded)
         {
             scheduler.log("group \(new.group): incoming move \(move.id) is \(move.stage)")
-            // A target that is more than a second behind keeps its time, and moves the keys' deadlines back instead.
-            if move.stage == .owned, let floor = releaseTimes[move.id],
-                floor <= previous + 1000, time < floor
+            // If its clock really is more than a second behind, the target keeps its time and converts the keys' deadlines.
+            if move.stage == .owned, let floor = releaseTimes[move.id], time < floor,
+                floor <= previous + 1000 || floor - time > 2 * clocks.groupSpread
             {
                 violations.report(
                     "time does not fall for keys that have moved",

@@ -32,7 +32,7 @@ final class DatabaseWorkloads {
             case 0..<3: retries[context.user].call(tags: tags, &random).call
             case 3, 4: lists.pipeline(tag: tags[0], &random)
             case 5, 6: lists.linkedQueues(&random)
-            case 7, 8: metadata[context.user].expiry(tag: "", &random)
+            case 7, 8: metadata[context.user].expiry(tag: "", database: database, &random)
             case 9: metadata[context.user].revision(tag: "")
             case 10, 11:
                 ClientCall(database: database, commands: [ChangeWatcher.write(&random)]) { _ in nil

@@ -91,7 +91,7 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
         if case .diskTrouble(let text) = event, text.hasPrefix("the log was repaired") {
             cluster.repairedLogCount += 1
         }
-        if case .clock(.setByWallClocks) = event { cluster.groups.noteClockRestart(of: name.group) }
+
         if case .ready = event { backEnd?.startServing() } else { backEnd?.refreshStatus() }
     }
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
+internal import SwiftRaftNumerics
 
 /// Owns what one client has seen of the expiry times and revisions of its keys, and checks that moves keep both,
 /// and that no TTL runs faster than the simulator's time.
@@ -12,21 +14,22 @@ final class KeyMetadataWorkload {
         let name: String
         /// True if its TTL is longer than any run, and it cannot be evicted.
         let isLasting: Bool
-        /// When the client sent the write.
-        let sentAt: MonotonicTime
-        /// The last reply to `PEXPIRETIME`, and ``GroupChecker/clockChangeCount`` when that was sent.
+        let slot: UInt16
+        /// When the client sent the write, and ``ClockChecker/gain`` then.
+        let sent: (time: MonotonicTime, gain: Int64)
+        /// The last reply to `PEXPIRETIME`, and ``ClockChecker/correctionCount`` when that was sent.
         var expiry: Int64?
-        var clockChangeCount: Int = 0
+        var correctionCount: Int = 0
 
-        init(_ name: String, isLasting: Bool, sentAt: MonotonicTime) {
-            (self.name, self.isLasting, self.sentAt) = (name, isLasting, sentAt)
+        init(_ name: String, isLasting: Bool, slot: UInt16, sent: (MonotonicTime, Int64)) {
+            (self.name, self.isLasting, self.slot, self.sent) = (name, isLasting, slot, sent)
         }
     }
 
     private let user: Int
     private let violations: Violations
     private let findings: Findings
-    private let groups: GroupChecker
+    private let clocks: ClockChecker
     private let scheduler: Scheduler
     private let profile: SimulationProfile
     /// By hash tag, or by hash.
@@ -39,19 +42,23 @@ final class KeyMetadataWorkload {
     init(user: Int, _ cluster: ShardedCluster) {
         self.user = user
         violations = cluster.violations
-        (findings, groups, scheduler) = (cluster.findings, cluster.groups, cluster.scheduler)
+        (findings, clocks, scheduler) = (cluster.findings, cluster.groups.clocks, cluster.scheduler)
         profile = cluster.directory.profile
     }
 
     /// Sets a key or a field with a TTL, and reads the expiry times of the latest ones.
-    func expiry(tag: String, _ random: inout SplitMix64) -> ClientCall {
+    func expiry(tag: String, database: UInt8 = 0, _ random: inout SplitMix64) -> ClientCall {
         lastNumber += 1
         let hash: String? =
             profile.has(.fieldTTLs) && random.isOne(in: 2) ? "fields:\(user)\(tag)" : nil
         let isLong: Bool = random.isOne(in: 4)
+        let name: String = "expiring:\(user).\(lastNumber)\(tag)"
         let new: ExpiringKey = ExpiringKey(
-            "expiring:\(user).\(lastNumber)\(tag)",
-            isLasting: isLong && (hash != nil || !profile.has(.eviction)), sentAt: scheduler.now)
+            name,
+            isLasting: isLong && (hash != nil || !profile.has(.eviction)),
+            slot: database == 0
+                ? KeySlot.of(Array((hash ?? name).utf8)) : DatabaseSlot.of(database),
+            sent: (scheduler.now, clocks.gain))
         let ttl: String = "\(isLong ? Int(Self.longTTL) : random.number(in: 1...600))"
         let known: [ExpiringKey] = expiring[hash ?? tag, default: []].suffix(3)
         let lasting: ExpiringKey? = known.first(where: \.isLasting)
@@ -66,13 +73,13 @@ final class KeyMetadataWorkload {
             known.map { read("PEXPIRETIME", $0) } + (lasting.map { [read("PTTL", $0)] } ?? []) + [
                 write
             ]
-        let clockChangeCount: Int = groups.clockChangeCount
+        let correctionCount: Int = clocks.correctionCount
         return ClientCall(database: 0, commands: commands) { [self] result in
             let numbers: [Int64?] = result.replies.map { $0.integer ?? $0[position: 0].integer }
             for case (let key, let time?) in zip(known, numbers) {
                 if hash != nil, time == -2 { findings.exercise(.fieldTTLs) }
                 checkExpiry(time, of: key)
-                (key.expiry, key.clockChangeCount) = (time, clockChangeCount)
+                (key.expiry, key.correctionCount) = (time, correctionCount)
             }
             if let lasting, case let left?? = numbers.dropFirst(known.count).first {
                 checkTimeLeft(left, of: lasting)
@@ -83,22 +90,21 @@ final class KeyMetadataWorkload {
     }
 
     private func checkExpiry(_ time: Int64, of key: ExpiringKey) {
-        let mustStay: Bool = key.expiry == -2 || key.clockChangeCount == groups.clockChangeCount
-        guard time == -1 || (time == -2 ? key.isLasting : mustStay && time != key.expiry ?? time)
-        else { return }
+        let limit: Int64 = clocks.correction(of: key.slot, after: key.correctionCount)
+        let hasChanged: Bool = key.expiry.map { $0 == -2 || abs(time - $0) > limit } ?? false
+        guard time == -1 || (time == -2 ? key.isLasting : hasChanged) else { return }
         violations.report(
             "a key keeps its expiry time, and does not return once it has expired",
             found: "\(time) for \(key.name)", expected: key.expiry.map { "\($0)" } ?? "a time")
     }
 
-    /// Boot clocks drift by up to 5 %, and each of two groups may be half a second off its logged offset, before and after a move.
+    /// A TTL loses what the groups' clocks gain. Each of two groups may also be half a second off its logged offset, before and after a move.
     private func checkTimeLeft(_ left: Int64, of key: ExpiringKey) {
         // Earlier machine versions do not convert deadlines.
-        guard profile.versions.count <= 1, groups.lastClockRestart ?? .zero < key.sentAt else {
-            return
-        }
-        let elapsed: Int64 = Int64((scheduler.now - key.sentAt).nanoseconds / 1_000_000)
-        let least: Int64 = Self.longTTL - elapsed - elapsed / 10 - 2000
+        guard profile.versions.count <= 1 else { return }
+        let elapsed: Int64 = Int64((scheduler.now - key.sent.time).nanoseconds / 1_000_000)
+        let gain: Int64 = clocks.gain - key.sent.gain + clocks.gainPrecision
+        let least: Int64 = Self.longTTL - elapsed - gain - min(2000, 4 * clocks.groupSpread)
         guard left < least else { return }
         violations.report(
             "a TTL does not end early",
