@@ -13,7 +13,7 @@ struct GroupClock {
     private var published: (origin: Int64, index: LogIndex)?
     /// Since when the clocks have not been as expected, and the directory's commit index then.
     private var mismatch: (since: UInt64, index: LogIndex)?
-    /// An offset that differs from the logged one, and since when all readings have confirmed it.
+    /// The latest offset, if it differs from the logged one, and since when each reading has confirmed the one before.
     private var candidate: (offset: Int64, since: UInt64)?
 
     /// Smaller offsets are not logged. A follower's clock is behind its leader's by the network delay, which must stay below this.
@@ -80,16 +80,15 @@ struct GroupClock {
         member.isWallClockOutvoted = shared.isWallClockOutvoted.load(ordering: .relaxed)
         backEnd.admin.clock.directoryLead = time - lead - member.clientTime
         var setting: ClockSetting = member.clock
-        if abs(offset - setting.offset) > Self.tolerance {
-            // A thread may have been paused between reading two clocks. That explains seconds, so a small offset has to last.
-            let confirmed: (offset: Int64, since: UInt64)? = previous.flatMap {
-                abs(offset - $0.offset) <= Self.precision ? $0 : nil
-            }
-            candidate = confirmed ?? (offset, member.now)
-            let requiredDuration: UInt64 = abs(offset - setting.offset) < 5000 ? 1000 : 0
-            guard let confirmed, member.now - confirmed.since >= requiredDuration else {
-                return false
-            }
+        let error: Int64 = abs(offset - setting.offset)
+        // A thread may have been paused between reading two clocks. That explains seconds, so a small offset has to last.
+        // Confirming begins below the tolerance, so that commands do not wait for it when clocks drift apart.
+        let since: UInt64? = previous.flatMap {
+            abs(offset - $0.offset) <= Self.precision ? $0.since : nil
+        }
+        if error > Self.tolerance / 2 { candidate = (offset, since ?? member.now) }
+        if error > Self.tolerance {
+            guard let since, error >= 5000 || member.now - since >= 1000 else { return false }
             setting.offset = abs(offset) > Self.tolerance ? offset : 0
         }
         // After a refused jump, the directory's time is no better than the group's, and would only change the expiry times that clients have set.
