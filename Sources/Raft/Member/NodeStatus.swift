@@ -89,6 +89,10 @@ public struct NodeStatus: Sendable, Hashable {
     ///
     /// Both clusters may be serving the same clients. Only `TCPTransport` reports this.
     public var foreignCaller: Introduction?
+    /// The address that this member gives to its peers, if it was started with one.
+    ///
+    /// They refuse the member while their logs have another address for it. See ``MembershipChange/move(_:to:)``.
+    public var advertisedAddress: String?
     /// Whether leases are turned on for this member.
     public var usesLeases: Bool = false
     /// Whether this member leads and currently holds a lease.

@@ -56,6 +56,7 @@ extension Replica {
             }
         case .release(let promise, let peer): send(.promise(promise), to: peer, at: now)
         case .sendEntries(let header, let last, let peer):
+            if PendingMove.suspends(peer, core) { break }
             replication.send(
                 header, through: last, to: peer, frameHeader(at: now), log.window,
                 fetched: attachment.entries, &health, at: now.monotonic, into: &output)

@@ -9,6 +9,7 @@ extension Replica {
         let message: WireMessage = try WireMessage.decode(frame.head, frame.tail, header: &header)
         guard header.group == group else { return }
         let peer: MemberID = frame.peer
+        if PendingMove.suspends(peer, core), PendingMove.isAnswer(message) { return }
         let event: Event? = message.event(from: peer)
         if core.matched < core.commitIndex {
             try HealthHandler.checkCommittedEntries(in: message, core, &health)

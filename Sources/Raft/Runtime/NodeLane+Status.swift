@@ -16,6 +16,7 @@ extension NodeLane where Machine: ~Copyable {
         status.logWriteTimes = disk.logWriteTimes
         status.turnTimes = turnTimes
         status.foreignCaller = addressed?.foreignCaller
+        status.advertisedAddress = member.advertisedAddress
         return status
     }
 

@@ -162,8 +162,7 @@ final class TCPEndpoint: @unchecked Sendable {
 
     /// Closes the connections that may come from the process at a moved member's old address.
     private func disconnectOldAddress(of moved: PeerTarget) {
-        // The queued entry tells that process to stop.
-        writeScheduled()
+
         // A handshake in progress is checked against the old addresses.
         for connection in inbound
         where connection.origin.map({ $0.peer == moved.id && connection.address != moved.address })

@@ -5,7 +5,7 @@
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 38
+# seconds = 48
 # cores = 0.5
 # settings = ["sharded"]
 # mode = "both"
@@ -83,7 +83,14 @@ def late_move():
         moved.peer_port = free_ports(1)[0]
         cluster.introduce()
         moved.start()
-        await_log(moved, f"kvcli member move {moved.id} {moved.peer_address}")
+        advice = f"kvcli member move {moved.id} {moved.peer_address}"
+        await_log(moved, advice)
+        wait_until(
+            "endpoint health names the member",
+            lambda: advice in kvcli(moved, "endpoint", "health", code=10),
+            30,
+            0.1,
+        )
         kvcli(cluster.leader(), "member", "move", str(moved.id), moved.peer_address)
         moved.wait_ready(30)
         expect_equal(call(moved, "INCR", "count"), 1, "a write through the moved member")
@@ -102,21 +109,45 @@ def move_with_old_list():
             expect_equal(call(moved, "INCR", "count"), count, "a write through the moved member")
 
 
+def start_copy(cluster, old):
+    """Starts a copy of a member at a new address, where it waits, and the member itself again."""
+    old.terminate()
+    new = copying.copy(old)
+    new.folder = cluster.folder / "new"
+    new.data = shutil.copytree(old.data, new.folder / "data")
+    new.client_port, new.peer_port, new.http_port, direct_port = free_ports(4)
+    new.direct_port = old.direct_port and direct_port
+    new.initial_cluster = old.initial_cluster.replace(old.peer_address, new.peer_address)
+    new.start()
+    await_log(new, f"kvcli member move {new.id} {new.peer_address}")
+    leader = cluster.start(30).leader()
+    cluster.members.append(new)
+    return new, leader
+
+
+def uncommitted_move():
+    """The new address does not count while a member without the move may count the old one."""
+    with Cluster() as cluster:
+        for member in cluster.members:
+            member.environment["KVD_ELECTION_TIMEOUT"] = "2000"
+        old = cluster.start(30).members[2]
+        new, leader = start_copy(cluster, old)
+        first, second = cluster.members[:2]
+        kvcli(leader, "move-leader", str(first.id))
+        call(first, "SET", "k", "before")
+        second.pause()
+        reply = attempt(first, "KV.MEMBER", "MOVE", new.id, new.peer_address, timeout=4)
+        expect(reply is None, "the move was committed without the paused member")
+        expect(not attempt(first, "SET", "k", "after", timeout=2), "the copy completed a majority")
+        second.resume()
+        new.wait_ready(60)
+
+
 def move_of_running_member():
     """The process at the old address stops, and completes no majority. Its copy becomes the member."""
     with any_cluster() as cluster:
         old = cluster.start().followers()[0]
-        old.terminate()
-        new = copying.copy(old)
-        new.folder = cluster.folder / "new"
-        new.data = shutil.copytree(old.data, new.folder / "data")
-        new.client_port, new.peer_port, new.http_port, direct_port = free_ports(4)
-        new.direct_port = old.direct_port and direct_port
-        new.initial_cluster = old.initial_cluster.replace(old.peer_address, new.peer_address)
-        new.start()
-        await_log(new, f"kvcli member move {new.id} {new.peer_address}")
-        leader = cluster.start(30).leader()
-        cluster.members.append(new)
+        new, leader = start_copy(cluster, old)
         call(leader, "SET", "k", "before")
         kvcli(leader, "member", "move", str(new.id), new.peer_address)
         expect_equal(old.wait(30), 3, "the exit code at the old address")
@@ -140,6 +171,21 @@ def moves_keep_a_majority():
         expect(
             not attempt(leader, "SET", "k", 1, timeout=3), "the old process completed a majority"
         )
+
+
+def moves_keep_groups():
+    """A running node is not moved while a data group needs it, but a stopped one is."""
+    with Sharded(5, 2) as cluster:
+        down, needed = (cluster.node(node) for node in cluster.start().groups()[-1].members[:2])
+        other = next(member for member in cluster.members if member not in (down, needed))
+        move = ("member", "move", str(needed.id), f"127.0.0.1:{free_ports(1)[0]}")
+        down.kill()
+        cluster.leader(30, cluster.alive)
+        text = kvcli(other, *move, code=1)
+        expect("would lose its majority" in text, f"the move of a running node: {text}")
+        needed.kill()
+        cluster.leader(30, cluster.alive)
+        kvcli(other, *move)
 
 
 def move_over_closed_connections():
@@ -201,7 +247,8 @@ def old_copy_wins():
 
 CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list, deleted_lock_file]
 CHECKS += [move_of_running_member, moves_keep_a_majority, move_over_closed_connections]
-CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
+CHECKS += [uncommitted_move, moves_keep_groups]
+CHECKS += [ wiped_initial_members, late_survivor, old_copy_wins]
 
 
 def body(options):

@@ -113,6 +113,31 @@ private func leader() throws -> (RaftCore, MonotonicTime) {
         #expect(refusal == .noMajority(reachable: [ids[0]], of: ids))
     }
 
+    @Test func `a move is committed without the moved member, which gets no entries until then`()
+        throws
+    {
+        var leader = try HearingReplica.started(isLeader: true)
+        func accept(from member: MemberID) throws {
+            let accepted = AppendAccepted(term: Term(1), match: leader.replica.core.logEnd.index)
+            try leader.hear(.promise(.appendAccepted(accepted)), from: member)
+        }
+        try accept(from: ids[2])
+        leader.frames = []
+        let move = MembershipRequest(
+            term: Term(1), id: 1, changes: [.move(ids[2], to: "new:1")], expected: nil)
+        try leader.hear(.membership(.request(move)))
+        let receivers = try leader.frames.filter { frame in
+            var header = FrameHeader.placeholder
+            let message = try WireMessage.decode(frame.head, frame.tail, header: &header)
+            return if case .entries = message { true } else { false }
+        }
+        #expect(receivers.map(\.peer) == [ids[1]])
+        try accept(from: ids[2])
+        #expect(leader.replica.core.commitIndex == LogIndex(1))
+        try accept(from: ids[1])
+        #expect(leader.replica.core.commitIndex == LogIndex(2))
+    }
+
     @Test func `reordered requests are admitted, and duplicates of any age are not`() {
         var coordinator = MembershipCoordinator()
         let numbers = (0..<200).map { UInt64($0 ^ 7) }

@@ -91,9 +91,7 @@ struct MembershipCoordinator: Sendable {
         in next: Configuration, _ core: RaftCore, at now: MonotonicTime
     ) throws(MembershipError) {
         let current: Configuration = core.configuration
-        let moved: [MemberID] = next.members.filter {
-            current.contains($0.id) && !current.members.contains($0)
-        }.map(\.id)
+        let moved: [MemberID] = PendingMove.members(movedFrom: current, to: next)
         // A sole voter commits its own move before it stops.
         guard !moved.isEmpty, current.voters != [core.id] else { return }
         let working: [MemberID] = current.voters.filter {

@@ -16,6 +16,8 @@ package struct HealthSummary {
     package private(set) var clockAlarm: ClockAlarm?
     package let foreignCaller: Introduction?
     package let nodes: [MemberID]
+    /// Set while this node has no leader, and runs at another address than its log has for it.
+    private var misplacement: (actual: String, logged: String)?
 
     package static var lostEntryAdvice: String {
         "another member has probably started from an old copy of its data; to keep this member's data, stop all members and run kvd recover on this one"
@@ -25,6 +27,12 @@ package struct HealthSummary {
     package init(_ status: NodeStatus, _ replicas: [GroupReport]) {
         (node, foreignCaller) = (status.member, status.foreignCaller)
         nodes = status.voters + status.learners
+        if status.leader == nil, let actual = status.advertisedAddress,
+            let own = status.configuration?.members.first(where: { $0.id == status.member }),
+            own.address != actual
+        {
+            misplacement = (actual, own.address)
+        }
         add(status) { $0 }
         for replica in replicas where replica.group != 0 {
             if let status = replica.status { add(status) { status.node(of: $0) ?? $0 } }
@@ -61,6 +69,10 @@ package struct HealthSummary {
     /// The most serious problem of this node. The links of a degraded node are that node's problem.
     package var problem: String? {
         if let ownProblem { return ownProblem }
+        if let (actual, logged) = misplacement {
+            return
+                "member \(node) runs at \(actual), but its logged address is \(logged); if you have moved it, run kvcli member move \(node) \(actual)"
+        }
         if let caller = foreignCaller {
             return
                 "member \(caller.member) of another cluster, \(caller.cluster?.description ?? ""), calls this member; two clusters may be serving the same clients"

@@ -43,7 +43,18 @@ struct NodeChange {
         let replaced: [MemberID] = configuration.members.filter { peer in
             changes.contains { if case .add(peer.address, _) = $0 { true } else { false } }
         }.map(\.id)
-        if silent == nil, !(removed + replaced).isEmpty {
+        // A move stops the process at the old address, unless it is the only one.
+        let moved: [MemberID] = configuration.members.filter { peer in
+            configuration.members.count > 1
+                && changes.contains {
+                    if case .move(peer.id, let address) = $0 {
+                        address != peer.address
+                    } else {
+                        false
+                    }
+                }
+        }.map(\.id)
+        if silent == nil, !(removed + replaced + moved).isEmpty {
             return probe(admin.presentNodes(of: map), admin)
         }
         let absent: Set<MemberID> = admin.health.absent.union(silent ?? [])
@@ -51,6 +62,12 @@ struct NodeChange {
             if let text = Self.refusal(toRemove: node, from: map, absent: absent) {
                 return refuse(text, admin)
             }
+        }
+        for node in moved where !absent.contains(node) {
+            guard let group = Self.group(needing: node, in: map, absent: absent) else { continue }
+            return refuse(
+                "ERR group \(group.id) would lose its majority, because the move stops node \(node): restart the nodes that are down, or stop node \(node) first",
+                admin)
         }
         var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
         planner.room = room
@@ -95,23 +112,27 @@ struct NodeChange {
     static func refusal(toRemove node: MemberID, from map: ClusterMap, absent: Set<MemberID>)
         -> String?
     {
-        for group in map.groups
-        where group.replica(on: node) != nil
-            && !group.isSureOfMajority(without: absent.union([node]))
-        {
-            let down: [MemberID] = group.replicas.map(\.node).filter {
-                absent.contains($0) && map.node($0)?.isDraining == false
-            }
-            if group.leader != nil, !group.hasMajority(without: absent) {
-                return
-                    "ERR group \(group.id) has no majority: restart its nodes, or if they are lost for good, run kvcli group repair \(group.id) first"
-            }
-            let other: String =
-                down.first { $0 != node }.map { "node \($0) is down; restart it, or " } ?? ""
-            return
-                "ERR group \(group.id) would lose its majority: \(other)run kvcli drain \(node) first"
+        guard let group = group(needing: node, in: map, absent: absent) else { return nil }
+        let down: [MemberID] = group.replicas.map(\.node).filter {
+            absent.contains($0) && map.node($0)?.isDraining == false
         }
-        return nil
+        if group.leader != nil, !group.hasMajority(without: absent) {
+            return
+                "ERR group \(group.id) has no majority: restart its nodes, or if they are lost for good, run kvcli group repair \(group.id) first"
+        }
+        let other: String =
+            down.first { $0 != node }.map { "node \($0) is down; restart it, or " } ?? ""
+        return
+            "ERR group \(group.id) would lose its majority: \(other)run kvcli drain \(node) first"
+    }
+
+    /// A group that has no certain majority without a node.
+    private static func group(needing node: MemberID, in map: ClusterMap, absent: Set<MemberID>)
+        -> ClusterMap.Group?
+    {
+        map.groups.first {
+            $0.replica(on: node) != nil && !$0.isSureOfMajority(without: absent.union([node]))
+        }
     }
 
     private func mark(
