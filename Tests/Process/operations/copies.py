@@ -248,7 +248,7 @@ def old_copy_wins():
 CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list, deleted_lock_file]
 CHECKS += [move_of_running_member, moves_keep_a_majority, move_over_closed_connections]
 CHECKS += [uncommitted_move, moves_keep_groups]
-CHECKS += [ wiped_initial_members, late_survivor, old_copy_wins]
+CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
 
 
 def body(options):
