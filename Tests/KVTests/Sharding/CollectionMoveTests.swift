@@ -49,6 +49,8 @@ struct CollectionMoveTests {
         for number in 0..<800 { try source.run(kind.add(number)) }
         let move = try MoveBench(from: source, to: try .dataGroup(1))
         move.chunkBytes = 20_000
+        // Each bench's clock counts its own entries.
+        move.target.leader.now = source.leader.now
         return move
     }
 
@@ -71,6 +73,21 @@ struct CollectionMoveTests {
         try move.finish()
         #expect(move.target.contents() == expected)
         move.target.check()
+    }
+
+    @Test func `a target that is behind keeps the idle time of a pending entry`() throws {
+        let source = try GroupBench.directory()
+        source.leader.now += 3_600_000
+        for command in [
+            "XADD k 1-0 f v", "XGROUP CREATE k g 0", "XREADGROUP GROUP g c STREAMS k >",
+        ] {
+            try source.run(command)
+        }
+        source.leader.now += 5000
+        let move = try MoveBench(from: source, to: try .dataGroup(1))
+        try move.finish()
+        #expect(try move.target.run("XCLAIM k g other 6000 1-0 JUSTID") == .array([]))
+        #expect(try move.target.run("XCLAIM k g other 5000 1-0 JUSTID") != .array([]))
     }
 
     @Test(.slow, arguments: ["LTRIM k 700 -1", "LTRIM k 0 0", "DEL k", "SET k short"])

@@ -89,6 +89,8 @@ def write_all(connection, words, key, errors):
     try:
         for word in words:
             connection.call("SET", key, word)
+        # A reply can arrive before strace has seen its call end. The next one cannot.
+        connection.call("PING")
     except (wire.Disconnected, wire.ReplyError) as error:
         errors.append(f"{key}: {error}")
 

@@ -27,13 +27,14 @@ def transact(connection: wire.Wire, *commands: str | list[object], end: str = "E
 
 
 def log_entries(cluster: Sharded) -> int:
-    """The number of entries in the logs of all data groups."""
-    total = 0
-    for group in cluster.groups():
-        with cluster.node(group.leader).connect(15) as connection:
-            connection.call("KV.GROUP", "SELECT", group.id)
-            total += int(connection.call("KV.HASH")[0])
-    return total
+    """The number of entries in the logs of all data groups. A follower may apply them first."""
+
+    def applied(group: int, node: int) -> int:
+        with cluster.node(node).connect(15) as connection:
+            connection.call("KV.GROUP", "SELECT", group)
+            return int(connection.call("KV.HASH")[0])
+
+    return sum(max(applied(group.id, node) for node in group.members) for group in cluster.groups())
 
 
 class Repeater:
