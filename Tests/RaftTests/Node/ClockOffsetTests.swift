@@ -17,4 +17,16 @@ struct ClockOffsetTests {
         timekeeper.lead = 120_000
         #expect(timekeeper.wallClockOffset(at: now) == 0)
     }
+
+    @Test func `time goes on after the promotion of a standby whose clock is behind`() throws {
+        var leader = try HearingReplica.started(isLeader: true)
+        let sourceTime = leader.now.wall.milliseconds + 120_000
+        var state = StandbyState()
+        state.source = SourceCursor(
+            index: LogIndex(1), time: ClusterTime(milliseconds: sourceTime), versions: Versions(),
+            streams: MemberStreams(), skipped: [])
+        leader.replica.append(.promote(), after: 0, to: state, at: leader.now)
+        leader.pass(.milliseconds(100))
+        #expect(leader.replica.glanceAtClock(at: leader.now).milliseconds == sourceTime + 100)
+    }
 }

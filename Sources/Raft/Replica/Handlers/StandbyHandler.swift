@@ -31,6 +31,7 @@ struct StandbyHandler: Sendable {
                 timekeeper.jump(to: limit, at: now, events: &output.clockEvents)
                 return output.request(.append(.tick))
             }
+            timekeeper.jump(to: sourceTime, at: now)
             time = sourceTime
         }
         let entry: LogEntry = LogEntry(
