@@ -5,6 +5,7 @@
 /// It has no deadline of its own. Heartbeats and election timeouts wake the member often enough.
 struct HealthMonitor: Sendable {
     var applying: ApplyComparison = ApplyComparison()
+    var clientLoad: ClientLoad = ClientLoad()
     /// See ``GroupHealth/lostEntry``.
     var lostEntry: LogIndex?
     private(set) var nextCheck: MonotonicTime
@@ -119,13 +120,14 @@ struct HealthMonitor: Sendable {
         let map: LinkMap = LinkMap(own: core.id, peers: peers, configuration: core.configuration)
         let isBehindDisks: Bool = isDiskStalled && core.durability.durableIndex < core.commitIndex
         diskStalledSince = isBehindDisks ? diskStalledSince ?? clock.running : nil
+        let isBusy: Bool = clientLoad.explainsSlowLinks(core, clock)
         if applying.isSlow(progress, core, peers, clock) {
             note(.applying)
         } else if let since = diskStalledSince, clock.running - since > clock.limit {
             note(.disk)
         } else if map.isCutOff(core.id),
             cause == .network
-                || map.hasHealthyMajority(without: core.id, where: { $0 == .verified })
+                || !isBusy && map.hasHealthyMajority(without: core.id, where: { $0 == .verified })
         {
             note(.network)
         } else {

@@ -213,6 +213,7 @@ extension Member {
             random: random.split("replica"),
             secret: secret, at: now)
         replica?.versions.limit = versionLimit
+        replica?.health.clientLoad.traffic = configuration.clientTraffic
         promises.recovered(recovered.promise, at: now.monotonic)
         updateLeases()
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.

@@ -55,6 +55,8 @@ public struct NodeConfiguration: Sendable {
     public var scrubRate: ScrubRate = ScrubRate(bytesPerSecond: 8 << 20)
     /// The disk space for the entries and snapshots that ``RaftNode/holdLog(_:)`` keeps.
     public var logRetentionBudget: LogRetentionBudget = LogRetentionBudget()
+    /// What your server sends to its clients. Set it if replies can fill the network link.
+    public var clientTraffic: ClientTraffic?
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes
     /// What was wrong with the arguments of an initializer that cannot throw.

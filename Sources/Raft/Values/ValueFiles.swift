@@ -234,6 +234,7 @@ public final class ValueFiles {
     /// - Returns: `false` if there is nothing to wait for. The disk may be full, so do not pause.
     @discardableResult
     public func suspendApplying() -> Bool {
+        loads.markUrgent(from: 0)
         isSuspended = !loads.isEmpty || damaged.waiterCount > 0 || isBackedUp && !isDiskFull
         if isBackedUp { buffer.closeChunk() }
         return isSuspended

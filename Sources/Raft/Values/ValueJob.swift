@@ -2,8 +2,8 @@
 
 /// Disk work for a member's value files. Jobs may run on any threads and finish in any order.
 package struct ValueJob: Sendable {
-    /// A value to read, with the number under which its completion waits.
-    typealias Load = (number: UInt64, address: ValueAddress)
+    /// A value to read, the number under which its completion waits, and whether applying waits for it.
+    typealias Load = (number: UInt64, address: ValueAddress, isUrgent: Bool)
 
     enum Work: Sendable {
         case load([Load])
@@ -50,6 +50,13 @@ package struct ValueJob: Sendable {
         return stride(from: 0, to: loads.count, by: count).map {
             ValueJob(owner: owner, work: .load(Array(loads[$0..<min($0 + count, loads.count)])))
         }
+    }
+
+    /// The part of a job that reads the values which applying waits for, or the other part; nil if it is empty.
+    func part(isUrgent: Bool) -> ValueJob? {
+        guard case .load(let loads) = work else { return nil }
+        let part: [Load] = loads.filter { $0.isUrgent == isUrgent }
+        return part.isEmpty ? nil : ValueJob(owner: owner, work: .load(part))
     }
 
     package func run() -> Done {

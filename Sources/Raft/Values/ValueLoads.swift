@@ -11,6 +11,8 @@ struct ValueLoads {
         let completion: ([UInt8]?) -> Void
         /// When its job was handed out.
         var start: MonotonicTime = .zero
+        /// True if applying waits for it.
+        var isUrgent: Bool = false
     }
 
     /// By number, from ``firstNumber`` on. A finished load leaves nil until all earlier ones have finished.
@@ -28,13 +30,21 @@ struct ValueLoads {
 
     var hasUnsent: Bool { firstUnsent < nextNumber }
 
-    func hasFinished(before number: UInt64) -> Bool {
-        firstNumber + UInt64(finishedPrefix) >= number
+    /// Earlier loads do not count, because they may be those of clients.
+    func hasFinished(_ numbers: Range<UInt64>) -> Bool {
+        numbers.reversed().allSatisfy { $0 < firstNumber || loads[Int($0 - firstNumber)] == nil }
     }
 
     mutating func add(_ load: Load) {
         loads.append(load)
         byteCount += Int(load.address.length)
+    }
+
+    /// Records that applying waits for the loads from a number on.
+    mutating func markUrgent(from start: UInt64) {
+        for number in min(max(start, firstUnsent), nextNumber)..<nextNumber {
+            loads[Int(number - firstNumber)]?.isUrgent = true
+        }
     }
 
     /// Returns the loads that have been added since the last call.
@@ -43,7 +53,7 @@ struct ValueLoads {
         return (firstUnsent..<nextNumber).compactMap { number in
             let index: Int = Int(number - firstNumber)
             loads[index]?.start = now
-            return loads[index].map { (number, $0.address) }
+            return loads[index].map { (number, $0.address, $0.isUrgent) }
         }
     }
 

@@ -72,7 +72,9 @@ final class ValueService {
         let start: UInt64 = files.loads.nextNumber
         body()
         let end: UInt64 = files.loads.nextNumber
-        if end > start { preloads.append((index, start..<end)) }
+        guard end > start else { return }
+        preloads.append((index, start..<end))
+        files.loads.markUrgent(from: start)
     }
 
     /// Whether an entry should not begin or continue yet. Until it has begun, reads can be answered.
@@ -81,7 +83,7 @@ final class ValueService {
         if skippedCommand != nil || !files.damaged.isEmpty && repairs?.holds(index) == true {
             return true
         }
-        while let first = preloads.first, files.loads.hasFinished(before: first.loads.upperBound) {
+        while let first = preloads.first, files.loads.hasFinished(first.loads) {
             preloads.removeFirst(1)
         }
         return preloads.first.map { $0.index <= index } ?? false

@@ -8,6 +8,9 @@ package struct GatewayOptions: Sendable {
     /// The maximum number of connections. Further ones are refused.
     package var maximumClients = 10_000
 
+    /// Tells the nodes how much the clients are sent.
+    package var clientTraffic: ClientTraffic?
+
     /// The maximum number of unanswered commands of one connection. Further ones wait unparsed.
     package var maximumPipeline = 16_384
 

@@ -16,6 +16,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     /// All replicas of the node share these.
     let scrubRate: ScrubRate
     let retention: LogRetentionBudget
+    let clientTraffic: ClientTraffic = ClientTraffic()
     private let directories: ReplicaDirectories<GroupsFolder>
     private let restored: RestoredSnapshots
     private let repairs: RepairFiles
@@ -201,6 +202,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
             member: launch.name.member, budget: budget)
         configuration.scrubRate = scrubRate
         configuration.logRetentionBudget = retention
+        configuration.clientTraffic = clientTraffic
         // Groups that corrected their time one by one would expire each other's keys.
         configuration.options.correctsClock = false
         // A node has many of them.

@@ -141,6 +141,7 @@ final class Server: @unchecked Sendable {
                 options, budget: budget, transport: transport, loop: loop, log: log)
             configuration.scrubRate = replicas.scrubRate
             configuration.logRetentionBudget = replicas.retention
+            configuration.clientTraffic = replicas.clientTraffic
             configuration.options.correctsClock = replicas.replicaCount == 0
             budget?.openFileLimit = DescriptorBudget(options, replicaCount: 0).valueFiles
             node = try RaftNode(
@@ -204,9 +205,11 @@ final class Server: @unchecked Sendable {
     }
 
     private func makeGatewayOptions() -> GatewayOptions {
-        options.gatewayOptions(
+        var gateway: GatewayOptions = options.gatewayOptions(
             ports, ioThreads: threads.count, memory: memoryWatch?.memory,
             replicaCount: replicas?.replicaCount ?? 0)
+        gateway.clientTraffic = replicas?.clientTraffic
+        return gateway
     }
 
     /// Writes a line about the member, after one that says what has started.

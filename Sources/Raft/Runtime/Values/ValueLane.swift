@@ -5,10 +5,13 @@ internal import SwiftRaftPlatform
 /// The threads that read and write a member's value files.
 final class ValueLane: Sendable {
     private let writer: any BatchWorker<ValueJob>
-    private let readers: [any BatchWorker<ValueJob>]
+    /// Each item asks a reader to run one job of ``queue``.
+    private let readers: [any BatchWorker<Void>]
+    private let queue: Locked<LoadQueue> = Locked(LoadQueue())
     /// For each reader, the number of jobs that it has not finished.
     private let backlogs: Locked<[Int]>
     /// True if recent reads took long enough to have come from the device, and not from the page cache.
+    /// That is assumed at first, because large jobs would keep every reader from an urgent one.
     private let isDiskSlow: Locked<Bool> = Locked(true)
 
     private static let readerCount: Int = 8
@@ -18,19 +21,20 @@ final class ValueLane: Sendable {
     /// Starts the threads, unless there are `pools` to run on.
     /// - Parameter report: Called on any of the threads.
     init(pools: DiskPools?, report: @escaping @Sendable (ValueJob.Done) -> Void) {
-        func worker(_ name: String, _ run: @escaping @Sendable (ValueJob) -> Void)
-            -> any BatchWorker<ValueJob>
+        func worker<Item: Sendable>(_ name: String, _ run: @escaping @Sendable (Item) -> Void)
+            -> any BatchWorker<Item>
         {
-            let body: @Sendable (inout [ValueJob]) -> Void = { jobs in for job in jobs { run(job) }
+            let body: @Sendable (inout [Item]) -> Void = { items in for item in items { run(item) }
             }
             guard let pools else { return Worker(name: name, capacity: .max, body: body) }
             return PooledWorker(pool: pools.values, capacity: .max, body: body)
         }
         let backlogs: Locked<[Int]> = Locked(Array(repeating: 0, count: Self.readerCount))
         self.backlogs = backlogs
-        writer = worker("raft-spill") { report($0.run()) }
-        readers = (0..<Self.readerCount).map { [isDiskSlow] index in
-            worker("raft-load") { job in
+        writer = worker("raft-spill") { (job: ValueJob) in report(job.run()) }
+        readers = (0..<Self.readerCount).map { [isDiskSlow, queue] index in
+            worker("raft-load") { (_: Void) in
+                guard let job = queue.withLock({ $0.next() }) else { return }
                 let start: UInt64 = SystemClock.monotonicNanoseconds()
                 let done: ValueJob.Done = job.run()
                 let each: UInt64 =
@@ -48,29 +52,36 @@ final class ValueLane: Sendable {
             _ = writer.submit(job)
             return
         }
+        for isUrgent in [true, false] {
+            if let part = job.part(isUrgent: isUrgent) { submit(loads: part, isUrgent: isUrgent) }
+        }
+    }
+
+    private func submit(loads job: ValueJob, isUrgent: Bool) {
         let isSlow: Bool = isDiskSlow.withLock { $0 }
         let size: Int = isSlow ? min(16, (job.loadCount - 1) / Self.readerCount + 1) : 64
         for part in job.split(into: size) {
+            queue.withLock { $0.add(part, isUrgent: isUrgent) }
             let index: Int = backlogs.withLock { backlogs in
                 let least: Int = backlogs.indices.min { backlogs[$0] < backlogs[$1] } ?? 0
                 backlogs[least] += 1
                 return least
             }
-            _ = readers[index].submit(part)
+            _ = readers[index].submit(())
         }
     }
 
     /// Ends the threads, and drops the jobs that have not begun.
     func stop(onStopped: @escaping @Sendable () -> Void) {
         let running: Locked<Int> = Locked(readers.count + 1)
-        for worker in readers + [writer] {
-            worker.stop(drain: false) {
-                let isLast: Bool = running.withLock { count in
-                    count -= 1
-                    return count == 0
-                }
-                if isLast { onStopped() }
+        let stopped: @Sendable () -> Void = {
+            let isLast: Bool = running.withLock { count in
+                count -= 1
+                return count == 0
             }
+            if isLast { onStopped() }
         }
+        for reader in readers { reader.stop(drain: false, onStopped: stopped) }
+        writer.stop(drain: false, onStopped: stopped)
     }
 }

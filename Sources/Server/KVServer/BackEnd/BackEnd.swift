@@ -274,6 +274,7 @@ package final class BackEnd {
         if !batch.entries.isEmpty { fence.lease.noteArrival() }
         statusBackoff.noteActivity()
         member.statistics.add(frontEnd: batch.statistics)
+        member.options.clientTraffic?.add(byteCount: batch.statistics.outputBytes)
         member.diagnostics.add(batch.commands, at: member.clientTime)
         let frontEnd = batch.frontEnd
         unsafe batch.payload.bytes.withUnsafeBytes { payload in
