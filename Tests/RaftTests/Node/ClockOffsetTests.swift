@@ -20,6 +20,9 @@ struct ClockOffsetTests {
 
     @Test func `time goes on after the promotion of a standby whose clock is behind`() throws {
         var leader = try HearingReplica.started(isLeader: true)
+        for entry in leader.replica.takeNext(maximumBytes: 1000).entries {
+            _ = leader.replica.applied(entry, own: nil, deadline: nil, at: leader.now)
+        }
         let sourceTime = leader.now.wall.milliseconds + 120_000
         var state = StandbyState()
         state.source = SourceCursor(
