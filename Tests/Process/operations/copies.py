@@ -166,7 +166,8 @@ def moves_keep_a_majority():
         kvcli(leader, "member", "move", str(first.id), addresses[0])
         first.resume()
         text = kvcli(leader, "member", "move", str(second.id), addresses[1], code=1)
-        expect("no reachable majority" in text, f"the second move: {text}")
+        reason = "would lose its majority" if IS_SHARDED else "no reachable majority"
+        expect(reason in text, f"the second move: {text}")
         second.kill()
         expect(
             not attempt(leader, "SET", "k", 1, timeout=3), "the old process completed a majority"
