@@ -134,6 +134,8 @@ def restart_reads_little(limit: int) -> None:
         with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
             connection.call("DBSIZE")
         read = usage.io_counters(member.process.pid)["rchar"]
+        # A compaction may begin as soon as the member serves. It is not part of the restart.
+        read -= statistic(member, "value_compacted_bytes") if limit else 0
         say(f"  the restart read {read / 1e6:.1f} MB of {data.total_bytes / 1e6:.0f} MB")
         expect(not limit or read < most, f"the restart read {read:,} bytes, over {most:,}")
         verify(data, member)
