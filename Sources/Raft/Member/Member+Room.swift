@@ -69,7 +69,7 @@ extension Member {
         replica?.disks.logBudget.fit(toStateBytes: stateBytes)
         // Hundreds of small groups must not claim a whole disk for logs that they do not write.
         let logBytes: Int = min(stateBytes, replica?.disks.logBudget.reserve ?? 0)
-        let others: Int = diskClaim.update(to: stateBytes + logBytes)
+        let others: Int = diskShare.claim(stateBytes + logBytes)
         replica?.snapshots.sharedReserve = others
     }
 

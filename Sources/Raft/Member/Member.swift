@@ -99,12 +99,12 @@ package struct Member: Sendable {
     /// The members that the directory last knew, until the transport starts.
     var knownMembers: [Peer]?
     /// The address that the transport has been told to advertise, if any.
-    var advertisedAddress: String?
+    package var advertisedAddress: String?
     /// When the log was last written, as long as its end is not marked.
     var unmarkedSince: MonotonicTime?
     var disk = DiskWatch()
     var room = DiskRoom()
-    let diskClaim: DiskReserves.Claim
+    let diskShare: LogRetentionBudget.Share
     var failure: RaftError?
     /// When it ends by itself, as it was removed.
     var departure: MonotonicTime?
@@ -131,7 +131,7 @@ package struct Member: Sendable {
         secret: UInt64
     ) {
         self.configuration = configuration
-        diskClaim = configuration.logRetentionBudget.reserves.makeClaim()
+        diskShare = configuration.logRetentionBudget.makeShare()
         usesLeases = configuration.options.core.usesLeases
         self.abilities = abilities
         self.isCommand = isCommand

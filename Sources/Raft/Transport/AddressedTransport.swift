@@ -25,7 +25,7 @@ extension Transport {
 extension Member {
     /// The term of the last entry and the index of the newest configuration. Of two members, the one with the higher version
     /// has every committed configuration that the other has.
-    var addressVersion: LogEnd {
+    package var addressVersion: LogEnd {
         if case .mending(let mending) = phase { return mending.addressVersion }
         return replica.map {
             LogEnd(term: $0.core.log.lastTerm, index: $0.core.configurations.newest.index)

@@ -103,14 +103,14 @@ import Testing
 
 @Suite struct `Nodes on one disk` {
     @Test func `each leaves the space that the others claim, while they exist`() {
-        let reserves = DiskReserves()
-        let own = reserves.makeClaim()
+        let reserves = LogRetentionBudget()
+        let own = reserves.makeShare()
         do {
-            let others = [reserves.makeClaim(), reserves.makeClaim()]
-            for bytes in [500, 20] { for other in others { _ = other.update(to: bytes) } }
-            withExtendedLifetime(others) { #expect(own.update(to: 7) == 40) }
+            let others = [reserves.makeShare(), reserves.makeShare()]
+            for bytes in [500, 20] { for other in others { _ = other.claim(bytes) } }
+            withExtendedLifetime(others) { #expect(own.claim(7) == 40) }
         }
-        #expect(own.update(to: 7) == 0)
+        #expect(own.claim(7) == 0)
     }
 }
 

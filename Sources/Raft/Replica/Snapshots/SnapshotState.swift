@@ -10,7 +10,7 @@ struct SnapshotState: Sendable {
     var stall: Stall?
     /// What a member with value files needs to free space, besides a snapshot. See ``ValueSpace/Reserve``.
     var valueReserve: Int = 0
-    /// What the other nodes on this disk need. See ``DiskReserves``.
+    /// What the other nodes on this disk need. See ``LogRetentionBudget``.
     var sharedReserve: Int = 0
 
     /// The disk space that the log must leave free.

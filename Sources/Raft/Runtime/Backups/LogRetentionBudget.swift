@@ -10,20 +10,23 @@ internal import SwiftRaftPlatform
 public final class LogRetentionBudget: Sendable {
     /// The upper limit in bytes, or `nil` if only the free space limits the budget.
     public let maximumBytes: Int?
-    let reserves: DiskReserves = DiskReserves()
-    private let users: Locked<(lastID: Int, all: [Usage])> = Locked((0, []))
 
+    private let users: Locked<(lastID: Int, all: [Int: Usage])> = Locked((0, [:]))
+
+    /// The dictionary of these is only looked up and summed.
     private struct Usage: Sendable {
-        let id: Int
-        let byteCount: Int
-        let reserveBytes: Int
+        /// The retained files, and the space that they must leave.
+        var byteCount: Int = 0
+        var reserveBytes: Int = 0
+        /// What a node needs for its next snapshot and its log.
+        var claimedBytes: Int = 0
     }
 
     /// Creates a budget.
     /// - Parameter maximumBytes: An upper limit. Without one, a file system that does not report its free space gets 1 GiB.
     public init(maximumBytes: Int? = nil) { self.maximumBytes = maximumBytes.map { max(0, $0) } }
 
-    var usedBytes: Int { users.withLock { $0.all.reduce(0) { $0 + $1.byteCount } } }
+    var usedBytes: Int { users.withLock { $0.all.values.reduce(0) { $0 + $1.byteCount } } }
 
     func makeShare() -> Share {
         let id: Int = users.withLock { users in
@@ -42,21 +45,32 @@ public final class LogRetentionBudget: Sendable {
             (self.id, self.budget) = (id, budget)
         }
 
-        deinit { budget.users.withLock { $0.all.removeAll { $0.id == id } } }
+        deinit { budget.users.withLock { $0.all[id] = nil } }
 
         func set(byteCount: Int, reserveBytes: Int) {
             budget.users.withLock { users in
-                users.all.removeAll { $0.id == id }
-                users.all.append(Usage(id: id, byteCount: byteCount, reserveBytes: reserveBytes))
+                users.all[id, default: Usage()].byteCount = byteCount
+                users.all[id, default: Usage()].reserveBytes = reserveBytes
+            }
+        }
+
+        /// All nodes may take a snapshot at the same time, so each leaves room for the others.
+        /// - Returns: The sum of the other nodes' claims.
+        func claim(_ byteCount: Int) -> Int {
+            budget.users.withLock { users in
+                users.all[id, default: Usage()].claimedBytes = byteCount
+                return users.all.values.reduce(0) { $0 + $1.claimedBytes } - byteCount
             }
         }
 
         /// A node may use what the others leave, and always an equal part. So the largest users give way first.
         func limit(freeBytes: Int?) -> (own: Int, all: Int) {
-            let all: [Usage] = budget.users.withLock { $0.all }
-            let others: [Int] = all.filter { $0.id != id && $0.byteCount > 0 }.map(\.byteCount)
+            let all: [Int: Usage] = budget.users.withLock { $0.all }
+            let others: [Int] = all.filter { $0.key != id && $0.value.byteCount > 0 }.map(
+                \.value.byteCount)
             let (used, reserve): (Int, Int) = (
-                all.reduce(0) { $0 + $1.byteCount }, all.map(\.reserveBytes).max() ?? 0
+                all.values.reduce(0) { $0 + $1.byteCount },
+                all.values.map(\.reserveBytes).max() ?? 0
             )
             let available: Int? = freeBytes.map { max(0, min($0, .max / 2) + used - reserve) / 2 }
             let limit: Int = [available, budget.maximumBytes].compactMap(\.self).min() ?? 1 << 30
