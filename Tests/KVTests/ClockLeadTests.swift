@@ -102,3 +102,32 @@ import Testing
         #expect(kv.store.clockSetting == ClockSetting(lead: 5, skipped: 3_600_000))
     }
 }
+
+/// The store's time is 1,000 s. The standby's log is an hour ahead, and 10 s have passed since the source's last entry.
+@Suite struct `A promoted store whose log has another time` {
+    private let kv: StoreBench = StoreBench()
+
+    private func timeLeft(version: MachineVersion, logTime: Int64 = 4_610_000) throws -> KVReply {
+        #expect(try kv.run("SET lock 1 EX 60") == .ok)
+        var promotion = Promotion(epoch: 2, isForced: true, groups: [0])
+        promotion.storeTime = 1_010_000
+        let context = ApplyContext(
+            index: LogIndex(kv.index), term: Term(1), now: ClusterTime(milliseconds: logTime),
+            version: version, steps: 1)
+        kv.store.becomePrimary(.encoding(promotion), context)
+        kv.pass(.init(logTime - 1_000_000))
+        return try kv.run("TTL lock")
+    }
+
+    @Test func `counts only the time that has passed`() throws {
+        #expect(try timeLeft(version: kv.version) == .integer(50))
+    }
+
+    @Test func `counts that time too if its log has not passed it`() throws {
+        #expect(try timeLeft(version: kv.version, logTime: 1_000_000) == .integer(50))
+    }
+
+    @Test func `uses the log's time under machine version 16`() throws {
+        #expect(try timeLeft(version: StoreFeature.release4Commands.version) == .integer(-2))
+    }
+}

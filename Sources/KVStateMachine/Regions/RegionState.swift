@@ -19,6 +19,8 @@ package struct Promotion: Codable, Equatable, Sendable {
     package let isForced: Bool
     /// The groups that hold a copy of their source. The others have no slots, and are dropped.
     package let groups: [GroupNumber]
+    /// The time that the source's store would have now, if it differs from the standby's. Each group's leader sets it.
+    package var storeTime: Int64?
 
     package init(epoch: UInt64, isForced: Bool, groups: [GroupNumber]) {
         (self.epoch, self.isForced, self.groups) = (epoch, isForced, groups)
@@ -83,6 +85,9 @@ extension KVStore: StandbyStateMachine {
         let promotion: Promotion? = try? argument.decoded()
         clock.index = LogIndex(index.rawValue &+ 1 &+ (promotion?.raise(from: index.rawValue) ?? 0))
         revisionOffset = index.rawValue &- context.index.rawValue
+        if let time = promotion?.storeTime, context.version >= StoreFeature.steadyTTLs.version {
+            continueTime(from: time, at: context.now)
+        }
         (limits.data, limits.members) = (0, MemberLimits())
         databases.first.sortLimit.update(from: limits.members)
         subscribers = SubscriberTable()
@@ -97,5 +102,12 @@ extension KVStore: StandbyStateMachine {
             handover.logIndex = context.index.rawValue
             sharding.slots.outgoing?.stage = .released(handover)
         }
+    }
+
+    /// Goes on from the source's time, so that every TTL keeps its length. If the log is behind that, the leader moves it forward.
+    private func continueTime(from time: Int64, at logTime: ClusterTime) {
+        clock.time = max(
+            clock.time, ClusterTime(milliseconds: min(time, ClockSetting.range.upperBound - 1)))
+        clock.setting.skipped = max(clock.setting.skipped, logTime.milliseconds - now)
     }
 }

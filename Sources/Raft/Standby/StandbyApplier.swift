@@ -75,6 +75,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
             holder.standby.discard()
             (holder.standby.isStandby, holder.standby.source) = (false, nil)
             holder.table.skipSessionIDs(salt: entry.checksum)
+            if step.number == 1 { holder.table.skipTime(to: entry.time) }
             holder.table.begin(.termStart, at: entry.time)
             applier.machine.adopt(applier.versions.machine)
             let context: ApplyContext = context(of: applier)

@@ -8,7 +8,7 @@ public struct StandbyStep: Sendable {
 
     package let action: Action
     private(set) var bytes: [UInt8] = []
-    /// For `copy`, 1 in the last part. For `receive`, the last entry to apply.
+    /// For `copy`, 1 in the last part. For `receive`, the last entry to apply. For `promote`, 1 to keep retries.
     private(set) var number: UInt64 = 0
     /// If it is not `nil`, it replaces ``StandbyState/note`` in the same step.
     public var note: [UInt8]?
@@ -57,6 +57,17 @@ public struct StandbyStep: Sendable {
     /// - Parameter argument: For ``StandbyStateMachine/becomePrimary(_:_:)``.
     public static func promote(_ argument: [UInt8] = []) -> StandbyStep {
         StandbyStep(action: .promote, bytes: argument)
+    }
+
+    /// Like ``promote(_:)``, for a standby whose clocks may be ahead of its source's.
+    /// - Parameters:
+    ///   - argument: For ``StandbyStateMachine/becomePrimary(_:_:)``.
+    ///   - keepsRetries: If `true`, the time since the source's last entry does not count against sessions and tokens.
+    ///     All members must run release 0.5.0 or later.
+    public static func promote(_ argument: [UInt8] = [], keepingRetries keepsRetries: Bool)
+        -> StandbyStep
+    {
+        StandbyStep(action: .promote, bytes: argument, number: keepsRetries ? 1 : 0)
     }
 }
 

@@ -70,6 +70,8 @@ package struct GroupShipment: Sendable {
         package var fork: Fork?
         /// A recent state of a primary.
         package var hash: StateHash?
+        /// The time in which the group keeps deadlines. Releases before 0.5.0 do not send it.
+        package var storeTime: Int64?
 
         package init(
             node: MemberID, index: LogIndex, time: Int64, machineVersion: UInt32, fork: Fork?

@@ -5,7 +5,7 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries", "last-release"]
-# seconds = 65
+# seconds = 95
 # cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
@@ -14,6 +14,7 @@ import time
 import _harness  # noqa: F401
 from cluster import Cluster, binary, expect, wait_until
 from mishaps import call
+from regions import Region, standby_of
 from releases import LAST_RELEASE, older_program
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
@@ -219,7 +220,45 @@ def upgrade():
         cross_all_groups(cluster, locks)
 
 
+def promotion_with_wrong_clocks():
+    """A standby whose wall clocks are an hour ahead takes over by force, or by a switch."""
+    for groups, is_forced in ((1, True), (2, True), (2, False)):
+        with Region(1, groups) as old, standby_of(old.addresses) as new:
+            set_hours(clocks_of(new), 1, 1, 1)
+            old.start()
+            with old.proxy() as connection:
+                locks = Locks(connection, names_in(old))
+            write = ("KV.IDEM", "token", "INCR", "counter")
+            expect_equal(old.call(*write), 1, "a write with a token")
+            new.start().wait_for(old)
+            if is_forced:
+                new.wait_for(old)
+                old.end()
+                new.promote()
+            else:
+                old.yield_to(new)
+            locks.check(new, "after the promotion")
+            expect_equal(new.call(*write), 1, "its retry")
+            new.end()
+            locks.check(new.start(), "after a restart")
+
+
+def promotion_after_idle_time():
+    """The time since the last entry counts, although the standby's log is behind the primary's."""
+    with Region(1, 1) as old, standby_of(old.addresses, 1) as new:
+        set_hours(clocks_of(old), 1)
+        old.start()
+        locks = Locks(old, ["lock"])
+        new.start().wait_region("a copy", lambda status: status["state"] == "following")
+        wait_until("6 s have passed", lambda: old.call("TTL", "lock") < 594, 30, 0.2)
+        old.end()
+        new.promote()
+        locks.check(new, "after the promotion")
+
+
 CHECKS = [
+    promotion_with_wrong_clocks,
+    promotion_after_idle_time,
     forward,
     forward_sharded,
     old_lead,

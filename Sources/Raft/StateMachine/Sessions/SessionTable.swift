@@ -316,6 +316,19 @@ package struct SessionTable: Sendable {
 
     // MARK: Restoring
 
+    /// Moves the table's time forward without counting the difference against sessions and tokens.
+    mutating func skipTime(to now: ClusterTime) {
+        let skipped: Int64 = now.milliseconds - time.milliseconds
+        guard skipped > 0 else { return }
+        tokens.postpone(by: skipped)
+        for slot in slots.indices {
+            change(slot) {
+                $0.lastUse = ClusterTime(milliseconds: $0.lastUse.milliseconds + skipped)
+            }
+        }
+        (time, graceEnd) = (now, ClusterTime(milliseconds: graceEnd.milliseconds + skipped))
+    }
+
     /// Leaves out the ids that a lost source may have issued after its last shipped entry.
     /// - Parameter salt: Differs between clusters that are promoted from the same state.
     mutating func skipSessionIDs(salt: UInt32) { nextSession &+= 1 << 32 + UInt64(salt) << 10 }

@@ -13,9 +13,9 @@ struct TokenTable: Sendable {
         /// What ``SessionDigest`` makes of the command's bytes.
         let command: UInt64
         var index: LogIndex
-        let begin: ClusterTime
+        var begin: ClusterTime
         /// The token is forgotten at this time.
-        let end: ClusterTime
+        var end: ClusterTime
         /// Nil if it was too long to be kept.
         var reply: [UInt8]?
     }
@@ -92,6 +92,18 @@ struct TokenTable: Sendable {
         while left > 0, let first = ends.first, first.end <= now {
             removeFirst()
             left -= 1
+        }
+    }
+
+    /// Moves every window by so many milliseconds.
+    /// - Complexity: O(n log n)
+    mutating func postpone(by milliseconds: Int64) {
+        let old: [Use] = uses
+        self = TokenTable(limits)
+        for var use in old {
+            use.begin = ClusterTime(milliseconds: use.begin.milliseconds + milliseconds)
+            use.end = ClusterTime(milliseconds: use.end.milliseconds + milliseconds)
+            add(use)
         }
     }
 

@@ -21,6 +21,8 @@ final class LogFollower {
     /// The source's end of the log and its clock, according to a recent reply.
     private var tail: (index: LogIndex, time: Int64)?
     private var replicatedTime: Int64 = 0
+    /// What ``GroupNote/clockLead`` can be, according to the latest reply.
+    private var clockLead: ClosedRange<Int64>?
     private var verifier: CopyVerifier = CopyVerifier()
     /// Why this generation cannot go on.
     private var failure: String?
@@ -31,6 +33,8 @@ final class LogFollower {
     private var nextAdvance: UInt64 = .max
 
     private static var pollMilliseconds: UInt64 { 25 }
+    /// Smaller changes of the difference between both clusters' clocks are not logged.
+    private static var clockTolerance: Int64 { 250 }
 
     init(_ group: GroupNumber, _ member: MemberState, _ calls: GroupCalls) {
         (self.group, self.member, self.calls) = (group, member, calls)
@@ -56,6 +60,8 @@ final class LogFollower {
             verifier = CopyVerifier()
         }
         if order.generation != current?.order.generation || member.now >= current?.until ?? 0 {
+            // Another leader may have logged a newer reading meanwhile.
+            clockLead = nil
             client.reset()
         }
         (current, nextAdvance) = ((order, member.now + 3000), 0)
@@ -136,8 +142,11 @@ final class LogFollower {
 
     private func begin(_ order: StandbyOrder, _ state: StandbyState) {
         var (step, fork): (StandbyStep, Fork?) = (state.isStandby ? .discard : .stop(), nil)
-        if case .promote(let promotion) = order.task {
-            step = .promote(.encoding(promotion))
+        if case .promote(var promotion) = order.task {
+            promotion.storeTime = steps.note.clockLead.map { member.logTime - $0 }
+            step = .promote(
+                .encoding(promotion),
+                keepingRetries: member.view.supports(StoreFeature.steadyTTLs.version))
             fork = Fork(
                 epoch: promotion.epoch, sourceIndex: state.appliedIndex,
                 ownIndex: member.appliedIndex,
@@ -146,7 +155,8 @@ final class LogFollower {
         }
         steps.submit(step) { note in
             note = GroupNote(
-                generation: order.generation, fork: fork ?? note.fork, record: note.record)
+                generation: order.generation, clockLead: fork == nil ? note.clockLead : nil,
+                fork: fork ?? note.fork, record: note.record)
             if fork != nil { note.record?.phase = .primary }
         }
     }
@@ -171,8 +181,16 @@ final class LogFollower {
     }
 
     private func step(_ order: StandbyOrder, _ state: StandbyState, _ note: GroupNote) {
+        // The upper bound can only make TTLs longer.
+        let lead: Int64? =
+            clockLead.flatMap {
+                $0.contains(note.clockLead ?? 0) ? nil : $0.upperBound - Self.clockTolerance
+            } ?? note.clockLead
         if order.task == .follow, !note.isInstalled, state.position != nil {
-            return steps.submit(.install) { $0.isInstalled = true }
+            return steps.submit(.install) { ($0.isInstalled, $0.clockLead) = (true, lead) }
+        }
+        if note.isInstalled, lead != note.clockLead {
+            return steps.submit(.annotate) { $0.clockLead = lead }
         }
         let last: LogIndex? =
             order.task == .follow && note.isInstalled ? lastToApply(order, state) : nil
@@ -275,6 +293,13 @@ final class LogFollower {
         verifier.add(shipment.header, after: index)
         guard verifier.failure == nil else { return }
         tail = (shipment.header.index, shipment.header.time)
+        if let time = shipment.header.storeTime, 0..<1 << 52 ~= time {
+            // The source has read its clock at some point of the round trip.
+            let (lead, roundTrip): (Int64, Int64) = (
+                member.logTime - time, Int64(member.now - start)
+            )
+            clockLead = (lead - roundTrip - Self.clockTolerance)...(lead + Self.clockTolerance)
+        }
 
         if shipment.bytes.isEmpty { fetched = nil }
         if shipment.bytes.count < count / 2 { client.pause(until: start + Self.pollMilliseconds) }

@@ -134,7 +134,7 @@ final class ShipmentSource {
             time: max(member.logTime, member.node.inspect { $0.orderTime }),
             machineVersion: member.view.machineVersion.rawValue,
             fork: GroupNote(member.node.standby).fork)
-        header.hash = latestHash
+        (header.hash, header.storeTime) = (latestHash, member.clusterTime)
         return .bytes(GroupShipment(header, bytes: bytes).encoded)
     }
 }

@@ -19,6 +19,8 @@ package struct GroupNote: Codable, Equatable, Sendable {
     var download: Download?
     /// True if the state is this generation's copy.
     var isInstalled: Bool = false
+    /// How far this group's log is ahead of the time of the source's store, in milliseconds; nil for 0.
+    var clockLead: Int64?
     package var fork: Fork?
     /// Only in the directory.
     package var record: RegionRecord?
