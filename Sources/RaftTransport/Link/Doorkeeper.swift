@@ -42,22 +42,28 @@ package struct Doorkeeper: Sendable {
     }
 
     /// This member's logged address, if it advertises another one and has peers. It is then a copy, or has been moved.
-    var loggedElsewhere: String? {
+    package var loggedElsewhere: String? {
         guard own.cluster != nil, book.members.count > 1 else { return nil }
         return book.conflict(with: AddressClaim(address: address), of: own.member)
     }
 
-    /// An inquiry that only tells a peer that this member reaches it. No release opens a connection for it.
+    /// An inquiry that only tells a peer at which address this member reaches it. No release opens a connection for it.
     func knock(at peer: MemberID, _ challenge: Challenge?) -> Hello {
         Hello(
             channel: .control, sender: Introduction(cluster: nil, member: peer), receiver: peer,
-            challenge: challenge, address: knockText(of: own.member))
+            challenge: challenge, contact: book.members.first { $0.id == peer }?.address ?? "",
+            address: knockText(of: own.member))
     }
 
-    /// The peer that has sent a ``knock(at:_:)``; nil for any other hello.
-    func knocker(of hello: Hello) -> MemberID? {
+    /// The peer that has sent a ``knock(at:_:)``, and the address that it has dialed; nil for any other hello.
+    ///
+    /// The address is empty if the peer runs release 0.4.0.
+    func knock(in hello: Hello) -> Knock? {
         guard hello.receiver == own.member, !hello.address.isEmpty else { return nil }
-        return peers.first { knockText(of: $0) == hello.address }
+        let isValid: Bool = PeerTarget.isValid(hello.contact) && !hello.contact.contains(" ")
+        return peers.first { knockText(of: $0) == hello.address }.map {
+            Knock(peer: $0, address: isValid ? hello.contact : "")
+        }
     }
 
     private func knockText(of member: MemberID) -> String {

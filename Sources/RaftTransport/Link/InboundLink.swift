@@ -51,8 +51,8 @@ package struct InboundLink: Sendable {
     package private(set) var isOutsider = false
     /// Set once a dialer that asks to join has proved the secret. Such a connection carries no frames.
     private(set) var joinRequest: JoinRequest?
-    /// The peer that has knocked, if the connection was only for that.
-    private(set) var knocker: MemberID?
+    /// Set if the connection was only a knock.
+    package private(set) var knock: Knock?
     /// The dialer, if it belongs to another cluster and has asked for this member. It has not proved the secret.
     private(set) var foreignCaller: Introduction?
 
@@ -137,7 +137,7 @@ package struct InboundLink: Sendable {
             if hello.isInquiry, doorkeeper.joinRequest(in: hello) == nil,
                 (hello.challenge == nil) == (doorkeeper.secret == nil)
             {
-                knocker = doorkeeper.knocker(of: hello)
+                knock = doorkeeper.knock(in: hello)
                 return tell(hello, Handshake.copy(bytes, 0..<decoded.length))
             }
             if case .otherCluster = doorkeeper.refusal(of: hello) { foreignCaller = hello.sender }

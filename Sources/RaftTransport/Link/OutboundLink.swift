@@ -66,7 +66,7 @@ package struct OutboundLink: Sendable {
     /// True if that was only a knock.
     private var isKnocking: Bool = false
     /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is,
-    /// or has none if the peer reaches this member.
+    /// or names the one at which the peer reaches this member.
     private var claimsVersion: Bool = false
     /// What protects the frames of the open connection, if there is a secret.
     private var seal: FrameSeal?
@@ -148,27 +148,29 @@ extension OutboundLink {
     /// The socket is connected.
     /// - Parameters:
     ///   - current: The member's doorkeeper, if it may have changed.
-    ///   - isCalled: Whether the peer has recently reached this member.
+    ///   - calledAddress: See ``CallerWatch/address(calledBy:isConnected:at:)``.
     package mutating func connected(
-        at now: MonotonicTime, as current: Doorkeeper? = nil, isCalled: Bool = false
+        at now: MonotonicTime, as current: Doorkeeper? = nil, calledAt calledAddress: String? = nil
     ) -> Action {
         guard case .dialing = state else { return .none }
         state = .greeting(until: now + Self.greetingTimeout)
         let challenge = doorkeeper.secret == nil ? nil : Challenge(drawnFrom: &random)
         doorkeeper = current ?? doorkeeper
         let isElsewhere: Bool = doorkeeper.loggedElsewhere != nil
-        isKnocking = isElsewhere && !isCalled
+        isKnocking = isElsewhere && calledAddress == nil
         let isListed: Bool = doorkeeper.book.members.contains { $0.id == doorkeeper.own.member }
+        let address: String =
+            (isElsewhere || claimsVersion ? calledAddress : nil) ?? doorkeeper.address
+        let isLogged: Bool = isListed && !isElsewhere && address == doorkeeper.address
         let claim: AddressClaim = AddressClaim(
-            address: doorkeeper.address,
-            version: claimsVersion && isListed ? doorkeeper.book.version : nil)
+            address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
         hello = Handshake.encode(
             isKnocking
                 ? doorkeeper.knock(at: peer, challenge)
                 : Hello(
                     channel: channel, sender: doorkeeper.own, receiver: peer, challenge: challenge,
                     contact: doorkeeper.contact,
-                    address: isElsewhere || claimsVersion && isCalled ? "" : claim.encoded))
+                    address: claim.encoded))
         return .greet(hello)
     }
 

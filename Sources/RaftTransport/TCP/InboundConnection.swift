@@ -110,7 +110,7 @@ final class InboundConnection: IOHandler {
                 endpoint.admit(self, from: peer, on: channel)
                 guard write(answer) else { return endpoint.ended(self) }
             case .tell(let answer):
-                if let peer = link.knocker { endpoint.knocked(by: peer) }
+                if let knock = link.knock { endpoint.take(knock) }
                 _ = write(answer)
                 return endpoint.ended(self)
             case .refuse(let member, let answer, let refusal):

@@ -126,7 +126,7 @@ extension OutboundConnection {
         perform(
             link.connected(
                 at: endpoint.now, as: endpoint.doorkeeper,
-                isCalled: endpoint.isCalled(by: target.id)))
+                calledAt: endpoint.address(calledBy: target.id)))
     }
 
     /// There is no connection with TLS: whether there will be one soon depends on the reason.

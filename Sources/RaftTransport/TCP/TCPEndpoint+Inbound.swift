@@ -56,7 +56,7 @@ extension TCPEndpoint {
         }
         deadlineChanged()
         if !connection.isOutsider { callers.end() }
-        welcome(peer, at: connection.address)
+        perform(roster.welcome(peer, at: connection.address))
         let older = inbound.first { other in
             guard other !== connection, let origin = other.origin else { return false }
             return origin == (peer, channel)
@@ -111,22 +111,23 @@ extension TCPEndpoint {
         connection.close()
         inbound.removeAll { $0 === connection }
         deadlineChanged()
-        if let peer, !isConnected(peer) { leave(peer) }
+        if let peer, !isConnected(peer) { perform(roster.leave(peer)) }
     }
 
     /// Whether a member holds a connection open to this one.
     func isConnected(_ peer: MemberID) -> Bool { inbound.contains { $0.origin?.peer == peer } }
 
-    /// Whether the address that a peer has for this member leads here.
-    func isCalled(by peer: MemberID) -> Bool {
-        inbound.contains { $0.origin?.peer == peer && !$0.isOutsider }
-            || callers.hasKnocked(peer, at: now)
+    /// See ``CallerWatch/address(calledBy:isConnected:at:)``.
+    func address(calledBy peer: MemberID) -> String? {
+        callers.address(
+            calledBy: peer,
+            isConnected: inbound.contains { $0.origin?.peer == peer && !$0.isOutsider }, at: now)
     }
 
-    func knocked(by peer: MemberID) {
-        let isNew: Bool = !isCalled(by: peer)
-        callers.knocked(by: peer, at: now)
-        if isNew, doorkeeper?.loggedElsewhere != nil { welcome(peer, at: "") }
+    func take(_ knock: Knock) {
+        let isNew: Bool = address(calledBy: knock.peer) == nil
+        callers.note(knock, at: now)
+        if isNew, doorkeeper?.loggedElsewhere != nil { perform(roster.welcome(knock.peer, at: "")) }
     }
 
     /// Tells the member that it does not run at its logged address.

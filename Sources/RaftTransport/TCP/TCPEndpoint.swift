@@ -27,16 +27,11 @@ final class TCPEndpoint: @unchecked Sendable {
     var inbound: [InboundConnection] = [] { didSet { publishConnections() } }
 
     private var deliver: (@Sendable ([TransportEvent]) -> Void)?
-    /// Whom frames can be sent to, and where: the members, and guests.
-    private var targets: [PeerTarget] = []
-    /// Where the members are said to be. Who is connected is answered where it says that it is.
-    private var members: [PeerTarget] = []
-    /// The same, to be searched for every frame.
+    var roster: PeerRoster = PeerRoster()
+    /// The peers that are dialed. It is searched for every frame.
     private var peers: [MemberID] = []
     // Two for every peer: control, then bulk.
     private var outbound: [OutboundConnection] = []
-    /// Who has connected and is none of those whom this member knows: to be answered as long as it is connected.
-    private var guests: [MemberID] = []
     private var random = SplitMix64(seed: SystemRandom.uint64())
     private var scheduled: [OutboundConnection] = []
     private var refusals = RefusalLog()
@@ -80,8 +75,7 @@ final class TCPEndpoint: @unchecked Sendable {
         self.listener = listener
         listener.open(for: self)
 
-        members = targets
-        for target in targets { dial(target) }
+        setMembers(targets)
     }
 
     /// Closes everything; for good.
@@ -99,7 +93,7 @@ final class TCPEndpoint: @unchecked Sendable {
         scheduled = []
         inbound = []
         events = []
-        (targets, members, peers, guests) = ([], [], [], [])
+        (roster, peers) = (PeerRoster(), [])
         deliver = nil
         if let turnTakers {
             loop.remove(turnTakers.collector)
@@ -139,74 +133,32 @@ final class TCPEndpoint: @unchecked Sendable {
             reportOwnAddress()
         }
         tls?.requireName(of: address)
-        let former: [PeerTarget] = exchange(&members, with: wanted)
-        for target in wanted
-        where former.contains(where: { $0.id == target.id && $0.address != target.address }) {
-            disconnectOldAddress(of: target)
-        }
-        for target in targets {
-            guard let same = wanted.first(where: { $0.id == target.id }) else {
-                // It may still have something to hear.
-                if !isConnected(target.id) {
-                    hangUp(target.id)
-                } else if !guests.contains(target.id) {
-                    guests.append(target.id)
-                }
-                continue
-            }
-            if same.address != target.address, !isConnected(target.id) { hangUp(target.id) }
-        }
-        guests.removeAll { guest in wanted.contains { $0.id == guest } }
-        for target in wanted where !peers.contains(target.id) { dial(target) }
+        setMembers(wanted)
     }
 
-    /// Closes the connections that may come from the process at a moved member's old address.
-    private func disconnectOldAddress(of moved: PeerTarget) {
-
-        // A handshake in progress is checked against the old addresses.
+    private func setMembers(_ members: [PeerTarget]) {
+        let moves: [Peer] = roster.update(members.map { Peer(id: $0.id, address: $0.address) })
         for connection in inbound
-        where connection.origin.map({ $0.peer == moved.id && connection.address != moved.address })
-            ?? true
-        {
+        where PeerRoster.ends(from: connection.origin?.peer, at: connection.address, after: moves) {
             ended(connection)
         }
+        perform(roster.align(isConnected: isConnected))
     }
 
-    /// A member has connected: it is there, and to be answered even if this one does not know it.
-    func welcome(_ peer: MemberID, at address: String) {
-        let target = PeerTarget.readable([Peer(id: peer, address: address)], except: nil).first
-        if let index = peers.firstIndex(of: peer) {
-            guard let target, target.address != targets[index].address else {
+    func perform(_ steps: [PeerRoster.Step]) {
+        for step in steps {
+            switch step {
+            case .dial(let peer): PeerTarget.readable([peer], except: nil).forEach(dial)
+            case .hangUp(let peer): hangUp(peer)
+            case .retry(let peer):
+                guard let index = peers.firstIndex(of: peer) else { break }
                 for connection in outbound[2 * index..<2 * index + 2] { connection.peerCame() }
-                return
             }
-            hangUp(peer)
-            dial(target)
-        } else if guests.count < Self.maximumGuests, let target {
-            guests.append(peer)
-            dial(target)
         }
     }
-
-    /// A member's last connection has ended.
-    func leave(_ peer: MemberID) {
-        if let index = guests.firstIndex(of: peer) {
-            guests.remove(at: index)
-            hangUp(peer)
-        } else if let member = members.first(where: { $0.id == peer }),
-            targets.contains(where: { $0.id == peer && $0.address != member.address })
-        {
-            hangUp(peer)
-            dial(member)
-        }
-    }
-
-    /// How many strangers of the same cluster are answered at a time.
-    private static let maximumGuests = 16
 
     private func dial(_ target: PeerTarget) {
         guard let doorkeeper else { return }
-        targets.append(target)
         peers.append(target.id)
         for channel in [Frame.Channel.control, .bulk] {
             let connection = OutboundConnection(
@@ -219,7 +171,6 @@ final class TCPEndpoint: @unchecked Sendable {
 
     private func hangUp(_ peer: MemberID) {
         guard let index = peers.firstIndex(of: peer) else { return }
-        targets.remove(at: index)
         peers.remove(at: index)
         for connection in outbound[2 * index..<2 * index + 2] { connection.stop() }
         outbound.removeSubrange(2 * index..<2 * index + 2)

@@ -174,8 +174,30 @@ def moves_keep_a_majority():
         )
 
 
+def restart_after_move():
+    """A member remembers through a restart that a move is committed, although no client has written since."""
+    with Cluster() as cluster:
+        other, moved = cluster.start().followers()
+        leader = cluster.leader()
+        moved.kill()
+        moved.peer_port = free_ports(1)[0]
+        moved.environment["KVD_PEER_ADDRESS"] = moved.peer_address
+        first = int(leader.status()["raft_commit_index"])
+        kvcli(leader, "member", "move", str(moved.id), moved.peer_address)
+        wait_until(
+            "an entry follows the move",
+            lambda: int(other.status()["raft_commit_index"]) >= first + 2,
+            30,
+        )
+        leader.kill()
+        other.kill()
+        other.start()
+        moved.start()
+        cluster.leader(30, [other, moved])
+
+
 def moves_keep_groups():
-    """A running node is not moved while a data group needs it, but a stopped one is."""
+    """A node is not moved while its old process could form a majority with nodes that would miss the move."""
     with Sharded(5, 2) as cluster:
         down, needed = (cluster.node(node) for node in cluster.start().groups()[-1].members[:2])
         other = next(member for member in cluster.members if member not in (down, needed))
@@ -186,7 +208,12 @@ def moves_keep_groups():
         expect("would lose its majority" in text, f"the move of a running node: {text}")
         needed.kill()
         cluster.leader(30, cluster.alive)
-        kvcli(other, *move)
+        text = kvcli(other, *move, code=1)
+        expect("would lose its majority" in text, f"the move of a silent node: {text}")
+        down.start()
+        down.wait_ready(30)
+        words = ("KV.MEMBER", "MOVE", *move[2:])
+        wait_until("the move", lambda: attempt(other, *words), 30, 0.2)
 
 
 def move_over_closed_connections():
@@ -248,7 +275,7 @@ def old_copy_wins():
 
 CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list, deleted_lock_file]
 CHECKS += [move_of_running_member, moves_keep_a_majority, move_over_closed_connections]
-CHECKS += [uncommitted_move, moves_keep_groups]
+CHECKS += [uncommitted_move, restart_after_move, moves_keep_groups]
 CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
 
 

@@ -313,3 +313,33 @@ private let accepted = Handshake.encode(.accepted(by: introduction(2)))
         #expect(!link.hasTimedOut(at: at(milliseconds: 1_000_000)))
     }
 }
+
+/// Member 1 advertises `old:1`, and its log has moved it to `new:1`. So does the log of member 2.
+@Suite struct `A member that does not advertise its logged address` {
+    private func isAccepted(calledAt address: String) throws -> Bool {
+        let book = AddressBook(
+            members: [
+                Peer(id: member(1), address: "new:1"), Peer(id: member(2), address: "two:1"),
+            ],
+            version: .zero)
+        var own = Doorkeeper(own: introduction(1), peers: [member(2)], address: "old:1")
+        var peer = doorkeeperOfTwo
+        (own.book, peer.book) = (book, book)
+        var link = OutboundLink(
+            to: member(2), channel: .control, doorkeeper: own, random: SplitMix64(seed: 1))
+        _ = link.start(at: .zero)
+        guard case .greet(let bytes) = link.connected(at: .zero, calledAt: address) else {
+            throw RaftError(.transport, "no hello")
+        }
+        var inbound = InboundLink(doorkeeper: peer, random: SplitMix64(seed: 1), at: .zero)
+        return if case .accept = inbound.received(bytes, at: 0) { true } else { false }
+    }
+
+    @Test func `is accepted after a knock at the logged address`() throws {
+        #expect(try isAccepted(calledAt: "new:1"))
+    }
+
+    @Test func `is refused after an outdated copy has knocked at the old address`() throws {
+        #expect(try !isAccepted(calledAt: "old:1"))
+    }
+}

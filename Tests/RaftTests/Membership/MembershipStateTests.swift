@@ -134,8 +134,11 @@ private func leader() throws -> (RaftCore, MonotonicTime) {
         #expect(receivers.map(\.peer) == [ids[1]])
         try accept(from: ids[2])
         #expect(leader.replica.core.commitIndex == LogIndex(1))
+        #expect(leader.replica.core.logEnd.index == LogIndex(2))
         try accept(from: ids[1])
         #expect(leader.replica.core.commitIndex == LogIndex(2))
+        // This entry makes the members store that the move is committed.
+        #expect(leader.replica.core.logEnd.index == LogIndex(3))
     }
 
     @Test func `reordered requests are admitted, and duplicates of any age are not`() {

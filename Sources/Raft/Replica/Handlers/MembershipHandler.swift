@@ -8,6 +8,8 @@ struct MembershipHandler: Sendable {
     var removal: RemovalNotice = RemovalNotice()
     /// Set when the log gives this member another address, until the member takes the news.
     var newAddress: String?
+    /// True while this member, as the leader, waits for a move to be committed.
+    var awaitsMove: Bool = false
     /// How long a call or a request may wait.
     let timeout: Interval
 
@@ -15,7 +17,9 @@ struct MembershipHandler: Sendable {
     @inline(__always)
     func hasWork(_ core: RaftCore) -> Bool {
         !calls.isEmpty || peers.needsUpdate(departedCount: core.departedCount)
-            || core.role == .leader && (coordinator.hasRequests || Self.isChanging(core))
+            || core.role == .leader
+                && (coordinator.hasRequests || Self.isChanging(core) || awaitsMove
+                    || core.configurations.newest.index > core.commitIndex)
     }
 
     @inline(__always)
@@ -132,6 +136,10 @@ struct MembershipHandler: Sendable {
     mutating func continueChange(
         _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
+        // Members store the commit index only with their next write. Without it, a restart would suspend the moved member again.
+        if exchange(&awaitsMove, with: PendingMove.exists(core)), !awaitsMove, core.mayAppend {
+            return output.request(.append(.tick))
+        }
         guard Self.isChanging(core) else { return }
         switch coordinator.nextStep(core, at: now) {
         case .append(let configuration): output.request(Self.append(configuration))

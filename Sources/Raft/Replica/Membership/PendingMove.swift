@@ -12,6 +12,11 @@ enum PendingMove {
         core.configurations.newest.index > core.commitIndex && isMoved(peer, core.configurations)
     }
 
+    /// Whether any member is suspended.
+    static func exists(_ core: RaftCore) -> Bool {
+        core.configuration.members.contains { suspends($0.id, core) }
+    }
+
     /// Whether a message counts towards a majority.
     static func isAnswer(_ message: WireMessage) -> Bool {
         if case .promise(.voteGranted) = message { return true }

@@ -63,11 +63,10 @@ struct NodeChange {
                 return refuse(text, admin)
             }
         }
-        for node in moved where !absent.contains(node) {
-            guard let group = Self.group(needing: node, in: map, absent: absent) else { continue }
-            return refuse(
-                "ERR group \(group.id) would lose its majority, because the move stops node \(node): restart the nodes that are down, or stop node \(node) first",
-                admin)
+        for node in moved {
+            if let text = Self.refusal(toMove: node, in: map, absent: absent) {
+                return refuse(text, admin)
+            }
         }
         var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
         planner.room = room
@@ -124,6 +123,25 @@ struct NodeChange {
             down.first { $0 != node }.map { "node \($0) is down; restart it, or " } ?? ""
         return
             "ERR group \(group.id) would lose its majority: \(other)run kvcli drain \(node) first"
+    }
+
+    /// The error for moving a node that a group cannot spare; nil if all can.
+    static func refusal(toMove node: MemberID, in map: ClusterMap, absent: Set<MemberID>) -> String?
+    {
+        // Nodes that miss the move would go on counting the process at the old address.
+        let split: ClusterMap.Group? = map.groups.first { group in
+            let others: Int = group.replicas.count { $0.node != node && absent.contains($0.node) }
+            return group.replica(on: node) != nil && others > 0
+                && 2 * (others + 1) > group.replicas.count
+        }
+        if let split {
+            return
+                "ERR group \(split.id) would lose its majority, because other nodes of it are down: start them at their logged addresses first, or if that is impossible, stop all nodes and use kvd recover"
+        }
+        guard !absent.contains(node), let group = group(needing: node, in: map, absent: absent)
+        else { return nil }
+        return
+            "ERR group \(group.id) would lose its majority, because the move stops node \(node): stop that node first"
     }
 
     /// A group that has no certain majority without a node.

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// Decides which addresses a member dials, and which connections a move ends. It does no I/O.
+package struct PeerRoster: Sendable {
+    /// What to do with the connections to a peer.
+    package enum Step: Sendable {
+        case dial(Peer)
+        case hangUp(MemberID)
+        /// The peer has connected, so an attempt that waits can be made at once.
+        case retry(MemberID)
+    }
+
+    /// The other members, with their logged addresses.
+    private var members: [Peer] = []
+    /// The addresses that are dialed. A connected peer is answered at the address that it has named.
+    private var targets: [Peer] = []
+    /// Connected peers that are not members. They are answered for as long as they stay connected.
+    private var guests: [MemberID] = []
+
+    /// How many strangers of the same cluster are answered at a time.
+    private static var maximumGuests: Int { 16 }
+
+    package init() {}
+
+    /// Takes the other members. Afterwards, close the connections that ``ends(from:at:after:)`` names, and call ``align(isConnected:)``.
+    /// - Returns: The members whose address has changed.
+    package mutating func update(_ wanted: [Peer]) -> [Peer] {
+        let former: [Peer] = exchange(&members, with: wanted)
+        return wanted.filter { new in former.contains { $0.id == new.id && $0 != new } }
+    }
+
+    /// Whether an inbound connection may come from the process at a moved member's old address.
+    /// - Parameter peer: nil during the handshake, which is checked against the old addresses.
+    package static func ends(from peer: MemberID?, at address: String, after moves: [Peer]) -> Bool
+    {
+        moves.contains { peer == nil || $0.id == peer && $0.address != address }
+    }
+
+    /// Dials the members, and hangs up on others unless they are connected.
+    package mutating func align(isConnected: (MemberID) -> Bool) -> [Step] {
+        var steps: [Step] = []
+        for target in targets where !members.contains(target) {
+            if !isConnected(target.id) {
+                steps.append(hangUp(target.id))
+            } else if !guests.contains(target.id) {
+                // It may still have something to hear.
+                guests.append(target.id)
+            }
+        }
+        guests.removeAll { guest in members.contains { $0.id == guest } }
+        for member in members where !targets.contains(where: { $0.id == member.id }) {
+            steps.append(dial(member))
+        }
+        return steps
+    }
+
+    /// A peer has connected, and is answered even if it is not a member.
+    /// - Parameter address: The address that it has named; it may be empty or invalid.
+    package mutating func welcome(_ id: MemberID, at address: String) -> [Step] {
+        let named: Peer? = PeerTarget.isValid(address) ? Peer(id: id, address: address) : nil
+        if let target = targets.first(where: { $0.id == id }) {
+            guard let named, named != target else { return [.retry(id)] }
+            return [hangUp(id), dial(named)]
+        }
+        guard let named, guests.count < Self.maximumGuests else { return [] }
+        guests.append(id)
+        return [dial(named)]
+    }
+
+    /// A peer's last connection has ended.
+    package mutating func leave(_ id: MemberID) -> [Step] {
+        if let index = guests.firstIndex(of: id) {
+            guests.remove(at: index)
+            return [hangUp(id)]
+        }
+        guard let member = members.first(where: { $0.id == id }),
+            targets.contains(where: { $0.id == id && $0 != member })
+        else { return [] }
+        return [hangUp(id), dial(member)]
+    }
+
+    private mutating func dial(_ peer: Peer) -> Step {
+        targets.append(peer)
+        return .dial(peer)
+    }
+
+    private mutating func hangUp(_ id: MemberID) -> Step {
+        targets.removeAll { $0.id == id }
+        return .hangUp(id)
+    }
+}
