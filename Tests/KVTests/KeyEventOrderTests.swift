@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import Raft
 import Testing
 
 @testable import KVServer
@@ -51,5 +52,16 @@ final class KeyEventOrderTests {
         order.noteGap(at: 15_000)
         order.resume(at: 17_000) { published.append($0.name) }
         #expect(published == ["set"])
+    }
+}
+
+@Suite struct `Keyspace events from several replicas of a group` {
+    @Test func `are admitted once, although the next replica is behind`() throws {
+        var positions = KeyEventPositions()
+        let batches: [(index: UInt64, node: UInt64)] = [(5, 1), (5, 1), (4, 2), (5, 2), (6, 2)]
+        let admitted = try batches.map {
+            positions.admit($0.index, of: 1, from: try #require(MemberID($0.node)))
+        }
+        #expect(admitted == [true, true, false, false, true])
     }
 }

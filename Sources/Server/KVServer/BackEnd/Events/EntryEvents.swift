@@ -27,7 +27,7 @@ struct EntryEvents {
                 tracking.record(changes)
             }
             pubSub.publishKeyEvents(all.bytes)
-            service?.relayKeyEvents(all.bytes)
+            service?.relayKeyEvents(all.bytes, at: index)
         }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.

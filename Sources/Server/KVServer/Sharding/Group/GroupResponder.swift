@@ -94,8 +94,13 @@ final class GroupResponder {
     }
 
     /// Passes an entry's changes on to the nodes whose clients listen to keyspace notifications.
-    func relayKeyEvents(_ changes: [UInt8]) {
-        if group != .directory { relay(KeyEvent.all(in: changes)) }
+    func relayKeyEvents(_ changes: [UInt8], at index: LogIndex) {
+        if group != .directory { relay(position(index) + KeyEvent.all(in: changes)) }
+    }
+
+    private func position(_ index: LogIndex) -> [KeyEvent] {
+        switchboard.machineVersion.withLock { $0 } >= StoreFeature.steadyTTLs.version
+            ? [KeyEventPositions.marker(for: index)] : []
     }
 
     func relay(_ marker: MoveMarker) {

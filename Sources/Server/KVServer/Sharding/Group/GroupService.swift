@@ -312,9 +312,9 @@ final class GroupService {
     }
 
     /// Keyspace notifications show a write as its reply does, so they wait for a backup too.
-    func relayKeyEvents(_ changes: [UInt8]) {
-        guard gate.isClosed else { return responder.relayKeyEvents(changes) }
-        gate.postpone { [responder] in responder.relayKeyEvents(changes) }
+    func relayKeyEvents(_ changes: [UInt8], at index: LogIndex) {
+        guard gate.isClosed else { return responder.relayKeyEvents(changes, at: index) }
+        gate.postpone { [responder] in responder.relayKeyEvents(changes, at: index) }
     }
 
     private func relayMarkers(of slots: GroupSlots?, isNext: Bool) {

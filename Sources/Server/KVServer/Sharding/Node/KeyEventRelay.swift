@@ -17,6 +17,7 @@ struct KeyEventRelay {
     /// The table by which they were chosen, and when to ask them again in milliseconds.
     private var renewal: (table: RoutingTable?, at: UInt64) = (nil, 0)
     private var order: KeyEventOrder = KeyEventOrder()
+    private var positions: KeyEventPositions = KeyEventPositions()
 
     init(_ pubSub: PubSub, _ calls: GroupCalls, _ switchboard: Switchboard) {
         (self.pubSub, self.calls, self.switchboard) = (pubSub, calls, switchboard)
@@ -34,7 +35,7 @@ struct KeyEventRelay {
         renewal = (table, isDue ? now + 1000 : renewal.at)
         let old: [GroupNumber: MemberID] = exchange(&sources, with: [:])
         for group in table.groups {
-            // A change of the source can lose or repeat events. So it stays, unless its node is
+            // A change of the source can lose events. So it stays, unless its node is
             // offline. A node that hangs keeps its connections, and so stays in the list.
             let kept: MemberID? = table.announcedPlace(of: old[group.id])?.id
             guard let node = group.replicas.first(where: { $0 == kept }) ?? group.replicas.first
@@ -53,12 +54,15 @@ struct KeyEventRelay {
         _ events: [KeyEvent], of group: GroupNumber, from node: MemberID, isLed: Bool,
         at now: UInt64
     ) {
+        var events: [KeyEvent] = events
+        let index: UInt64? = KeyEventPositions.takeIndex(from: &events)
         if isLed {
             for event in events where MoveMarker(event) == nil {
                 Self.publish(event, to: pubSub, forwarding: false)
             }
         }
         guard sources[group] == node || group == .directory else { return }
+        if let index, !positions.admit(index, of: group, from: node) { return }
         order.add(events, of: group, at: now) { [pubSub] in
             Self.publish($0, to: pubSub, forwarding: true)
         }
