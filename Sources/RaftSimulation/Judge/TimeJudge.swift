@@ -61,8 +61,10 @@ struct TimeJudge {
     private(set) var gain = 0
     /// By how many it fell behind.
     private(set) var delay = 0
-    /// The clock of each newest leader.
-    private(set) var record: ClockRecord = ClockRecord()
+    /// Gets each reading of the newest leader's clock less true time, in milliseconds, and whether an election explains a step.
+    var onReading: ((_ error: Int64, _ mayStep: Bool) -> Void)?
+    /// Until when the newest leader may set its clock. After a restart of all, it first waits for a majority of wall clocks.
+    private var startEnd: MonotonicTime = .zero
     private let docket: Docket
 
     init(docket: Docket) { self.docket = docket }
@@ -133,6 +135,7 @@ struct TimeJudge {
             }
         }
         newest = (term, Bound(shown, at: now), clock)
+        startEnd = now + .seconds(isSet ? 3 : 0)
     }
 
     /// A leader has appended a promotion, which has the source's time if that is ahead.
@@ -157,7 +160,7 @@ struct TimeJudge {
         }
         measure(shown - Int(now.nanoseconds))
         guard term == newest.term else { return }
-        record.note(error: clock.milliseconds - Int64(now.nanoseconds / 1_000_000))
+        onReading?(clock.milliseconds - Int64(now.nanoseconds / 1_000_000), now <= startEnd)
         let earliest = slowest(newest.slowest, at: now) - Self.grain
         if shown < earliest {
             fail(

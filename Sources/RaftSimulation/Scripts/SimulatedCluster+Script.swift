@@ -13,8 +13,10 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The group's last committed configuration.
     package var configuration: Configuration { group.checks.memberships.configuration }
 
-    /// How the group's cluster time has differed from true time. The time judge checks each such difference.
-    package var clockRecord: ClockRecord { group.checks.times.record }
+    /// Reports how the group's cluster time differs from true time, in milliseconds, and whether an election explains a step.
+    package func watchClock(_ body: @escaping (_ error: Int64, _ mayStep: Bool) -> Void) {
+        group.checks.times.onReading = body
+    }
 
     /// How long the group's two slowest frames took together.
     package var frameAgeMilliseconds: Int64 { Int64(group.checks.times.frameAges / 1_000_000) }

@@ -6,6 +6,8 @@ internal import Raft
 
 /// What a member has proposed while one client's blocking pop was open there. It bounds what that pop can have taken.
 final class PopEvidence {
+    /// True once the member's state has had an element for the client. An earlier pop excuses no loss.
+    var hasSeenElement: Bool = false
     private let targets: [WaitTarget]
     /// The elements that those proposals have popped.
     private var elements: Set<Int> = []
@@ -44,9 +46,11 @@ final class PopEvidence {
                 return []
             }
             return open.filter { evidence in
-                evidence.targets.contains {
-                    $0.database == command.id.database && bytes.firstRange(of: $0.key.utf8) != nil
-                }
+                evidence.hasSeenElement
+                    && evidence.targets.contains {
+                        $0.database == command.id.database
+                            && bytes.firstRange(of: $0.key.utf8) != nil
+                    }
             }
         }
         for evidence in candidates.joined() { evidence.openCount += 1 }

@@ -164,6 +164,7 @@ final class WaitMonitor {
             // A store that could not read a value is about to be replaced.
             guard !store.hasFailed else { return }
             if isWhole || record.start == nil { record.available[position] = count }
+            if count > 0 { record.evidence.hasSeenElement = true }
             record.most[position] = max(record.most[position], count)
             record.least[position] = min(record.least[position], count)
         }
@@ -216,6 +217,8 @@ final class WaitMonitor {
         }
         departed += records.filter { $0.end != nil }.map(\.evidence)
         delayed += records.filter { $0.start == nil && $0.abandoned > .seconds(1) }.map(\.evidence)
+        // Nothing looks at their keys any more.
+        for evidence in delayed { evidence.hasSeenElement = true }
         records.removeAll { $0.end != nil || $0.start == nil && $0.abandoned > .seconds(1) }
     }
 

@@ -11,6 +11,7 @@ package final class ShardedRun {
     static let workload: SimulationWorkload<KVStore> = SimulationWorkload(
         features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue),
         script: {
+            if $0.profile.has(.movedMembers) { return MoveRun(on: $0).run() }
             if $0.profile.has(.thirdRegion) { return ChainRun(on: $0, $1).run() }
             return $0.profile.has(.secondRegion)
                 ? RegionRun(on: $0, $1).run() : ShardedRun(on: $0, $1).run()
@@ -76,7 +77,11 @@ package final class ShardedRun {
                 cluster, longestPause: 400, random: random)
             functions.areNodesReachable = isCalm
             return [functions]
-        case .users: return [PermissionWorkload(cluster, longestPause: 400, random: random)]
+        case .users:
+            return [
+                PermissionWorkload(cluster, longestPause: 400, random: random),
+                RevocationWorkload(cluster, longestPause: 800, random: random.split("revocations")),
+            ]
         case .tracking: return [TrackingWorkload(cluster, longestPause: 200, random: random)]
         case .backups:
             return [
@@ -110,6 +115,9 @@ package final class ShardedRun {
             if profile.has(.earlyTimeouts), table == nil {
                 OutcomeDrill(cluster, aimedFaults.timeouts, random: random.split("outcomes")).run()
             }
+            // The reference store of the command table has its own clock.
+            var clocks: SplitMix64 = random.split("clocks")
+            if table == nil, clocks.isOne(in: 3) { ClockDrill(cluster, random: clocks).run() }
             if let table {
                 table.finish(hasAllEvents: isCalm) { repairs?.run() }
             } else if profile.has(.smallDisks) {

@@ -4,81 +4,215 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Checks the groups' clock settings against what the simulator knows of the clocks, and tells other checkers how far
-/// those clocks can explain a changed time. All numbers are milliseconds.
+/// Records how each group's clock differs from true time, and checks the groups' clock settings and moves against that.
 ///
-/// The dictionary is only looked up.
+/// A recorded difference excuses only the slots of that group, and only while it lasted. All numbers are milliseconds.
+/// The order of the dictionaries has no effect.
 final class ClockChecker {
-    /// A change of the expiry times that clients see in some slots.
-    private struct Correction {
-        let size: Int64
-        let slots: [SlotRange]
+    private final class Group {
+        let cluster: SimulatedCluster<KVStore>
+        /// The store's clock after its latest entry; nil while its state comes from elsewhere.
+        var clock: (time: Int64, setting: ClockSetting)?
+        /// The latest error of the leader's clock, which stamps the log.
+        var logError: Int64 = 0
+        /// The errors of the store's time.
+        var history: ClockHistory = ClockHistory()
+        var correctedAt: Int64 = 0
+        /// How far the latest entry has moved the store's time beyond the leader's clock.
+        var jump: Int64 = 0
+        /// The slots that the group owns. The directory begins with all of them.
+        var slots: [SlotRange] = [0...(.max)]
+
+        init(_ cluster: SimulatedCluster<KVStore>) { self.cluster = cluster }
+
+        func record(at now: Int64) {
+            guard let clock else { return }
+            history.note(error: max(logError - clock.setting.skipped, clock.time - now), at: now)
+        }
+
+        /// The errors of the store's time, converted to the directory's clock by the logged offset.
+        func alignedErrors(since start: Int64) -> ClosedRange<Int64>? {
+            let offset: Int64 = clock?.setting.offset ?? 0
+            return history.errors(since: start)?.less(offset...offset)
+        }
     }
 
-    /// The directory, followed by every data group that it has ever had.
-    var groups: [SimulatedCluster<KVStore>] = []
+    /// The end of a move in its source.
+    private struct Release {
+        let source: GroupNumber
+        let slots: SlotRange
+        let at: Int64
+        /// The source's time and its errors while the slots were frozen, on the directory's clock.
+        let time: Int64
+        let errors: ClosedRange<Int64>
+    }
+
+    private let scheduler: Scheduler
     private let violations: Violations
-    private var wallClocks: ClockRecord = ClockRecord()
-    private var corrections: [Correction] = []
-    /// Each group's clock after its latest entry.
-    private var clocks: [GroupNumber: (time: Int64, setting: ClockSetting)] = [:]
+    private var groups: [GroupNumber: Group] = [:]
+    /// By host.
+    private var wallClocks: [ClockHistory] = []
+    private var directoryLeads: Set<Int64> = [0]
+    /// Changes of the expiry times that clients see.
+    private var corrections: [(at: Int64, slots: [SlotRange], size: Int64)] = []
+    /// When each move has frozen its slots.
+    private var freezes: [UInt32: Int64] = [:]
+    private var releases: [UInt32: Release] = [:]
+    /// For each finished move, by how much it can have shortened the TTLs of its keys.
+    private var arrivals: [(at: Int64, slots: SlotRange, loss: Int64)] = []
 
-    init(_ violations: Violations) { self.violations = violations }
+    /// The manual's limit for the difference between two groups' clocks that their logged offsets leave unexplained.
+    private static var alignment: Int64 { 1000 }
 
-    /// The sum of what all groups' clocks have gained on true time so far.
-    var gain: Int64 { groups.reduce(0) { $0 + $1.clockRecord.gain } }
-
-    /// How much of the real gain can be missing from the difference of two values of ``gain``.
-    var gainPrecision: Int64 { 2 * ClockRecord.precision * Int64(groups.count) }
-
-    /// How far a node can have found two groups' clocks apart. A follower's clock is behind by the age of a frame.
-    var groupSpread: Int64 { spread(of: groups.map(\.clockRecord)) }
-
-    var correctionCount: Int { corrections.count }
-
-    /// How far the corrections after the first `count` can have moved the expiry times in a slot.
-    func correction(of slot: UInt16, after count: Int) -> Int64 {
-        corrections[count...].filter { $0.slots.contains { $0.contains(slot) } }
-            .reduce(0) { $0 + $1.size }
+    init(_ scheduler: Scheduler, _ violations: Violations) {
+        (self.scheduler, self.violations) = (scheduler, violations)
     }
 
-    /// - Returns: The store's time at its previous entry.
-    func observe(_ store: borrowing KVStore, of group: GroupNumber) -> Int64 {
-        for error in groups.first?.wallClockErrors ?? [] { wallClocks.note(error: error) }
-        let (time, new): (Int64, ClockSetting) = (store.storeTime, store.clockSetting)
-        guard let old = clocks.updateValue((time, new), forKey: group) else { return time }
-        if time < old.time {
-            violations.report(
-                "a group's time does not fall", found: "group \(group) is at \(time)",
-                expected: "at least \(old.time)")
+    /// The simulator's true time.
+    var now: Int64 { Int64(scheduler.now.nanoseconds / 1_000_000) }
+
+    func follow(_ cluster: SimulatedCluster<KVStore>, as number: GroupNumber) {
+        let group: Group = Group(cluster)
+        groups[number] = group
+        cluster.watchClock { [unowned self, unowned group] error, mayStep in
+            let previous: Int64? = group.history.latestError
+            group.logError = error
+            group.record(at: now)
+            guard !mayStep, let previous,
+                let step = group.history.latestError.map({ $0 - previous })
+            else { return }
+            checkStep(step, of: number)
         }
-        guard new != old.setting else { return old.time }
-        let size: Int64 = abs(new.lead - old.setting.lead)
-        if group == .directory {
-            check(size, within: spread(of: groups.map(\.clockRecord) + [wallClocks]), of: group)
-        } else if new.offset != old.setting.offset {
-            check(abs(new.offset), within: groupSpread, of: group)
-        }
-        let slots: [SlotRange] =
-            group == .directory ? [0...(.max)] : store.slots?.owners.holdings(of: group) ?? []
-        corrections.append(Correction(size: size, slots: slots))
-        return old.time
     }
 
     /// Forgets a group whose state comes from elsewhere.
-    func forget(_ group: GroupNumber) { clocks[group] = nil }
-
-    private func check(_ size: Int64, within limit: Int64, of group: GroupNumber) {
-        guard size > limit else { return }
-        violations.report(
-            "a group corrects only differences that its clocks have had",
-            found: "\(size) ms in group \(group)", expected: "at most \(limit)")
+    func forget(_ number: GroupNumber) {
+        guard let group = groups[number], group.clock != nil else { return }
+        (group.clock, group.history, releases) = (nil, ClockHistory(), [:])
     }
 
-    private func spread(of records: [ClockRecord]) -> Int64 {
-        let errors: [ClosedRange<Int64>] = records.compactMap(\.errors)
-        let width: Int64 =
-            (errors.map(\.upperBound).max() ?? 0) - (errors.map(\.lowerBound).min() ?? 0)
-        return width + (groups.map(\.frameAgeMilliseconds).max() ?? 0) + ClockRecord.precision
+    /// How far the logged corrections since a time have moved the expiry times in a slot.
+    func correction(of slot: UInt16, since start: Int64) -> Int64 {
+        corrections.filter { $0.at >= start && $0.slots.contains { $0.contains(slot) } }
+            .reduce(0) { $0 + $1.size }
+    }
+
+    /// How much a TTL in a slot can have lost since a time: what the clocks of its owners have gained, and the losses of its moves.
+    func loss(of slot: UInt16, since start: Int64) -> Int64 {
+        let losses: [Int64] = arrivals.filter { $0.at >= start && $0.slots.contains(slot) }.map(
+            \.loss)
+        let gains: [Int64] = groups.compactMap { number, group in  // unordered: only summed
+            let hasOwned: Bool =
+                group.slots.contains { $0.contains(slot) }
+
+                || releases.values.contains {
+                    $0.at >= start && $0.source == number && $0.slots.contains(slot)
+                }
+            return hasOwned ? group.history.gain(since: start) : nil
+        }
+        return (gains + losses).reduce(0, +)
+    }
+
+    /// No fault moves a leader's clock forward, so such a step is the product's own doing. Only a move may cause a small one.
+    private func checkStep(_ step: Int64, of number: GroupNumber) {
+        // Earlier machine versions correct their time by steps.
+        guard step > Self.alignment + ClockHistory.precision,
+            groups[number]?.cluster.profile.versions.count ?? 0 <= 1
+        else { return }
+        violations.report(
+            "a running group's time does not jump", found: "group \(number) has skipped \(step) ms",
+            expected: "at most \(Self.alignment)")
+    }
+
+    // MARK: Settings
+
+    func observe(_ store: borrowing KVStore, of number: GroupNumber) {
+        guard let group = groups[number] else { return }
+        for (host, error) in (groups[.directory]?.cluster.wallClockErrors ?? []).enumerated() {
+            if host == wallClocks.count { wallClocks.append(ClockHistory()) }
+            wallClocks[host].note(error: error, at: now)
+        }
+        let (time, new): (Int64, ClockSetting) = (store.storeTime, store.clockSetting)
+        let previous: (time: Int64, setting: ClockSetting)? = exchange(
+            &group.clock, with: (time, new))
+        group.record(at: now)
+        if number == .directory { directoryLeads.insert(new.lead) }
+        guard let previous else { return }
+        group.jump = time - max(previous.time, now + group.logError - new.skipped)
+        if time < previous.time {
+            violations.report(
+                "a group's time does not fall", found: "group \(number) is at \(time)",
+                expected: "at least \(previous.time)")
+        }
+        guard new != previous.setting else { return }
+        // A correction rests on readings from after the previous one, which can be two seconds old.
+        let start: Int64 = exchange(&group.correctedAt, with: now) - 2000
+        if new.offset != previous.setting.offset {
+            checkOffset(new.offset, of: number, since: start)
+        }
+        if new.lead != previous.setting.lead { checkLead(new, of: number, since: start) }
+        let slots: [SlotRange] = number == .directory ? [0...(.max)] : group.slots
+        corrections.append((now, slots, abs(new.lead - previous.setting.lead)))
+    }
+
+    private func checkOffset(_ offset: Int64, of number: GroupNumber, since start: Int64) {
+        guard let directory = groups[.directory],
+            let reference = directory.history.errors(since: start),
+            let own = groups[number]?.history.errors(since: start)
+        else { return }
+        // The node's replica of the directory is behind by the age of a frame. A small offset is logged as 0.
+        let real: ClosedRange<Int64> = own.less(reference).widened(
+            by: directory.cluster.frameAgeMilliseconds + (offset == 0 ? Self.alignment / 2 : 0))
+        guard !real.contains(offset) else { return }
+        violations.report(
+            "a group logs an offset that its clock has had from the directory's",
+            found: "\(offset) ms in group \(number)", expected: "\(real)")
+    }
+
+    private func checkLead(_ setting: ClockSetting, of number: GroupNumber, since start: Int64) {
+        if number != .directory, directoryLeads.contains(setting.lead - setting.offset) { return }
+        guard let group = groups[number], let own = group.history.errors(since: start) else {
+            return
+        }
+        let margin: Int64 = group.cluster.frameAgeMilliseconds + (setting.logLead == 0 ? 1000 : 0)
+        let real: [ClosedRange<Int64>] = wallClocks.compactMap { $0.errors(since: start) }
+            .map { own.less($0).widened(by: margin) }
+        // Earlier machine versions cannot log a negative lead.
+        let isCutOff: Bool = setting.lead == 0 && real.contains { $0.lowerBound < 0 }
+        guard !isCutOff, !real.contains(where: { $0.contains(setting.lead) }) else { return }
+        violations.report(
+            "a group corrects its time to the directory's, or to that of a wall clock",
+            found: "a lead of \(setting.lead) ms in group \(number)", expected: "one of \(real)")
+    }
+
+    // MARK: Moves
+
+    func noteOwner(_ number: GroupNumber, of slots: [SlotRange]) { groups[number]?.slots = slots }
+
+    func noteFreeze(_ move: UInt32) { freezes[move] = now }
+
+    func noteRelease(_ move: UInt32, of slots: SlotRange, by source: GroupNumber) {
+        guard let clock = groups[source]?.clock,
+            let errors = groups[source]?.alignedErrors(since: freezes[move] ?? 0)
+        else { return }
+        releases[move] = Release(
+            source: source, slots: slots, at: now, time: clock.time - clock.setting.offset,
+            errors: errors)
+    }
+
+    func noteArrival(_ move: UInt32, in target: GroupNumber) {
+        guard let release = releases[move], let group = groups[target], let clock = group.clock,
+            let errors = group.alignedErrors(since: release.at)
+        else { return }
+        checkStep(group.jump, of: target)
+        let ahead: ClosedRange<Int64> = errors.less(release.errors)
+        let limit: Int64 = Self.alignment + (groups[.directory]?.cluster.frameAgeMilliseconds ?? 0)
+        arrivals.append((now, release.slots, min(max(0, ahead.upperBound), limit)))
+        // A target whose clock really is too far behind the source's keeps its time, and converts the keys' deadlines.
+        let time: Int64 = clock.time - clock.setting.offset
+        guard time < release.time, ahead.lowerBound >= -Self.alignment else { return }
+        violations.report(
+            "time does not fall for keys that have moved", found: "group \(target) is at \(time)",
+            expected: "at least \(release.time), the source's time at the release")
     }
 }

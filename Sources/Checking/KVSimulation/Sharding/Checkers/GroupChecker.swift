@@ -24,13 +24,11 @@ final class GroupChecker {
     private let violations: Violations
     /// Each group's state hash after every entry. The first is for the empty log.
     private(set) var hashes: [GroupNumber: [UInt64?]] = [:]
-    /// The source's time at the release of each move, on the directory's clock.
-    private var releaseTimes: [UInt32: Int64] = [:]
 
     init(_ scheduler: Scheduler, _ violations: Violations) {
         self.scheduler = scheduler
         self.violations = violations
-        clocks = ClockChecker(violations)
+        clocks = ClockChecker(scheduler, violations)
     }
 
     func observe(_ store: borrowing KVStore, of group: GroupNumber) {
@@ -38,15 +36,13 @@ final class GroupChecker {
         if group == .directory, let new = store.clusterMap { observe(new) }
         // A standby's groups agree only at cuts, which the region checker checks.
         guard !store.isStandby else {
-            if slots.removeValue(forKey: group) != nil { releaseTimes = [:] }
+            slots[group] = nil
             return clocks.forget(group)
         }
-        let (previous, offset): (Int64, Int64) = (
-            clocks.observe(store, of: group), store.clockSetting.offset
-        )
+        clocks.observe(store, of: group)
         // The replacement of a lost group begins with that group's record.
         guard let new = store.slots, new.group == group, new != slots[group] else { return }
-        observe(new, at: store.storeTime - offset, after: previous - offset)
+        observe(new)
     }
 
     /// Forgets a group that has lost its majority for good.
@@ -66,8 +62,7 @@ final class GroupChecker {
         map = new
     }
 
-    /// Both times are on the directory's clock.
-    private func observe(_ new: GroupSlots, at time: Int64, after previous: Int64) {
+    private func observe(_ new: GroupSlots) {
         let old: GroupSlots? = slots.updateValue(new, forKey: new.group)
         // A promoted group begins with the moves of its source.
         if let old, let move = new.outgoing, move != old.outgoing {
@@ -75,24 +70,17 @@ final class GroupChecker {
                 "group \(new.group): outgoing move \(move.id) of \(move.slots.name) is \(move.stage)"
             )
             if case .aborted = move.stage { abortedCount += 1 }
+            if move.stage == .frozen { clocks.noteFreeze(move.id) }
             if case .released = move.stage {
                 releasedCount += 1
-                releaseTimes[move.id] = time
+                clocks.noteRelease(move.id, of: move.slots, by: new.group)
             }
         }
         if let move = new.incoming,
             (move.id, move.stage) != (old?.incoming?.id ?? 0, old?.incoming?.stage ?? .discarded)
         {
             scheduler.log("group \(new.group): incoming move \(move.id) is \(move.stage)")
-            // If its clock really is more than a second behind, the target keeps its time and converts the keys' deadlines.
-            if move.stage == .owned, let floor = releaseTimes[move.id], time < floor,
-                floor <= previous + 1000 || floor - time > 2 * clocks.groupSpread
-            {
-                violations.report(
-                    "time does not fall for keys that have moved",
-                    found: "group \(new.group) is at \(time)",
-                    expected: "at least \(floor), the source's time at the release")
-            }
+            if move.stage == .owned { clocks.noteArrival(move.id, in: new.group) }
         }
         if new.owners != old?.owners { checkOwners(of: new) }
         onChange?(old, new)
@@ -100,6 +88,7 @@ final class GroupChecker {
 
     private func checkOwners(of record: GroupSlots) {
         let own: [SlotRange] = record.owners.holdings(of: record.group)
+        clocks.noteOwner(record.group, of: own)
         for group in slots.keys.sorted() where group != record.group {
             for range in slots[group]?.owners.holdings(of: group) ?? []
             where own.contains(where: range.overlaps) {

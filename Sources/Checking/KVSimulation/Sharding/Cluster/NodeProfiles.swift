@@ -39,6 +39,8 @@ enum Hazard: String, CaseIterable {
     case commandTable = "command table"
     /// Reads take many slices, and a client rewrites their keys meanwhile.
     case longReads = "long reads"
+    /// Members move to copies of their directories. Such a run has no clients of kvd.
+    case movedMembers = "moved members"
 }
 
 extension NamedProfile {
@@ -122,9 +124,18 @@ extension NamedProfile {
             profile.add(.longReads)
             return profile
         }
+        let moves: NamedProfile = NamedProfile(
+            "member-moves", summary: "members move while their old processes go on running"
+        ) { seed in
+            var random: SplitMix64 = SplitMix64(seed: seed).split("member moves")
+            var profile: SimulationProfile = SimulationProfile()
+            profile.members = random.one(of: [3, 3, 4, 5])
+            profile.features = [ShardedRun.command, Hazard.movedMembers.rawValue]
+            return profile
+        }
         return [
             sharded, features, careless, databases, transactions, regions, chains, commands,
-            standbyCommands, queries, doubts,
+            standbyCommands, queries, doubts, moves,
         ].map(\.requiringPoints)
     }
 }
@@ -151,6 +162,8 @@ extension SimulationProfile {
         profile.versions.endsAtNewest = true
         profile.options.core.usesLeases = random.isOne(in: 2)
         profile.options.stateCheckInterval = .seconds(2)
+        // As in kvd, the library does not step the time. kvd's own corrections are not simulated.
+        profile.options.correctsClock = false
         profile.member.applySteps = random.one(of: [4, 256])
         if random.isOne(in: 2) { profile.compactOften() }
         profile.features = [ShardedRun.command]

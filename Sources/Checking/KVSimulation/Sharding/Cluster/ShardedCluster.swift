@@ -137,7 +137,7 @@ final class ShardedCluster {
     }
 
     private func follow(_ group: SimulatedCluster<KVStore>, as number: GroupNumber) {
-        groups.clocks.groups.append(group)
+        groups.clocks.follow(group, as: number)
         group.scriptedFront?.onCommit = { [unowned self, unowned group] entry in
             group.peekAtReference { store in
                 groups.observe(store, of: number)

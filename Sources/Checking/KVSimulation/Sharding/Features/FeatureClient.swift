@@ -79,11 +79,12 @@ class FeatureClient {
 
     final func send(
         _ commands: [[String]], in database: UInt8 = 0, on connection: ClientConnection,
-        then body: @escaping (CallResult) -> Void
+        timeout: Interval? = nil, then body: @escaping (CallResult) -> Void
     ) {
         pendingCount += 1
         // With early timeouts, a client waits until a coordinator gives up.
-        let timeout: Interval = .seconds(cluster.directory.profile.has(.earlyTimeouts) ? 4 : 1)
+        let timeout: Interval =
+            timeout ?? .seconds(cluster.directory.profile.has(.earlyTimeouts) ? 4 : 1)
         connection.call(commands, in: database, timeout: timeout) { [weak self] result in
             guard let self else { return }
             body(result)

@@ -15,14 +15,14 @@ final class KeyMetadataWorkload {
         /// True if its TTL is longer than any run, and it cannot be evicted.
         let isLasting: Bool
         let slot: UInt16
-        /// When the client sent the write, and ``ClockChecker/gain`` then.
-        let sent: (time: MonotonicTime, gain: Int64)
-        /// The last reply to `PEXPIRETIME`, and ``ClockChecker/correctionCount`` when that was sent.
+        /// When the client sent the write, in the simulator's milliseconds.
+        let sentAt: Int64
+        /// The last reply to `PEXPIRETIME`, and when the client sent that command.
         var expiry: Int64?
-        var correctionCount: Int = 0
+        var readAt: Int64 = 0
 
-        init(_ name: String, isLasting: Bool, slot: UInt16, sent: (MonotonicTime, Int64)) {
-            (self.name, self.isLasting, self.slot, self.sent) = (name, isLasting, slot, sent)
+        init(_ name: String, isLasting: Bool, slot: UInt16, sentAt: Int64) {
+            (self.name, self.isLasting, self.slot, self.sentAt) = (name, isLasting, slot, sentAt)
         }
     }
 
@@ -30,7 +30,6 @@ final class KeyMetadataWorkload {
     private let violations: Violations
     private let findings: Findings
     private let clocks: ClockChecker
-    private let scheduler: Scheduler
     private let profile: SimulationProfile
     /// By hash tag, or by hash.
     private var expiring: [String: [ExpiringKey]] = [:]
@@ -42,7 +41,7 @@ final class KeyMetadataWorkload {
     init(user: Int, _ cluster: ShardedCluster) {
         self.user = user
         violations = cluster.violations
-        (findings, clocks, scheduler) = (cluster.findings, cluster.groups.clocks, cluster.scheduler)
+        (findings, clocks) = (cluster.findings, cluster.groups.clocks)
         profile = cluster.directory.profile
     }
 
@@ -58,7 +57,7 @@ final class KeyMetadataWorkload {
             isLasting: isLong && (hash != nil || !profile.has(.eviction)),
             slot: database == 0
                 ? KeySlot.of(Array((hash ?? name).utf8)) : DatabaseSlot.of(database),
-            sent: (scheduler.now, clocks.gain))
+            sentAt: clocks.now)
         let ttl: String = "\(isLong ? Int(Self.longTTL) : random.number(in: 1...600))"
         let known: [ExpiringKey] = expiring[hash ?? tag, default: []].suffix(3)
         let lasting: ExpiringKey? = known.first(where: \.isLasting)
@@ -73,13 +72,12 @@ final class KeyMetadataWorkload {
             known.map { read("PEXPIRETIME", $0) } + (lasting.map { [read("PTTL", $0)] } ?? []) + [
                 write
             ]
-        let correctionCount: Int = clocks.correctionCount
         return ClientCall(database: 0, commands: commands) { [self] result in
             let numbers: [Int64?] = result.replies.map { $0.integer ?? $0[position: 0].integer }
             for case (let key, let time?) in zip(known, numbers) {
                 if hash != nil, time == -2 { findings.exercise(.fieldTTLs) }
                 checkExpiry(time, of: key)
-                (key.expiry, key.correctionCount) = (time, correctionCount)
+                (key.expiry, key.readAt) = (time, new.sentAt)
             }
             if let lasting, case let left?? = numbers.dropFirst(known.count).first {
                 checkTimeLeft(left, of: lasting)
@@ -90,7 +88,7 @@ final class KeyMetadataWorkload {
     }
 
     private func checkExpiry(_ time: Int64, of key: ExpiringKey) {
-        let limit: Int64 = clocks.correction(of: key.slot, after: key.correctionCount)
+        let limit: Int64 = clocks.correction(of: key.slot, since: key.readAt)
         let hasChanged: Bool = key.expiry.map { $0 == -2 || abs(time - $0) > limit } ?? false
         guard time == -1 || (time == -2 ? key.isLasting : hasChanged) else { return }
         violations.report(
@@ -98,13 +96,11 @@ final class KeyMetadataWorkload {
             found: "\(time) for \(key.name)", expected: key.expiry.map { "\($0)" } ?? "a time")
     }
 
-    /// A TTL loses what the groups' clocks gain. Each of two groups may also be half a second off its logged offset, before and after a move.
     private func checkTimeLeft(_ left: Int64, of key: ExpiringKey) {
         // Earlier machine versions do not convert deadlines.
         guard profile.versions.count <= 1 else { return }
-        let elapsed: Int64 = Int64((scheduler.now - key.sent.time).nanoseconds / 1_000_000)
-        let gain: Int64 = clocks.gain - key.sent.gain + clocks.gainPrecision
-        let least: Int64 = Self.longTTL - elapsed - gain - min(2000, 4 * clocks.groupSpread)
+        let elapsed: Int64 = clocks.now - key.sentAt
+        let least: Int64 = Self.longTTL - elapsed - clocks.loss(of: key.slot, since: key.sentAt)
         guard left < least else { return }
         violations.report(
             "a TTL does not end early",

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Checks that the processes of a ``MoveRun`` have one history. It knows each process by its real address.
+///
+/// The dictionaries are only looked up.
+final class MoveChecker {
+    /// Called when a process has new addresses in its log.
+    var onAddresses: ((_ process: Peer, _ members: [Peer]) -> Void)?
+    /// The members after the last committed entry.
+    private(set) var members: [Peer]
+    private(set) var lastCommitted: LogIndex = .zero
+    private(set) var moveCount: Int = 0
+
+    private let docket: Docket
+    private var leaders: [Term: Peer] = [:]
+    private var entries: [LogIndex: (checksum: UInt32, process: Peer)] = [:]
+    /// Every address that a member has had, oldest first. No run uses an address twice.
+    private var history: [Peer]
+
+    init(_ members: [Peer], _ docket: Docket) {
+        (self.members, history, self.docket) = (members, members, docket)
+    }
+
+    /// True if all these addresses have been committed at some time.
+    func hasHad(_ peers: [Peer]) -> Bool { peers.allSatisfy(history.contains) }
+
+    func elected(_ process: Peer, in term: Term) {
+        guard let other = leaders.updateValue(process, forKey: term) else { return }
+        docket.note(
+            "a term has one leader",
+            found: "\(other.address) and \(process.address) lead term \(term)",
+            expected: "one leader")
+    }
+
+    func applied(_ entry: LogEntry, by process: Peer) {
+        if let first = entries[entry.index] {
+            guard first.checksum != entry.checksum else { return }
+            return docket.note(
+                "all processes commit the same entries",
+                found:
+                    "\(first.process.address) and \(process.address) differ at entry \(entry.index)",
+                expected: "equal entries")
+        }
+        (entries[entry.index], lastCommitted) = ((entry.checksum, process), entry.index)
+        guard entry.kind == .configuration, let new = try? entry.configuration().members else {
+            return
+        }
+        let moved: [Peer] = new.filter { !members.contains($0) }
+        (members, history, moveCount) = (new, history + moved, moveCount + moved.count)
+    }
+
+    /// - Parameter applied: The members in the last configuration that the receiver has applied.
+    func received(from sender: Peer, by receiver: Peer, after applied: [Peer]) {
+        guard let logged = applied.first(where: { $0.id == sender.id }),
+            let position = history.firstIndex(of: logged),
+            history[..<position].contains(sender)
+        else { return }
+        docket.note(
+            "nothing from a moved member's old address counts",
+            found: "\(receiver.address) gets a frame from \(sender.address)",
+            expected: "frames only from \(logged.address)")
+    }
+}

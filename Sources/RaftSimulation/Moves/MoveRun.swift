@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Moves members to copies of their directories while the old processes go on running, under partitions and restarts.
+///
+/// The other runs have one process for each member, so this one has its own processes and network.
+package final class MoveRun {
+    private let group: SimulatedGroup
+    private let scheduler: Scheduler
+    private let network: AddressedNetwork
+    private let checker: MoveChecker
+    private let initialMembers: [Peer]
+    private var random: SplitMix64
+    private var processes: [AddressedProcess] = []
+    private var hasFaults: Bool = true
+    private var counts: (oldProcessStopped: Int, moveOverwritten: Int) = (0, 0)
+    /// The addresses that each process has last had in its log. Only looked up.
+    private var books: [Peer: [Peer]] = [:]
+    /// The addresses that an entry has replaced in some log, whether or not it was committed. Only looked up.
+    private var replaced: Set<Peer> = []
+
+    /// - Parameter cluster: Provides the seed, the options and the scheduler. Its own members never start.
+    package init<Machine: ~Copyable>(on cluster: SimulatedCluster<Machine>) {
+        (group, scheduler) = (cluster.group, cluster.scheduler)
+        random = SplitMix64(seed: cluster.seed).split("moves")
+        network = AddressedNetwork(scheduler, random: random.split("network"))
+        initialMembers = group.peers.map { Peer(id: $0.id, address: "first-\($0.id):7000") }
+        checker = MoveChecker(initialMembers, scheduler.docket)
+    }
+
+    package func run() -> ScriptResult {
+        for peer in initialMembers { addProcess(peer, on: SimulatedDisk()).start() }
+        checker.onAddresses = { [unowned self] in observe($1, of: $0) }
+        write()
+        expectProgress()
+        for round in 0..<3 where !scheduler.isOver { moveMember(to: "copy-\(round):7000") }
+        heal()
+        var result: ScriptResult = ScriptResult()
+        result.acknowledged = Int(checker.lastCommitted.rawValue)
+        result.totals = [("moves", checker.moveCount)]
+        result.points = [
+            ("memberMoved", checker.moveCount), ("oldProcessStopped", counts.oldProcessStopped),
+            ("moveOverwritten", counts.moveOverwritten),
+        ]
+        for process in processes { process.kill() }
+        return result
+    }
+
+    private func addProcess(_ peer: Peer, on disk: SimulatedDisk) -> AddressedProcess {
+        let process: AddressedProcess = AddressedProcess(
+            peer, among: initialMembers, disk: disk, on: network, checker, like: group)
+        processes.append(process)
+        return process
+    }
+
+    /// Clients write to every process that considers itself leader.
+    private func write() {
+        for process in processes { process.write() }
+        scheduler.after(.milliseconds(40)) { [weak self] in self?.write() }
+    }
+
+    // MARK: The operator
+
+    /// Copies a stopped member's directory. The old machine usually starts it again, and the copy may start before the move.
+    private func moveMember(to address: String) {
+        guard let original = random.pick(processes.filter { checker.members.contains($0.peer) })
+        else { return }
+        original.kill()
+        let copy: AddressedProcess = addProcess(
+            Peer(id: original.peer.id, address: address), on: original.disk.clone())
+        if random.next(below: 5) > 0 { original.start() }
+        if random.next(below: 3) > 0 { copy.start() }
+        network.separate([])
+        pause()
+        for _ in 0..<3 {
+            if !checker.members.contains(copy.peer) {
+                random.pick(processes.filter { $0.member != nil })?.move(copy.peer)
+            }
+            if random.next(below: 2) == 0 { strike() }
+            pause()
+            copy.start()
+        }
+    }
+
+    private func pause() {
+        let timeout: UInt64 = group.profile.options.core.electionTimeoutMaximum.nanoseconds
+        scheduler.run(for: Interval(nanoseconds: timeout / 2 + random.next(below: 4 * timeout)))
+    }
+
+    // MARK: Faults
+
+    /// Aims a fault at the moment when only some logs have a move.
+    private func observe(_ members: [Peer], of process: Peer) {
+        guard let old = books.updateValue(members, forKey: process), old != members else { return }
+        replaced.formUnion(old.filter { !members.contains($0) })
+        if checker.hasHad(members), !checker.hasHad(old) { counts.moveOverwritten += 1 }
+        guard random.next(below: 3) == 0 else { return }
+        scheduler.after(Interval(nanoseconds: random.next(below: 4_000_000))) { [weak self] in
+            self?.strike()
+        }
+    }
+
+    private func strike() {
+        guard hasFaults else { return }
+        if random.next(below: 4) == 0, let process = random.pick(processes) {
+            noteExit(of: process)
+            process.kill()
+            return scheduler.after(.milliseconds(random.next(below: 500))) { [weak process] in
+                process?.start()
+            }
+        }
+        // The processes of one member are on alternating sides, where each could complete a majority.
+        let sides: [Bool] = initialMembers.map { _ in random.next(below: 2) == 0 }
+        network.separate(
+            zip(initialMembers, sides).flatMap { member, side in
+                processes.filter { $0.peer.id == member.id }.enumerated()
+                    .filter { $0.offset.isMultiple(of: 2) == side }.map(\.element.peer.address)
+            })
+    }
+
+    private func noteExit(of process: AddressedProcess) {
+        guard let error = process.exit else { return }
+        guard !replaced.contains(process.peer) else {
+            return counts.oldProcessStopped += 1
+        }
+        group.fail(
+            "only a process that was moved away exits",
+            found: "\(process.peer.address) exits: \(error.message)",
+            expected: "it keeps running")
+    }
+
+    // MARK: The end
+
+    private func heal() {
+        hasFaults = false
+        network.separate([])
+        expectProgress()
+        processes.forEach(noteExit)
+    }
+
+    /// Starts the processes at the logged addresses, and requires that all of them apply new entries.
+    private func expectProgress() {
+        let goal: LogIndex = checker.lastCommitted + 20
+        func lagging() -> [AddressedProcess] {
+            processes.filter { checker.members.contains($0.peer) && $0.applied.index < goal }
+        }
+        for _ in 0..<60 where !scheduler.isOver {
+            for process in lagging() {
+                noteExit(of: process)
+                process.start()
+            }
+            if scheduler.run(for: .milliseconds(500), until: { lagging().isEmpty }) { return }
+        }
+        group.fail(
+            "the processes at the logged addresses serve",
+            found: "\(lagging().map(\.peer.address)) have not applied entry \(goal) after 30 s",
+            expected: "progress")
+    }
+}
