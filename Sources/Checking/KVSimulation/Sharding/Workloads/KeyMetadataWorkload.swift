@@ -96,11 +96,20 @@ final class KeyMetadataWorkload {
             found: "\(time) for \(key.name)", expected: key.expiry.map { "\($0)" } ?? "a time")
     }
 
+    /// `PTTL` uses a follower's estimate, which runs on its own clock for up to 2 s. This is what the run's drift can add in that time.
+    private var estimateError: Int64 {
+        let hasFaults: Bool = profile.faults.rates.contains { $0.kind == .clockDrift }
+        let drift: UInt64 = max(
+            profile.member.clockDrift, hasFaults ? UInt64(profile.options.core.clockDrift) : 0)
+        return 2 * Int64(drift) * 2000 / 1_000_000
+    }
+
     private func checkTimeLeft(_ left: Int64, of key: ExpiringKey) {
         // Earlier machine versions do not convert deadlines.
         guard profile.versions.count <= 1 else { return }
         let elapsed: Int64 = clocks.now - key.sentAt
-        let least: Int64 = Self.longTTL - elapsed - clocks.loss(of: key.slot, since: key.sentAt)
+        let least: Int64 =
+            Self.longTTL - elapsed - clocks.loss(of: key.slot, since: key.sentAt) - estimateError
         guard left < least else { return }
         violations.report(
             "a TTL does not end early",
