@@ -34,6 +34,7 @@ final class RegionRun {
             1, ["primary:6379"]
         )
         regions = [Region("A", first), Region("B", second)]
+        ClockChecker.link(regions.map(\.cluster.groups.clocks))
         checkers = zip(regions, regions.reversed()).map(RegionChecker.init)
         faults = [
             RegionFaults(first, schedule),

@@ -18,6 +18,7 @@ final class ClockChecker {
         /// The errors of the store's time.
         var history: ClockHistory = ClockHistory()
         var correctedAt: Int64 = 0
+        var isStandby: Bool = false
         /// How far the latest entry has moved the store's time beyond the leader's clock.
         var jump: Int64 = 0
         /// The slots that the group owns. The directory begins with all of them.
@@ -47,6 +48,8 @@ final class ClockChecker {
         let errors: ClosedRange<Int64>
     }
 
+    private struct Region { weak var clocks: ClockChecker? }
+
     private let scheduler: Scheduler
     private let violations: Violations
     private var groups: [GroupNumber: Group] = [:]
@@ -61,6 +64,13 @@ final class ClockChecker {
     /// For each finished move, by how much it can have shortened the TTLs of its keys.
     private var arrivals: [(at: Int64, slots: SlotRange, loss: Int64)] = []
 
+    /// The other clusters of the run, which can take the keys over.
+    private var regions: [Region] = []
+    /// When each group was last promoted.
+    private var promotions: [GroupNumber: Int64] = [:]
+
+    /// The manual's limit for what a promotion takes from a TTL.
+    private static var promotionLoss: Int64 { 250 }
     /// The manual's limit for the difference between two groups' clocks that their logged offsets leave unexplained.
     private static var alignment: Int64 { 1000 }
 
@@ -85,8 +95,16 @@ final class ClockChecker {
         }
     }
 
+    /// Makes each of these checkers count the promotions of the others.
+    static func link(_ all: [ClockChecker]) {
+        for clocks in all {
+            clocks.regions = all.filter { $0 !== clocks }.map { Region(clocks: $0) }
+        }
+    }
+
     /// Forgets a group whose state comes from elsewhere.
     func forget(_ number: GroupNumber) {
+        groups[number]?.isStandby = true
         guard let group = groups[number], group.clock != nil else { return }
         (group.clock, group.history, releases) = (nil, ClockHistory(), [:])
     }
@@ -97,8 +115,13 @@ final class ClockChecker {
             .reduce(0) { $0 + $1.size }
     }
 
-    /// How much a TTL in a slot can have lost since a time: what the clocks of its owners have gained, and the losses of its moves.
+    /// How much a TTL in a slot can have lost since a time: what the clocks of its owners have gained, and the losses of its moves and promotions.
     func loss(of slot: UInt16, since start: Int64) -> Int64 {
+        regions.compactMap(\.clocks).filter { $0.promotions.values.contains { $0 >= start } }
+            .reduce(ownLoss(of: slot, since: start)) { $0 + $1.ownLoss(of: slot, since: start) }
+    }
+
+    private func ownLoss(of slot: UInt16, since start: Int64) -> Int64 {
         let losses: [Int64] = arrivals.filter { $0.at >= start && $0.slots.contains(slot) }.map(
             \.loss)
         let gains: [Int64] = groups.compactMap { number, group in  // unordered: only summed
@@ -108,7 +131,8 @@ final class ClockChecker {
                 || releases.values.contains {
                     $0.at >= start && $0.source == number && $0.slots.contains(slot)
                 }
-            return hasOwned ? group.history.gain(since: start) : nil
+            let promotion: Int64 = promotions[number] ?? .min >= start ? Self.promotionLoss : 0
+            return hasOwned ? group.history.gain(since: start) + promotion : nil
         }
         return (gains + losses).reduce(0, +)
     }
@@ -136,6 +160,7 @@ final class ClockChecker {
         let previous: (time: Int64, setting: ClockSetting)? = exchange(
             &group.clock, with: (time, new))
         group.record(at: now)
+        if exchange(&group.isStandby, with: false) { promotions[number] = now }
         if number == .directory { directoryLeads.insert(new.lead) }
         guard let previous else { return }
         group.jump = time - max(previous.time, now + group.logError - new.skipped)
