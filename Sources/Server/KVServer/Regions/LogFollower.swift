@@ -181,16 +181,12 @@ final class LogFollower {
     }
 
     private func step(_ order: StandbyOrder, _ state: StandbyState, _ note: GroupNote) {
-        // The upper bound can only make TTLs longer.
-        let lead: Int64? =
-            clockLead.flatMap {
-                $0.contains(note.clockLead ?? 0) ? nil : $0.upperBound - Self.clockTolerance
-            } ?? note.clockLead
-        if order.task == .follow, !note.isInstalled, state.position != nil {
-            return steps.submit(.install) { ($0.isInstalled, $0.clockLead) = (true, lead) }
+        // It is logged before the data of the same reply, so no leader has data without it. The upper bound can only make TTLs longer.
+        if let lead = clockLead, !lead.contains(note.clockLead ?? 0) {
+            return steps.submit(.annotate) { $0.clockLead = lead.upperBound - Self.clockTolerance }
         }
-        if note.isInstalled, lead != note.clockLead {
-            return steps.submit(.annotate) { $0.clockLead = lead }
+        if order.task == .follow, !note.isInstalled, state.position != nil {
+            return steps.submit(.install) { $0.isInstalled = true }
         }
         let last: LogIndex? =
             order.task == .follow && note.isInstalled ? lastToApply(order, state) : nil
@@ -289,10 +285,6 @@ final class LogFollower {
             return client.pause(until: member.now + 1000)
         }
         (obstacle, fetched) = (nil, (read, shipment))
-        guard case .entries(let index, _, let count, _) = read else { return }
-        verifier.add(shipment.header, after: index)
-        guard verifier.failure == nil else { return }
-        tail = (shipment.header.index, shipment.header.time)
         if let time = shipment.header.storeTime, 0..<1 << 52 ~= time {
             // The source has read its clock at some point of the round trip.
             let (lead, roundTrip): (Int64, Int64) = (
@@ -300,6 +292,10 @@ final class LogFollower {
             )
             clockLead = (lead - roundTrip - Self.clockTolerance)...(lead + Self.clockTolerance)
         }
+        guard case .entries(let index, _, let count, _) = read else { return }
+        verifier.add(shipment.header, after: index)
+        guard verifier.failure == nil else { return }
+        tail = (shipment.header.index, shipment.header.time)
 
         if shipment.bytes.isEmpty { fetched = nil }
         if shipment.bytes.count < count / 2 { client.pause(until: start + Self.pollMilliseconds) }
