@@ -47,7 +47,7 @@ struct BackupFolder {
                 throw Complaint("cannot write \(path): \(error)", .inputOutput)
             }
         }
-        defer { lock.close() }
+        defer { Files.unlockAndClose(lock) }
         let time = Timestamp(milliseconds: SystemClock.wallMilliseconds()).description
         let file = path + time.prefix(23).map { $0 == ":" ? "-" : $0 } + Self.ending
         let backup = try await SnapshotSaver.save(to: file, arguments)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Glibc
 import SwiftRaftPlatform
 import Testing
 
@@ -113,7 +114,9 @@ import Testing
         }
     }
 
-    @Test func `a locked file cannot be locked again until it is closed`() async throws {
+    @Test func `a lock lasts until it is released, even if a child has the descriptor`()
+        async throws
+    {
         try await onThread { try lockTwice() }
     }
 
@@ -125,8 +128,11 @@ import Testing
             defer { second.close() }
             #expect(try Files.tryLock(first))
             #expect(try !Files.tryLock(second))
-            first.close()
-            #expect(try eventually { try Files.tryLock(second) })
+            // A child process has such a copy between its creation and its `exec`.
+            let inherited = FileDescriptor(rawValue: fcntl(first.rawValue, F_DUPFD_CLOEXEC, 0))
+            defer { inherited.close() }
+            Files.unlockAndClose(first)
+            #expect(try Files.tryLock(second))
         }
     }
 

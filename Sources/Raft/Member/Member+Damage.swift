@@ -142,6 +142,13 @@ extension Member {
         actions.append(.read(.snapshot(.keepOnly(snapshot))))
     }
 
+    /// The older snapshot stays while a value of the new one needs a repair. The replacement is then tried again.
+    mutating func noteForReplacement(hasDeletedOlder: Bool, at now: MonotonicTime) {
+        guard damage.replacement?.stage == .deleting else { return }
+        guard !hasDeletedOlder else { return endReplacement() }
+        damage.replacement?.retryAt = now + .seconds(10)
+    }
+
     mutating func endReplacement() {
         guard let count = damage.replacement.take()?.findingCount, count > 0 else { return }
         damage.health.repairedCount += count

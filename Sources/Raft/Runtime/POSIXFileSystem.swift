@@ -158,7 +158,7 @@ public final class POSIXFileSystem: FileSystem {
             let directory: FileDescriptor? = try? Files.open(root, .directory)
             if let directory, (try? Files.tryLock(directory)) == false {
                 directory.close()
-                fd.close()
+                Files.unlockAndClose(fd)
                 return false
             }
             lockFiles.withLock { $0 += [fd, directory].compactMap { $0 } }
@@ -169,7 +169,7 @@ public final class POSIXFileSystem: FileSystem {
 
     /// Releases the lock.
     public func unlock(_ path: String) {
-        for file in lockFiles.withLock({ exchange(&$0, with: []) }) { file.close() }
+        for file in lockFiles.withLock({ exchange(&$0, with: []) }) { Files.unlockAndClose(file) }
     }
 
     private func attempt<Result>(

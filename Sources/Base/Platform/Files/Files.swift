@@ -207,13 +207,19 @@ public enum Files {
 
     /// Locks the open file for this process; false if another holds it.
     ///
-    /// Ends when it is closed.
-    ///
-    /// Inherited descriptors share the lock: keep them from children.
+    /// Release the lock with ``unlockAndClose(_:)``.
     public static func tryLock(_ fd: FileDescriptor) throws(SystemError) -> Bool {
         let result = try nonblockingCall("flock", fd.subject) {
             flock(fd.rawValue, LOCK_EX | LOCK_NB)
         }
         return result != nil
+    }
+
+    /// Releases a lock and closes the file.
+    ///
+    /// Closing alone is not enough: a child process that another thread is starting shares the lock until its `exec`.
+    package static func unlockAndClose(_ fd: FileDescriptor) {
+        _ = flock(fd.rawValue, LOCK_UN)
+        fd.close()
     }
 }

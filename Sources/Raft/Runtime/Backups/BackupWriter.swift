@@ -43,7 +43,7 @@ public final class BackupWriter: Sendable {
 
     deinit {
         if Files.isNamed(file, partialPath) { try? Files.unlink(partialPath) }
-        file.close()
+        Files.unlockAndClose(file)
     }
 
     /// Appends bytes to the partial file.
@@ -90,7 +90,7 @@ public final class BackupWriter: Sendable {
     private static func claim(_ path: String) throws(SystemError) -> FileDescriptor? {
         // Only the holder of a file's lock may remove its name.
         if let leftover = try? Files.open(path, .write) {
-            defer { leftover.close() }
+            defer { Files.unlockAndClose(leftover) }
             guard lock(leftover), Files.isNamed(leftover, path) else { return nil }
             try Files.unlink(path)
         }
@@ -105,7 +105,7 @@ public final class BackupWriter: Sendable {
             return nil
         }
         if lock(file), Files.isNamed(file, path) { return file }
-        file.close()
+        Files.unlockAndClose(file)
         return nil
     }
 

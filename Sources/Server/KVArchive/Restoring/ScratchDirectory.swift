@@ -18,7 +18,7 @@ package final class ScratchDirectory {
         Self.empty(path, keepingProgress: true)
     }
 
-    deinit { lock.close() }
+    deinit { Files.unlockAndClose(lock) }
 
     /// The files from which a restore can resume.
     var savedFiles: [String] {
