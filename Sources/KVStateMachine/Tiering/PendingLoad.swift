@@ -11,6 +11,7 @@ final class PendingLoad {
     var isWanted: Bool = false
     /// Whether compaction waits for it.
     private(set) var isMove: Bool = false
+    private var isHurried: Bool = false
     /// The ids of the leases that wait for it.
     private var waiters: [UInt32] = []
 
@@ -26,6 +27,12 @@ final class PendingLoad {
             preconditionFailure("a cold item without an address")
         }
         item.pendingLoad = self
+        cache.files.load(address, for: self) { self.finish($0, from: address) }
+    }
+
+    /// Reads the item a second time, for a command of the log. The first read may be queued behind those of many clients.
+    func hurry() {
+        guard !exchange(&isHurried, with: true), let address = item?.address else { return }
         cache.files.load(address, for: self) { self.finish($0, from: address) }
     }
 
@@ -55,8 +62,12 @@ final class PendingLoad {
 
     private func finish(_ bytes: [UInt8]?, from address: ValueAddress) {
         if isMove { cache.moveCount -= 1 }
-        defer { for waiter in waiters { cache.leases[waiter]?.endWait() } }
-        guard let item else { return }
+        // After ``hurry()``, the later of the two reads finds nothing left to do.
+        defer {
+            isMove = false
+            for waiter in exchange(&waiters, with: []) { cache.leases[waiter]?.endWait() }
+        }
+        guard let item = item.take() else { return }
         item.pendingLoad = nil
         guard let bytes else {
             for waiter in waiters { cache.leases[waiter]?.hasFailed = true }

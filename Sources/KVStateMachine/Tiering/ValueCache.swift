@@ -188,9 +188,11 @@ internal import Raft
         let isAdmitted: Bool = lease.map(leases.admits) ?? hasRoomForPreloads
         guard isAdmitted else { return }
         for item in probe.wanted {
+            let isInProgress: Bool = item.pendingLoad != nil
             let load: PendingLoad = PendingLoad.of(item, in: self)
             load.isWanted = true
             guard let lease, load.add(lease) else { continue }
+            if lease.isUrgent, isInProgress { load.hurry() }
             leases.charge(lease, bytes: Int(item.address?.length ?? 0))
         }
     }

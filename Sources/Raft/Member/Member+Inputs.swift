@@ -104,9 +104,10 @@ extension Member {
             replica?.keptOnly(error == nil ? snapshot : nil, at: now)
             room.madeRoom(at: now.monotonic)
             retention.requestReview(at: now.monotonic)
-            if error == nil, damage.replacement?.stage == .deleting { endReplacement() }
+            noteForReplacement(hasDeletedOlder: error == nil, at: now.monotonic)
         case .keptOlder(let snapshot):
             replica?.snapshots.local.keepPrevious(beside: snapshot, at: now.monotonic)
+            noteForReplacement(hasDeletedOlder: false, at: now.monotonic)
             room.madeRoom(at: now.monotonic)
         case .digested(let mark): replica?.note(mark, at: now)
         case .failed(let error): take(damage: error)

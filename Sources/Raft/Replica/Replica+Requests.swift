@@ -92,6 +92,12 @@ extension Replica {
 
     // MARK: Time and standbys
 
+    /// See ``RaftNode/setClockLead(milliseconds:)``.
+    package mutating func setClockLead(milliseconds: Int64) {
+        let limit: Int64 = FrameHeader.clockRange.upperBound
+        timekeeper.lead = min(max(-limit, milliseconds), limit)
+    }
+
     /// See ``RaftNode/advanceClock(to:)``.
     package mutating func advanceClock(to time: ClusterTime, at now: Moment) {
         ClockHandler.advance(&timekeeper, to: time, core, at: now, into: &output)

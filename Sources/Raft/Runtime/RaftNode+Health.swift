@@ -57,9 +57,7 @@ extension RaftNode where Machine: ~Copyable {
     /// - Parameter milliseconds: The offset. It is negative if your service adds to cluster time.
     public func setClockLead(milliseconds: Int64) {
         precondition(eventLoop.isCurrent, "setClockLead was called outside the node's event loop")
-        lane.member.replica?.timekeeper.lead = min(
-            max(-FrameHeader.clockRange.upperBound, milliseconds), FrameHeader.clockRange.upperBound
-        )
+        lane.member.replica?.setClockLead(milliseconds: milliseconds)
     }
 
     /// Whether there are sessions or tokens, which a jump of cluster time would end early. Read it only on the event loop.

@@ -53,7 +53,7 @@ package struct ValueJob: Sendable {
     }
 
     /// The part of a job that reads the values which applying waits for, or the other part; nil if it is empty.
-    func part(isUrgent: Bool) -> ValueJob? {
+    package func part(isUrgent: Bool) -> ValueJob? {
         guard case .load(let loads) = work else { return nil }
         let part: [Load] = loads.filter { $0.isUrgent == isUrgent }
         return part.isEmpty ? nil : ValueJob(owner: owner, work: .load(part))

@@ -68,6 +68,18 @@ import Testing
         #expect(map.isSettled && map.owners[0].group == 1)
     }
 
+    @Test func `a learner does not make up for a voter that would miss a move`() throws {
+        var map = try ClusterMap(runningOn: 6)
+        try map.require(
+            .replicaAdded(
+                group: 1,
+                ClusterMap.Replica(node: nodeID(4), member: nodeID(4), addedAt: 9, invitation: [])))
+        func mayMove(absent: Int...) -> Bool {
+            NodeChange.refusal(toMove: nodeID(1), in: map, absent: Set(absent.map(nodeID))) == nil
+        }
+        #expect(mayMove(absent: 1) && !mayMove(absent: 1, 2))
+    }
+
     @Test func `a removal counts only replicas that are present, staying and known to vote`() throws
     {
         var map = try ClusterMap(runningOn: 6)

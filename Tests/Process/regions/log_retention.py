@@ -114,6 +114,9 @@ def archive_after_failover(groups: int) -> None:
 def standby_away(groups: int) -> None:
     with pair(groups, sizes=(3, 1), snapshot_log="1mb") as (primary, standby):
         wait_held(primary, groups, standby.region()["cluster"])
+        # Until it has applied a write after its copy, a standby reports `copying` at each start.
+        primary.call("SET", "first", 1)
+        standby.wait_for(primary)
         standby.end()
         write(primary, 20, "{one}")
         if groups > 1:

@@ -5,16 +5,20 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries", "last-release"]
-# seconds = 95
+# seconds = 130
 # cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
+import os
 import time
+from functools import partial
 
 import _harness  # noqa: F401
-from cluster import Cluster, binary, expect, wait_until
+import wire
+from cluster import Cluster, binary, expect, free_ports, wait_until
 from mishaps import call
 from regions import Region, standby_of
+from relay import Relay
 from releases import LAST_RELEASE, older_program
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
@@ -256,7 +260,112 @@ def promotion_after_idle_time():
         locks.check(new, "after the promotion")
 
 
+def step_on_a_standby():
+    """A standby's wall clocks step forward. It restarts before it is promoted."""
+    with Region(1, 1) as old, standby_of(old.addresses) as new:
+        clocks = clocks_of(new)
+        old.start()
+        locks = Locks(old, ["lock"])
+        new.start().wait_for(old)
+        set_hours(clocks, 1, 1, 1)
+        for member in new.members:
+            wait_until("the log follows", lambda m=member: is_log_current(m), 30, 0.1)
+        wait_until("TTLs are right", lambda: new.call("TTL", "lock", is_stale=True) > 500, 30, 0.1)
+        old.end()
+        new.end()
+        new.start().promote()
+        locks.check(new, "after the promotion")
+
+
+def is_log_current(member):
+    return abs(int(member.info()["raft_wall_clock_offset_ms"])) < 3000
+
+
+class StallingRelay(Relay):
+    """Passes on 10 MiB in all."""
+
+    budget = 10 << 20
+
+    def __init__(self, port, target):
+        super().__init__(port, target)
+        self.is_hostile = True
+
+    def _altered(self, data, sent):
+        self.budget -= len(data)
+        return data if self.budget > 0 else b""
+
+
+def promotion_during_a_copy():
+    """A standby keeps the time of its data while it copies a primary with another time."""
+    with Region(1, 1) as old, Region(1, 1) as other, standby_of(old.addresses, 1) as new:
+        set_hours(clocks_of(other), 1)
+        locks = Locks(old.start(), ["lock"])
+        other.start()
+        for number in range(20):
+            other.call("SET", number, os.urandom(1 << 20))
+        (port,) = free_ports(1)
+        StallingRelay(port, int(other.addresses[0].rpartition(":")[2]))
+        new.start().wait_for(old)
+        old.end()
+        new.call("KV.REGION", "FOLLOW", other.region()["cluster"], f"127.0.0.1:{port}")
+        wait_until("the copy has begun", lambda: copied_bytes(new) > 0, 30, 0.1)
+        other.members[0].kill()
+        new.promote()
+        locks.check(new, "after the promotion")
+
+
+def copied_bytes(region):
+    status = region.region()
+    return sum(group[3] for group in status["groups"]) if status["state"] == "copying" else 0
+
+
+def merge_with_wrong_clocks():
+    """A rejoin merges keys with TTLs into a primary whose clocks are an hour ahead."""
+    with Region(1, 1) as old, standby_of(old.addresses) as new:
+        set_hours(clocks_of(new), 1, 1, 1)
+        old.start()
+        new.start().wait_for(old)
+        new.end()
+        locks = Locks(old, ["lock"])
+        old.end()
+        new.start().promote()
+        wait_until("TIME follows", lambda: seconds_ahead(new.members[0]) > HOUR - 3, 30, 0.1)
+        old.start().kvcli(
+            "region", "rejoin", "--primary", new.addresses[0], "--merge", "--output", old.folder
+        )
+        locks.check(new, "after the merge")
+
+
+def scripts_while_clocks_disagree():
+    """Scripts run after a few seconds, whichever of the nodes' clocks agree."""
+    expect_scripts(2, 2, 1)
+    expect_scripts(-2, -2, -1, -1)
+
+
+def expect_scripts(*hours):
+    with Sharded(len(hours), groups=4, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        names = names_in(cluster.start())
+        set_hours(clocks, *hours)
+        with cluster.proxy() as connection:
+            for name in names:
+                script = ("EVAL", "return redis.call('INCR', KEYS[1])", 1, name)
+                wait_until("a script runs", partial(is_served, connection, script), 30, 0.2)
+
+
+def is_served(connection, command):
+    try:
+        return connection.call(*command)
+    except wire.ReplyError as error:
+        expect(str(error).startswith("TRYAGAIN"), str(error))
+        return False
+
+
 CHECKS = [
+    scripts_while_clocks_disagree,
+    step_on_a_standby,
+    promotion_during_a_copy,
+    merge_with_wrong_clocks,
     promotion_with_wrong_clocks,
     promotion_after_idle_time,
     forward,

@@ -3,7 +3,7 @@
 /// The jobs that wait for a reader. Those that applying waits for go first.
 ///
 /// Otherwise a member would apply more slowly the more its clients read, and would count as degraded.
-struct LoadQueue: Sendable {
+package struct LoadQueue: Sendable {
     private var urgent: Queue<ValueJob> = Queue()
     private var others: Queue<ValueJob> = Queue()
     /// The number of urgent jobs since the last other one.
@@ -12,11 +12,13 @@ struct LoadQueue: Sendable {
     /// Every fourth job may be another one, so that clients' reads cannot starve.
     private static var longestStreak: Int { 3 }
 
-    mutating func add(_ job: ValueJob, isUrgent: Bool) {
+    package init() {}
+
+    package mutating func add(_ job: ValueJob, isUrgent: Bool) {
         if isUrgent { urgent.append(job) } else { others.append(job) }
     }
 
-    mutating func next() -> ValueJob? {
+    package mutating func next() -> ValueJob? {
         let takesUrgent: Bool = others.isEmpty || !urgent.isEmpty && streak < Self.longestStreak
         streak = takesUrgent ? min(streak + 1, Self.longestStreak) : 0
         return takesUrgent ? urgent.popFirst() : others.popFirst()

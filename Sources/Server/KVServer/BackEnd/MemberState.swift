@@ -21,6 +21,10 @@ final class MemberState {
     weak var relay: MemberRelay?
     /// True while the group follows another cluster, or has stopped taking writes in order to.
     var isStandby: Bool = false
+    /// On a standby, its ``GroupNote/clockLead`` as of the latest status.
+    var sourceLead: Int64?
+    /// On a standby's leader, the time of the wall clocks if the log has to move forward to it.
+    var wantedLogTime: Int64?
     /// The ``KVStore/era`` that ``MemberView/usersVersion`` belongs to.
     private(set) var usersEra: UInt64 = 0
 
@@ -42,6 +46,8 @@ final class MemberState {
     private(set) var wallTime: Int64 = .max
     /// True if a majority says that this machine's wall clock is wrong.
     var isWallClockOutvoted: Bool = false
+    /// True if a majority of the wall clocks that decide on corrections agree. For a data group, those are the directory's.
+    var doClocksAgree: Bool = false
     /// True while a data group waits for its leader to compare its clock with the directory's. See ``GroupClock``.
     var awaitsAlignment: Bool = false { didSet { if awaitsAlignment { restrictsWrites = true } } }
     /// True while ``WriteRestrictions`` apply.
@@ -114,9 +120,12 @@ final class MemberState {
         time = now
         logTime = node.clusterTime.milliseconds
         clusterTime = max(clockSetAt, logTime &- clock.skipped)
+        if isStandby, let sourceLead { clusterTime = logTime &- sourceLead }
         refusesGrowth = node.refusesGrowth
         wallTime = node.wallTime
-        restrictsWrites = refusesGrowth || doubtsTime || awaitsCorrection
+        let isTimeRight: Bool = (wallTime &- clientTime).magnitude <= ClientClock.tolerance
+        restrictsWrites =
+            refusesGrowth || awaitsAlignment || !isTimeRight && (doubtsTime || awaitsCorrection)
         if options.process.residentMemory != nil {
             hasLostValues = node.inspect { $0.hasLostValues }
         }

@@ -21,8 +21,7 @@ final class LogFollower {
     /// The source's end of the log and its clock, according to a recent reply.
     private var tail: (index: LogIndex, time: Int64)?
     private var replicatedTime: Int64 = 0
-    /// What ``GroupNote/clockLead`` can be, according to the latest reply.
-    private var clockLead: ClosedRange<Int64>?
+    private var clock: SourceClock
     private var verifier: CopyVerifier = CopyVerifier()
     /// Why this generation cannot go on.
     private var failure: String?
@@ -33,12 +32,11 @@ final class LogFollower {
     private var nextAdvance: UInt64 = .max
 
     private static var pollMilliseconds: UInt64 { 25 }
-    /// Smaller changes of the difference between both clusters' clocks are not logged.
-    private static var clockTolerance: Int64 { 250 }
 
     init(_ group: GroupNumber, _ member: MemberState, _ calls: GroupCalls) {
         (self.group, self.member, self.calls) = (group, member, calls)
         steps = StepWriter(member)
+        clock = SourceClock(member)
         client = SourceClient(member, calls, channel: group)
     }
 
@@ -61,7 +59,7 @@ final class LogFollower {
         }
         if order.generation != current?.order.generation || member.now >= current?.until ?? 0 {
             // Another leader may have logged a newer reading meanwhile.
-            clockLead = nil
+            clock = SourceClock(member)
             client.reset()
         }
         (current, nextAdvance) = ((order, member.now + 3000), 0)
@@ -181,12 +179,12 @@ final class LogFollower {
     }
 
     private func step(_ order: StandbyOrder, _ state: StandbyState, _ note: GroupNote) {
-        // It is logged before the data of the same reply, so no leader has data without it. The upper bound can only make TTLs longer.
-        if let lead = clockLead, !lead.contains(note.clockLead ?? 0) {
-            return steps.submit(.annotate) { $0.clockLead = lead.upperBound - Self.clockTolerance }
-        }
+        // The lead is logged before the data of the same reply, so no leader has data without it.
+        if clock.step(note, steps) { return }
         if order.task == .follow, !note.isInstalled, state.position != nil {
-            return steps.submit(.install) { $0.isInstalled = true }
+            return steps.submit(.install) {
+                ($0.isInstalled, $0.clockLead, $0.copyClockLead) = (true, $0.copyClockLead, nil)
+            }
         }
         let last: LogIndex? =
             order.task == .follow && note.isInstalled ? lastToApply(order, state) : nil
@@ -285,13 +283,7 @@ final class LogFollower {
             return client.pause(until: member.now + 1000)
         }
         (obstacle, fetched) = (nil, (read, shipment))
-        if let time = shipment.header.storeTime, 0..<1 << 52 ~= time {
-            // The source has read its clock at some point of the round trip.
-            let (lead, roundTrip): (Int64, Int64) = (
-                member.logTime - time, Int64(member.now - start)
-            )
-            clockLead = (lead - roundTrip - Self.clockTolerance)...(lead + Self.clockTolerance)
-        }
+        if let time = shipment.header.storeTime { clock.heard(time, askedAt: start) }
         guard case .entries(let index, _, let count, _) = read else { return }
         verifier.add(shipment.header, after: index)
         guard verifier.failure == nil else { return }

@@ -21,6 +21,8 @@ package struct GroupNote: Codable, Equatable, Sendable {
     var isInstalled: Bool = false
     /// How far this group's log is ahead of the time of the source's store, in milliseconds; nil for 0.
     var clockLead: Int64?
+    /// The same for a copy that is not installed yet. Until then, the state has the time of an earlier source.
+    var copyClockLead: Int64?
     package var fork: Fork?
     /// Only in the directory.
     package var record: RegionRecord?

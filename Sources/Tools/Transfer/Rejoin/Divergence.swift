@@ -51,6 +51,9 @@ struct Divergence {
                 .failure)
         }
         for group in old.groups + new.groups { group.journal = nil }
+        let leads: [GroupNumber: Int64] = try Self.leads(
+            of: old, at: oldSide, over: new, at: newSide)
+        try old.convertDeadlines(by: leads)
         if gap != nil {
             baseDefinitions = try DefinitionList(of: new)
         } else if newJournal.hasGap || Self.gap(in: new, after: forks.new) != nil
@@ -62,7 +65,27 @@ struct Divergence {
             for group in groups { try group.advance(to: forks.old[group.download.group] ?? .zero) }
             base = ReplayedCluster(groups)
             _ = try base?.finishOpenWork()
+            try base?.convertDeadlines(by: leads)
         }
+    }
+
+    /// How far the store of each old group is ahead of the time that the new primary's clients see. Releases before 0.5.0 do not tell.
+    private static func leads(
+        of old: ReplayedCluster, at oldSide: Rejoin.Side, over new: ReplayedCluster,
+        at newSide: Rejoin.Side
+    ) throws -> [GroupNumber: Int64] {
+        func storeTime(of group: GroupNumber, _ side: Rejoin.Side) throws -> Int64? {
+            try side.link.header(of: group, in: side.description.cluster).storeTime
+                .flatMap { 0..<1 << 52 ~= $0 ? $0 : nil }
+        }
+        var leads: [GroupNumber: Int64] = [:]
+        for group in old.groups.map(\.download.group) {
+            guard let own = try storeTime(of: group, oldSide),
+                let theirs = try storeTime(of: .directory, newSide)
+            else { continue }
+            leads[group] = own - theirs + new.directory.inspect { $0.clockSetting.lead }
+        }
+        return leads
     }
 
     /// Replays each group up to its fork. A group without one was created later.

@@ -17,7 +17,22 @@ final class ReplayedCluster {
 
     var directory: ReplayedGroup { groups[0] }
 
-    var time: Int64 { groups.map { $0.inspect { $0.clusterTime.milliseconds } }.max() ?? 0 }
+    /// The time that clients have seen at the last entry.
+    var time: Int64 { groups.map { $0.inspect { $0.storeTime - $0.clockSetting.lead } }.max() ?? 0 }
+
+    /// Makes the groups show their deadlines in the time of another cluster, so that TTLs keep their length there.
+    /// - Parameter leads: How far each group's store is ahead of that time.
+    func convertDeadlines(by leads: [GroupNumber: Int64]) throws {
+        for group in groups {
+            var setting: ClockSetting = group.inspect { $0.clockSetting }
+            // The two clocks were not read at the same moment.
+            guard let lead = leads[group.download.group], abs(lead - setting.lead) > 2000 else {
+                continue
+            }
+            setting.lead = lead
+            try group.execute(setting.command)
+        }
+    }
 
     /// The transactions across groups that have happened, but may not be applied in all groups.
     var decisions: [TransactionDecision] {

@@ -47,12 +47,14 @@ final class ClientClock {
         let storeTime: ClusterTime = member.node.inspect { $0.clusterTime }
         catchUp(with: storeTime)
         judgeWallClock(status)
+        guard !member.isStandby else { return reconcileStandby(status) }
+        (member.sourceLead, member.wantedLogTime) = (nil, nil)
         let since: UInt64 = wrongSince.take() ?? member.now
         var setting: ClockSetting = member.clock
         behindSince = setting.logLead < -Self.tolerance ? behindSince ?? member.now : nil
         guard status.role == .leader, storeTime <= status.clusterTime else { return }
         // A restart, a restore and a promotion take the log's time from the wall clocks, so it must not stay behind them.
-        if mayLogFollow {
+        if mayLogFollow(by: -setting.logLead), !member.node.hasRetryRecords {
             setting.skipped = -setting.lead
             return propose(setting)
         }
@@ -80,11 +82,22 @@ final class ClientClock {
         writes.append(own: setting.command) { [weak self] _ in self?.isProposing = false }
     }
 
-    private var mayLogFollow: Bool {
-        guard let behindSince, keepsTTLs, !member.node.hasRetryRecords else { return false }
+    /// A standby's store has its source's time. Only its log follows the wall clocks, through ``SourceClock``.
+    private func reconcileStandby(_ status: NodeStatus) {
+        member.sourceLead = GroupNote(member.node.standby).clockLead
+        let lag: Int64 = member.wallTime < .max ? status.agreedClockOffset ?? 0 : 0
+        (behindSince, wrongSince) = (lag > Self.tolerance ? behindSince ?? member.now : nil, nil)
+        let isDue: Bool =
+            behindSince.map { member.now - $0 >= requiredDuration(for: -lag, status) } ?? false
+        member.wantedLogTime =
+            isDue && status.role == .leader && mayLogFollow(by: lag)
+            ? status.clusterTime.milliseconds + lag : nil
+    }
+
+    private func mayLogFollow(by lag: Int64) -> Bool {
+        guard let behindSince, keepsTTLs else { return false }
         // The log cannot go back, and archives expire by its time. So a step of more than a day has to last ten minutes.
-        return member.clock.logLead >= -86_400_000 || member.now < forcedUntil
-            || member.now - behindSince >= 600_000
+        return lag <= 86_400_000 || member.now < forcedUntil || member.now - behindSince >= 600_000
     }
 
     /// - Returns: nil if the lead is right, or is not for this group's wall clocks to decide.
@@ -111,7 +124,9 @@ final class ClientClock {
 
     private func judgeWallClock(_ status: NodeStatus) {
         if directoryLead == nil {
-            member.isWallClockOutvoted = false
+            (member.isWallClockOutvoted, member.doClocksAgree) = (
+                false, status.agreedClockOffset != nil
+            )
             let isConfirmed: Bool =
                 status.agreedClockOffset.map {
                     ($0 + member.logLead) * (member.isWallClockBehind ? -1 : 1) <= Self.tolerance

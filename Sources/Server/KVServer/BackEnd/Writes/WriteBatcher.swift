@@ -64,11 +64,13 @@ final class WriteBatcher {
         let ticket: Ticket?
         var expectedBytes = 0
         var answerBytes = 0
-        var isBlockingPop = false
+        var kind: Kind = .plain
         /// True if it is logged without its chain, because the replica had not applied the version that has chains.
         var lacksChain: Bool = false
-        var changesUsers: Bool = false
     }
+
+    /// What a command's reply waits for. One field instead of several flags keeps copies of a ``Command`` cheap.
+    private enum Kind { case plain, blockingPop, changeOfUsers }
 
     /// The commands of one batch, and what they have reserved together.
     private final class Round {
@@ -133,9 +135,10 @@ final class WriteBatcher {
         inFlight.add(bytes.count + overhead)
 
         let client = ticket.client
-        var entry = Command(
-            ticket: ticket, isBlockingPop: reservation.isBlockingPop, lacksChain: lacksChain,
-            changesUsers: command.id.changesUsers)
+        let kind: Kind =
+            reservation.isBlockingPop
+            ? .blockingPop : command.id.changesUsers ? .changeOfUsers : .plain
+        var entry = Command(ticket: ticket, kind: kind, lacksChain: lacksChain)
         if reservation.answerBytes > 0 || bytes.count > member.options.assuredBytes {
             reserve(reservation, byteCount: bytes.count, for: &entry, of: client)
         }
@@ -319,20 +322,26 @@ final class WriteBatcher {
             client.outbox.charge(client)
         }
         client.scheduleIfWaiting()
-        if command.isBlockingPop, popOutcome?(client, result) == true { return }
+        if command.kind == .blockingPop, popOutcome?(client, result) == true { return }
         switch result {
         case .success(let applied):
             if case .error(let error) = applied.output, member.hasLostValues, error == .skipped {
                 return ticket.refuse(KVError.valueLost.text)
             }
-            if command.changesUsers, let awaitMembers {
-                return awaitMembers { ticket.send(output: applied.output, byteCount: 0) }
-            }
+            if command.kind == .changeOfUsers, delay(applied.output, for: ticket) { return }
             if command.lacksChain, applied.output.isLocked { return ticket.turnAwayUnchained() }
             ticket.send(
                 output: pubSub.countingReceivers(in: applied), byteCount: command.answerBytes)
         case .failure(let error): ticket.fail(error, on: member)
         }
+    }
+
+    /// - Returns: False if there are no members to wait for.
+    @inline(never)
+    private func delay(_ output: KVReply, for ticket: Ticket) -> Bool {
+        guard let awaitMembers else { return false }
+        awaitMembers { ticket.send(output: output, byteCount: 0) }
+        return true
     }
 }
 

@@ -131,8 +131,10 @@ struct NodeChange {
         // Nodes that miss the move would go on counting the process at the old address.
         let split: ClusterMap.Group? = map.groups.first { group in
             let others: Int = group.replicas.count { $0.node != node && absent.contains($0.node) }
-            return group.replica(on: node) != nil && others > 0
-                && 2 * (others + 1) > group.replicas.count
+            let working: Int = group.replicas.count {
+                $0.node != node && !absent.contains($0.node) && $0.isKnownVoter
+            }
+            return group.replica(on: node) != nil && others > 0 && others + 1 > working
         }
         if let split {
             return

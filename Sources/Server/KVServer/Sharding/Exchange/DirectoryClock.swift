@@ -9,6 +9,9 @@ final class DirectoryClock: Sendable {
     /// True if the directory's voters say that this machine's wall clock is wrong.
     let isWallClockOutvoted: Atomic<Bool> = Atomic(false)
 
+    /// True if the wall clocks of a majority of the directory's voters agree.
+    let doClocksAgree: Atomic<Bool> = Atomic(false)
+
     private let storedOrigin: Atomic<Int64> = Atomic(.min)
 
     /// The time of the directory's store minus the monotonic clock, in milliseconds; nil while it is not certain.

@@ -44,6 +44,9 @@ struct GroupClock {
         if shared.isWallClockOutvoted.load(ordering: .relaxed) != member.isWallClockOutvoted {
             shared.isWallClockOutvoted.store(member.isWallClockOutvoted, ordering: .relaxed)
         }
+        if shared.doClocksAgree.load(ordering: .relaxed) != member.doClocksAgree {
+            shared.doClocksAgree.store(member.doClocksAgree, ordering: .relaxed)
+        }
         if shared.origin.map({ abs(origin - $0) > 10 }) ?? true { shared.origin = origin }
     }
 
@@ -78,6 +81,7 @@ struct GroupClock {
         )
         let previous: (offset: Int64, since: UInt64)? = candidate.take()
         member.isWallClockOutvoted = shared.isWallClockOutvoted.load(ordering: .relaxed)
+        member.doClocksAgree = shared.doClocksAgree.load(ordering: .relaxed)
         backEnd.admin.clock.directoryLead = time - lead - member.clientTime
         var setting: ClockSetting = member.clock
         let error: Int64 = abs(offset - setting.offset)

@@ -94,10 +94,10 @@ final class GroupService {
         let messages: [GroupMessage] = inbox.take()
         // After the messages are taken, so that the levels show every deletion that their senders have seen.
         memory.beginIteration()
-        if group == .directory {
-            clock.publish(to: switchboard.directoryClock, from: backEnd)
-        } else {
+        if group != .directory {
             clock.align(backEnd, with: switchboard.directoryClock, isEnabled: hasClockOffsets)
+        } else if backEnd.member.view.routing != nil {
+            clock.publish(to: switchboard.directoryClock, from: backEnd)
         }
         for message in messages { receive(message) }
         if gate.nextCheck != .max, let step = gate.resume(at: backEnd.member.now),
