@@ -98,6 +98,7 @@ extension ProfileField {
         ProfileField("valueFiles.redrawOneIn", \.valueFiles.redrawOneIn),
         ProfileField("valueFiles.fileBytes", \.valueFiles.fileBytes),
         ProfileField("valueFiles.delay", \.valueFiles.delay),
+        ProfileField("valueFiles.readerCount", \.valueFiles.readerCount),
         ProfileField("valueFiles.scrubInterval", \.valueFiles.scrubInterval),
         ProfileField("valueFiles.damagesMajority", \.valueFiles.damagesMajority),
     ]

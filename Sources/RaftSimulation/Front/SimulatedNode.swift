@@ -32,6 +32,17 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         ]
     }
 
+    /// What the host's wall clock shows; nil before the member has started.
+    package var wallTime: ClusterTime? { calls.member.map { $0.moment($0.group.now).wall } }
+
+    package func hasRetryRecords(at time: ClusterTime) -> Bool {
+        station?.applier.sessions.hasClients(at: time) ?? true
+    }
+
+    package func setClockLead(milliseconds: Int64) {
+        calls.member?.replica?.setClockLead(milliseconds: milliseconds)
+    }
+
     /// Makes the event loop run an iteration, as another thread would.
     package func wake() { calls.wake() }
 

@@ -7,6 +7,8 @@ internal import RaftTransport
 final class AddressedProcess {
     let peer: Peer
     let disk: SimulatedDisk
+    /// The options of its next start.
+    var options: ReplicaOptions
     /// nil while the process does not run.
     private(set) var member: Member?
     /// Why it has exited by itself, if so.
@@ -43,6 +45,7 @@ final class AddressedProcess {
     ) {
         (self.peer, self.initialMembers, self.disk) = (peer, initialMembers, disk)
         (self.network, self.checker, self.group) = (network, checker, group)
+        options = group.profile.options
     }
 
     func start() {
@@ -50,7 +53,7 @@ final class AddressedProcess {
         log("starts")
         var configuration: NodeConfiguration = NodeConfiguration(
             member: peer.id, initialMembers: initialMembers)
-        configuration.options = group.profile.options
+        configuration.options = options
         var new: Member = Member(
             configuration, abilities: Abilities(machine: group.programs),
             logOptions: group.logOptions, location: "its directory",
@@ -70,6 +73,13 @@ final class AddressedProcess {
         endpoint.take()?.stop()
         (writer, reader, writes, timer, isTurnPlanned) = (nil, nil, [], nil, false)
         disk.kill()
+    }
+
+    /// The term in which it leads and would answer a read under its lease, if it would.
+    func leaseTerm() -> Term? {
+        let now: Moment = moment
+        guard member?.replica?.glanceAtLease(at: now) != nil else { return nil }
+        return member?.replica?.glance().hardState.term
     }
 
     /// Has a leader append an entry.

@@ -14,6 +14,7 @@ final class MoveChecker {
     private(set) var moveCount: Int = 0
 
     private let docket: Docket
+    private var newestTerm: Term = .zero
     private var leaders: [Term: Peer] = [:]
     private var entries: [LogIndex: (checksum: UInt32, process: Peer)] = [:]
     /// Every address that a member has had, oldest first. No run uses an address twice.
@@ -26,7 +27,16 @@ final class MoveChecker {
     /// True if all these addresses have been committed at some time.
     func hasHad(_ peers: [Peer]) -> Bool { peers.allSatisfy(history.contains) }
 
+    func holdsLease(_ process: Peer, in term: Term) {
+        guard term < newestTerm else { return }
+        docket.note(
+            "no leader is elected while another holds a lease",
+            found: "\(process.address) holds a lease in term \(term)",
+            expected: "no lease, because term \(newestTerm) has a leader")
+    }
+
     func elected(_ process: Peer, in term: Term) {
+        newestTerm = max(newestTerm, term)
         guard let other = leaders.updateValue(process, forKey: term) else { return }
         docket.note(
             "a term has one leader",

@@ -34,6 +34,10 @@ package final class MoveRun {
         checker.onAddresses = { [unowned self] in observe($1, of: $0) }
         write()
         expectProgress()
+        var timeouts: TimeoutChange = TimeoutChange(network, random: random.split("timeouts"))
+        if group.profile.options.core.usesLeases {
+            timeouts.run(on: processes, ending: group.profile.options)
+        }
         for round in 0..<3 where !scheduler.isOver { moveMember(to: "copy-\(round):7000") }
         heal()
         var result: ScriptResult = ScriptResult()
@@ -42,6 +46,7 @@ package final class MoveRun {
         result.points = [
             ("memberMoved", checker.moveCount), ("oldProcessStopped", counts.oldProcessStopped),
             ("moveOverwritten", counts.moveOverwritten),
+            ("timeoutChangedUnderLease", timeouts.leaseCount),
         ]
         for process in processes { process.kill() }
         return result
@@ -54,9 +59,12 @@ package final class MoveRun {
         return process
     }
 
-    /// Clients write to every process that considers itself leader.
+    /// Clients use every process that considers itself leader.
     private func write() {
-        for process in processes { process.write() }
+        for process in processes {
+            if let term = process.leaseTerm() { checker.holdsLease(process.peer, in: term) }
+            process.write()
+        }
         scheduler.after(.milliseconds(40)) { [weak self] in self?.write() }
     }
 

@@ -29,6 +29,15 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
+    /// What each host's boot clock has counted, less true time, in milliseconds.
+    package var driftErrors: [Int64] {
+        let now: MonotonicTime = scheduler.now
+        return hosts.map { $0.clock.driftError(at: now) }
+    }
+
+    /// The positions in ``hosts`` of the hosts that have or had a member of this group.
+    package var memberHosts: [Int] { group.members.filter { !$0.isSpare }.map(\.host.position) }
+
     /// Reads the state after the last committed entry.
     package func peekAtReference<Value>(_ body: (borrowing Machine) -> Value) -> Value {
         body(machines.reference.applier.machine)

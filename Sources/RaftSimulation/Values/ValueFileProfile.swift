@@ -19,6 +19,9 @@ public struct ValueFileProfile: Hashable, Sendable {
     /// The time to read or write a batch of values.
     public var delay: Delay = .microseconds(20, 1000, oddOneIn: 50, stretch: 50)
 
+    /// How many values a member can read at a time, or zero for any number.
+    package var readerCount: Int = 0
+
     /// The time between two scrubs of a member, or zero for none.
     public var scrubInterval: Interval = Interval(nanoseconds: 0)
     /// Whether damage hits the values of all members but one, and nothing else.

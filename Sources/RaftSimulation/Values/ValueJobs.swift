@@ -91,8 +91,11 @@ final class ValueJobs: GroupPart {
         guard member.values.isActive || member.process.hasValueMessages else { return }
         let work: ValueWork = machines.serveValues(
             of: &member.process, on: member.position, isBeingRead: member.isBeingRead, at: moment)
-        for job in work.jobs {
-            for part in job.split(into: 1 << member.values.random.below(5)) { begin(part, member) }
+        for job in work.jobs { submit(job, member) }
+        while member.values.jobs.count(where: { $0.job.loadCount > 0 })
+            < profile.valueFiles.readerCount, let job = member.values.waitingLoads.next()
+        {
+            begin(job, member)
         }
         if let error = work.skipCause { stop(member, beforeSkipping: error) }
         member.values.deadline = work.deadline
@@ -109,6 +112,18 @@ final class ValueJobs: GroupPart {
         if error.code != .inputOutput { requireDamage(of: member, toExplain: error.message) }
         member.trouble.hasLostValue = true
         member.process.fail(error)
+    }
+
+    private func submit(_ job: ValueJob, _ member: SimulatedMember) {
+        guard profile.valueFiles.readerCount > 0, job.loadCount > 0 else {
+            for part in job.split(into: 1 << member.values.random.below(5)) { begin(part, member) }
+            return
+        }
+        for isUrgent in [true, false] {
+            for load in job.part(isUrgent: isUrgent)?.split(into: 1) ?? [] {
+                member.values.waitingLoads.add(load, isUrgent: isUrgent)
+            }
+        }
     }
 
     private func begin(_ job: ValueJob, _ member: SimulatedMember) {

@@ -17,6 +17,8 @@ struct ValueThreads {
     /// nil while the process is down, and in runs without value files.
     private(set) var directory: ValueDirectory?
     var jobs: [Job] = []
+    /// The reads that wait for one of ``ValueFileProfile/readerCount`` readers.
+    var waitingLoads: LoadQueue = LoadQueue()
     /// True if the current state has value files.
     private(set) var isActive: Bool = false
     /// Counts the states that the member has had.
@@ -60,7 +62,7 @@ struct ValueThreads {
     }
 
     mutating func endProcess() {
-        (directory, jobs) = (nil, [])
+        (directory, jobs, waitingLoads) = (nil, [], LoadQueue())
         replaceState(hasValueFiles: false)
     }
 }

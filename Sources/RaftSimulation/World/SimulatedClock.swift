@@ -44,6 +44,11 @@ struct SimulatedClock {
             monotonic: MonotonicTime(nanoseconds: beats + bootOffset), wall: wall)
     }
 
+    /// How many milliseconds the crystal has counted more than true time.
+    func driftError(at now: MonotonicTime) -> Int64 {
+        (Int64(beats(at: now)) - Int64(now.nanoseconds)) / Int64(Self.million)
+    }
+
     /// The first moment at which the boot clock shows at least `reading`; some earlier one if that was
     /// before the crystal last changed its speed.
     func worldTime(_ reading: MonotonicTime) -> MonotonicTime {

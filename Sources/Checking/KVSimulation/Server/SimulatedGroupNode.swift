@@ -28,6 +28,8 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
     /// Set at the start of each iteration.
     var clusterTime = ClusterTime.zero
     var refusesGrowth = false
+    /// If false, kvd sees no wall clock, and so does not correct its time.
+    var hasWallClock: Bool = false
     /// Called before each callback, because the back end has work to flush afterwards.
     var willCallBack: () -> Void = {}
     /// The client addresses of the members in the latest status.
@@ -117,6 +119,14 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
     func scrub() { node.scrub() }
 
     func advanceClock(to time: ClusterTime) { node.advanceClock(to: time) }
+
+    var wallTime: Int64 { hasWallClock ? node.wallTime?.milliseconds ?? .max : .max }
+
+    var hasRetryRecords: Bool { hasWallClock && node.hasRetryRecords(at: clusterTime) }
+
+    func setClockLead(milliseconds: Int64) {
+        if hasWallClock { node.setClockLead(milliseconds: milliseconds) }
+    }
 
     var standby: StandbyState { node.standby }
 

@@ -12,6 +12,7 @@ package final class ShardedRun {
         features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue),
         script: {
             if $0.profile.has(.movedMembers) { return MoveRun(on: $0).run() }
+            if $0.profile.has(.leaderClients) { return BusyLeaderRun(on: $0).run() }
             if $0.profile.has(.thirdRegion) { return ChainRun(on: $0, $1).run() }
             return $0.profile.has(.secondRegion)
                 ? RegionRun(on: $0, $1).run() : ShardedRun(on: $0, $1).run()
@@ -58,8 +59,9 @@ package final class ShardedRun {
         cluster = ShardedCluster(on: hosts, .draw(random.split("settings"), profile))
         isCalm =
             schedule.isEmpty && profile.network == NetworkProfile()
-            && ![Hazard.aimedFaults, .carelessOperator, .unmountedVolumes].contains(
-                where: profile.has)
+            && ![Hazard.aimedFaults, .carelessOperator, .unmountedVolumes, .clockCorrections]
+                .contains(
+                    where: profile.has)
         workloads = ShardedWorkloads(cluster, isCalm: isCalm, random: random.split("clients"))
         admin = ClusterOperator(cluster, random: random.split("operator"))
         aimedFaults = AimedFaults(cluster, random: random.split("faults"))
@@ -117,7 +119,9 @@ package final class ShardedRun {
             }
             // The reference store of the command table has its own clock.
             var clocks: SplitMix64 = random.split("clocks")
-            if table == nil, clocks.isOne(in: 3) { ClockDrill(cluster, random: clocks).run() }
+            if table == nil, clocks.isOne(in: 3) || profile.has(.clockCorrections) {
+                ClockDrill(cluster, random: clocks).run()
+            }
             if let table {
                 table.finish(hasAllEvents: isCalm) { repairs?.run() }
             } else if profile.has(.smallDisks) {
@@ -157,6 +161,9 @@ package final class ShardedRun {
         for client in clients { client.start() }
         table?.start()
         if table != nil, profile.versions.count > 1 { planRollingUpgrade() }
+        if profile.has(.clockCorrections) {
+            ClockDrill(cluster, random: random.split("clock steps")).planSteps()
+        }
         admin.start()
         if profile.has(.unmountedVolumes) { volumes.start() }
     }
@@ -182,6 +189,8 @@ package final class ShardedRun {
         workloads.stop()
         // Commands that were in doubt, and timeouts of connections, end within this time.
         cluster.scheduler.run(for: .seconds(4))
+        // A correction takes 2 s, and a node whose clock is still wrong then needs 2 s to see that it is outvoted.
+        if profile.has(.clockCorrections) { cluster.scheduler.run(for: .seconds(4)) }
     }
 
     /// Keys without a TTL may have filled a group's share of the memory, and the last calls have to succeed.

@@ -17,6 +17,8 @@ final class ClockChecker {
         var logError: Int64 = 0
         /// The errors of the store's time.
         var history: ClockHistory = ClockHistory()
+        /// The same for the times before the group became a standby.
+        var formerHistories: [ClockHistory] = []
         var correctedAt: Int64 = 0
         var isStandby: Bool = false
         /// How far the latest entry has moved the store's time beyond the leader's clock.
@@ -46,6 +48,8 @@ final class ClockChecker {
         /// The source's time and its errors while the slots were frozen, on the directory's clock.
         let time: Int64
         let errors: ClosedRange<Int64>
+        /// How far the directory's time is ahead of the time that the source's clients see.
+        let lead: Int64
     }
 
     private struct Region { weak var clocks: ClockChecker? }
@@ -55,6 +59,7 @@ final class ClockChecker {
     private var groups: [GroupNumber: Group] = [:]
     /// By host.
     private var wallClocks: [ClockHistory] = []
+    private var bootClocks: [ClockHistory] = []
     private var directoryLeads: Set<Int64> = [0]
     /// Changes of the expiry times that clients see.
     private var corrections: [(at: Int64, slots: [SlotRange], size: Int64)] = []
@@ -66,8 +71,8 @@ final class ClockChecker {
 
     /// The other clusters of the run, which can take the keys over.
     private var regions: [Region] = []
-    /// When each group was last promoted.
-    private var promotions: [GroupNumber: Int64] = [:]
+    /// For each promotion of a group, how far its time was then ahead of its source's.
+    private var promotions: [(at: Int64, group: GroupNumber, loss: Int64)] = []
 
     /// The manual's limit for what a promotion takes from a TTL.
     private static var promotionLoss: Int64 { 250 }
@@ -106,6 +111,7 @@ final class ClockChecker {
     func forget(_ number: GroupNumber) {
         groups[number]?.isStandby = true
         guard let group = groups[number], group.clock != nil else { return }
+        group.formerHistories.append(group.history)
         (group.clock, group.history, releases) = (nil, ClockHistory(), [:])
     }
 
@@ -117,24 +123,69 @@ final class ClockChecker {
 
     /// How much a TTL in a slot can have lost since a time: what the clocks of its owners have gained, and the losses of its moves and promotions.
     func loss(of slot: UInt16, since start: Int64) -> Int64 {
-        regions.compactMap(\.clocks).filter { $0.promotions.values.contains { $0 >= start } }
+        regions.compactMap(\.clocks).filter { $0.promotions.contains { $0.at >= start } }
             .reduce(ownLoss(of: slot, since: start)) { $0 + $1.ownLoss(of: slot, since: start) }
     }
 
-    private func ownLoss(of slot: UInt16, since start: Int64) -> Int64 {
-        let losses: [Int64] = arrivals.filter { $0.at >= start && $0.slots.contains(slot) }.map(
-            \.loss)
-        let gains: [Int64] = groups.compactMap { number, group in  // unordered: only summed
+    /// How far a replica's estimate of its group's time can have been ahead since a time.
+    ///
+    /// A follower counts on from what it has heard in the last 2 s, so this is what the replicas' boot clocks have gained then.
+    func estimateError(of slot: UInt16, since start: Int64) -> Int64 {
+        readHostClocks()
+        return owners(of: slot, since: start).flatMap(\.group.cluster.memberHosts)
+            .map { bootClocks[$0].gain(since: start - 2000) }.max() ?? 0
+    }
+
+    private func owners(of slot: UInt16, since start: Int64) -> [(
+        number: GroupNumber, group: Group
+    )] {
+        groups.compactMap { number, group in  // unordered: only summed and compared
             let hasOwned: Bool =
                 group.slots.contains { $0.contains(slot) }
-
                 || releases.values.contains {
                     $0.at >= start && $0.source == number && $0.slots.contains(slot)
                 }
-            let promotion: Int64 = promotions[number] ?? .min >= start ? Self.promotionLoss : 0
-            return hasOwned ? group.history.gain(since: start) + promotion : nil
+            return hasOwned ? (number, group) : nil
         }
-        return (gains + losses).reduce(0, +)
+    }
+
+    private func ownLoss(of slot: UInt16, since start: Int64) -> Int64 {
+        var loss: Int64 = 0
+        for move in arrivals where move.at >= start && move.slots.contains(slot) {
+            loss += move.loss
+        }
+        for (number, group) in owners(of: slot, since: start) {
+            for history in group.formerHistories + [group.history] {
+                loss += history.gain(since: start)
+            }
+            for promotion in promotions where promotion.at >= start && promotion.group == number {
+                loss += promotion.loss
+            }
+        }
+        return loss
+    }
+
+    private func notePromotion(of number: GroupNumber) {
+
+        let sources: [Int64] = regions.compactMap { region in
+            let group: Group? = region.clocks?.groups[number]
+            return group?.history.latestError ?? group?.formerHistories.last?.latestError
+        }
+        let own: Int64 = groups[number]?.history.latestError ?? 0
+        let ahead: Int64 = own - (sources.min() ?? own)
+        promotions.append((now, number, min(max(0, ahead), Self.promotionLoss)))
+    }
+
+    private func readHostClocks() {
+        guard let cluster = groups[.directory]?.cluster else { return }
+        for (host, (wall, boot)) in zip(cluster.wallClockErrors, cluster.driftErrors).enumerated() {
+            if host == wallClocks.count {
+                wallClocks.append(ClockHistory())
+                bootClocks.append(ClockHistory())
+            }
+            wallClocks[host].note(error: wall, at: now)
+            bootClocks[host].note(error: boot, at: now)
+        }
     }
 
     /// No fault moves a leader's clock forward, so such a step is the product's own doing. Only a move may cause a small one.
@@ -152,15 +203,12 @@ final class ClockChecker {
 
     func observe(_ store: borrowing KVStore, of number: GroupNumber) {
         guard let group = groups[number] else { return }
-        for (host, error) in (groups[.directory]?.cluster.wallClockErrors ?? []).enumerated() {
-            if host == wallClocks.count { wallClocks.append(ClockHistory()) }
-            wallClocks[host].note(error: error, at: now)
-        }
+        readHostClocks()
         let (time, new): (Int64, ClockSetting) = (store.storeTime, store.clockSetting)
         let previous: (time: Int64, setting: ClockSetting)? = exchange(
             &group.clock, with: (time, new))
         group.record(at: now)
-        if exchange(&group.isStandby, with: false) { promotions[number] = now }
+        if exchange(&group.isStandby, with: false) { notePromotion(of: number) }
         if number == .directory { directoryLeads.insert(new.lead) }
         guard let previous else { return }
         group.jump = time - max(previous.time, now + group.logError - new.skipped)
@@ -170,6 +218,7 @@ final class ClockChecker {
                 expected: "at least \(previous.time)")
         }
         guard new != previous.setting else { return }
+        scheduler.log("group \(number): \(new), at \(time)")
         // A correction rests on readings from after the previous one, which can be two seconds old.
         let start: Int64 = exchange(&group.correctedAt, with: now) - 2000
         if new.offset != previous.setting.offset {
@@ -222,7 +271,7 @@ final class ClockChecker {
         else { return }
         releases[move] = Release(
             source: source, slots: slots, at: now, time: clock.time - clock.setting.offset,
-            errors: errors)
+            errors: errors, lead: clock.setting.lead - clock.setting.offset)
     }
 
     func noteArrival(_ move: UInt32, in target: GroupNumber) {
@@ -230,6 +279,9 @@ final class ClockChecker {
             let errors = group.alignedErrors(since: release.at)
         else { return }
         checkStep(group.jump, of: target)
+        // A correction that only one of the two groups has logged moves the keys' expiry times too.
+        let lead: Int64 = clock.setting.lead - clock.setting.offset
+        corrections.append((now, [release.slots], abs(lead - release.lead)))
         let ahead: ClosedRange<Int64> = errors.less(release.errors)
         let limit: Int64 = Self.alignment + (groups[.directory]?.cluster.frameAgeMilliseconds ?? 0)
         arrivals.append((now, release.slots, min(max(0, ahead.upperBound), limit)))

@@ -41,6 +41,10 @@ enum Hazard: String, CaseIterable {
     case longReads = "long reads"
     /// Members move to copies of their directories. Such a run has no clients of kvd.
     case movedMembers = "moved members"
+    /// All wall clocks are stepped while clients work, and the nodes correct their time.
+    case clockCorrections = "clock corrections"
+    /// Clients follow the leader, and keep its disk busy. Such a run has no faults and no other clients.
+    case leaderClients = "clients at the leader"
 }
 
 extension NamedProfile {
@@ -131,11 +135,25 @@ extension NamedProfile {
             var profile: SimulationProfile = SimulationProfile()
             profile.members = random.one(of: [3, 3, 4, 5])
             profile.features = [ShardedRun.command, Hazard.movedMembers.rawValue]
+            profile.options.core.usesLeases = random.isOne(in: 2)
             return profile
         }
+        let clocks: NamedProfile = NamedProfile(
+            "clocks", summary: "like features, with steps of all wall clocks and their correction"
+        ) { seed in
+            var profile: SimulationProfile = features.draw(seed)
+            profile.add(.clockCorrections)
+            // A majority of the clocks must agree.
+            profile.member.clockOffset = min(profile.member.clockOffset, 1000)
+            return profile
+        }
+        let busyLeader: NamedProfile = NamedProfile(
+            "busy-leader",
+            summary: "clients follow the leader, and read cold values from slow disks"
+        ) { BusyLeaderRun.profile(seed: $0) }
         return [
             sharded, features, careless, databases, transactions, regions, chains, commands,
-            standbyCommands, queries, doubts, moves,
+            standbyCommands, queries, doubts, moves, clocks, busyLeader,
         ].map(\.requiringPoints)
     }
 }
@@ -162,7 +180,7 @@ extension SimulationProfile {
         profile.versions.endsAtNewest = true
         profile.options.core.usesLeases = random.isOne(in: 2)
         profile.options.stateCheckInterval = .seconds(2)
-        // As in kvd, the library does not step the time. kvd's own corrections are not simulated.
+        // As in kvd, the library does not step the time.
         profile.options.correctsClock = false
         profile.member.applySteps = random.one(of: [4, 256])
         if random.isOne(in: 2) { profile.compactOften() }

@@ -16,6 +16,9 @@ final class ClockDrill {
     private var setAt: ClosedRange<Int64> = 0...0
 
     private static let keys: [String] = ShardedWorkloads.tags.map { "lock\($0)" }
+    private static let steps: [Int64] = [25_000, 3_600_000, 3_600_000, -25_000, -3_600_000]
+    /// A restart directly after a step takes the new time, and a longer step would then end the clients' retry records.
+    private static let stepsAmongFaults: [Int64] = [25_000, 25_000, 200_000, -25_000, -3_600_000]
     private static var ttl: Int64 { 600_000 }
     /// What drift, leader changes and moves may add up to. Every step is more than ten times as long.
     private static var tolerance: Int64 { 2000 }
@@ -28,6 +31,24 @@ final class ClockDrill {
 
     private var newestGroup: GroupNumber { cluster.groups.map?.groups.last?.id ?? .directory }
 
+    /// Plans steps of all wall clocks for the time in which clients work.
+    ///
+    /// The step of an unused host hits a node a second time, so the clocks disagree afterwards.
+    func planSteps() {
+        let duration: UInt64 = cluster.directory.profile.duration.nanoseconds / 1_000_000
+        for _ in 0..<random.number(in: 1...2) {
+            let (start, step): (UInt64, Int64) = (
+                random.next(below: duration / 2), random.one(of: Self.stepsAmongFaults)
+            )
+            cluster.directory.plan(
+                cluster.directory.hosts.map { host in
+                    DatedFault(
+                        at: .milliseconds(start + random.next(below: 1000)),
+                        .stepClock(.member(host.id), milliseconds: step))
+                })
+        }
+    }
+
     func run() {
         // Earlier machine versions do not keep TTLs.
         guard cluster.isUpgraded else { return }
@@ -35,8 +56,9 @@ final class ClockDrill {
         cluster.callUntilServed(Self.keys.map { ["SET", $0, "x", "PX", "\(Self.ttl)"] })
         setAt = start...now
         for _ in 0..<random.number(in: 1...2) where !cluster.scheduler.isOver {
-            stepClocks(by: random.one(of: [25_000, 3_600_000, 3_600_000, -25_000, -3_600_000]))
+            stepClocks(by: random.one(of: Self.steps))
             checkTTLs()
+            if cluster.directory.profile.has(.clockCorrections) { checkCorrection() }
         }
         guard cluster.groups.map != nil, addGroup() else { return }
         checkTTLs()
@@ -95,6 +117,27 @@ final class ClockDrill {
                 "a TTL keeps its length whatever the clocks do",
                 found: "\(left.outline) ms left for \(key)", expected: "\(real)")
         }
+    }
+
+    /// Requires that each group takes absolute times by the stepped wall clocks.
+    private func checkCorrection() {
+        cluster.scheduler.run(for: .seconds(3))
+        for tag in ShardedWorkloads.tags {
+            let start: Int64 = now
+            let expiry: Int64 = start + wallClockError(of: cluster.nodeIDs[0]) + Self.ttl
+            let replies: [Value] = call([
+                ["SET", "lease\(tag)", "x", "PXAT", "\(expiry)"], ["PTTL", "lease\(tag)"],
+            ])
+            // kvd leaves a difference of up to 10 s alone.
+            let real: ClosedRange<Int64> = (Self.ttl - (now - start))...Self.ttl
+            guard !real.widened(by: 10_000 + Self.tolerance).contains(replies.last?.integer ?? -1)
+            else { continue }
+            cluster.violations.report(
+                "clients see the time of the wall clocks",
+                found: "\(replies.map(\.outline)) for a key that expires at \(expiry)",
+                expected: "\(real) ms left")
+        }
+        checkTTLs()
     }
 
     private func call(_ commands: [[String]]) -> [Value] {

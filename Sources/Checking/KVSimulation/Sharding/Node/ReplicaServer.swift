@@ -30,6 +30,7 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
         calls = SimulatedGroupNode(node)
         super.init()
         self.node = node
+        calls.hasWallClock = cluster.directory.profile.has(.clockCorrections)
         calls.willCallBack = { [weak self] in self?.join() }
         calls.onSubmit = { [weak self] batch in
             if let self { self.cluster.onSubmit(batch, self) }
@@ -65,6 +66,8 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
 
     override func beginTurn(at now: MonotonicTime, clusterTime: ClusterTime, refusesGrowth: Bool) {
         (calls.clusterTime, calls.refusesGrowth) = (clusterTime, refusesGrowth)
+        // As in kvd, the back end then watches the clocks in the iterations of heartbeats.
+        if calls.hasWallClock { join() }
     }
 
     override func applied(_ machine: borrowing KVStore, at index: LogIndex) {

@@ -80,7 +80,7 @@ final class KeyMetadataWorkload {
                 (key.expiry, key.readAt) = (time, new.sentAt)
             }
             if let lasting, case let left?? = numbers.dropFirst(known.count).first {
-                checkTimeLeft(left, of: lasting)
+                checkTimeLeft(left, of: lasting, askedAt: new.sentAt)
             }
             if case .reply = result.outcome { expiring[hash ?? tag] = known + [new] }
             return nil
@@ -96,20 +96,13 @@ final class KeyMetadataWorkload {
             found: "\(time) for \(key.name)", expected: key.expiry.map { "\($0)" } ?? "a time")
     }
 
-    /// `PTTL` uses a follower's estimate, which runs on its own clock for up to 2 s. This is what the run's drift can add in that time.
-    private var estimateError: Int64 {
-        let hasFaults: Bool = profile.faults.rates.contains { $0.kind == .clockDrift }
-        let drift: UInt64 = max(
-            profile.member.clockDrift, hasFaults ? UInt64(profile.options.core.clockDrift) : 0)
-        return 2 * Int64(drift) * 2000 / 1_000_000
-    }
-
-    private func checkTimeLeft(_ left: Int64, of key: ExpiringKey) {
+    private func checkTimeLeft(_ left: Int64, of key: ExpiringKey, askedAt: Int64) {
         // Earlier machine versions do not convert deadlines.
         guard profile.versions.count <= 1 else { return }
         let elapsed: Int64 = clocks.now - key.sentAt
         let least: Int64 =
-            Self.longTTL - elapsed - clocks.loss(of: key.slot, since: key.sentAt) - estimateError
+            Self.longTTL - elapsed - clocks.loss(of: key.slot, since: key.sentAt)
+            - clocks.estimateError(of: key.slot, since: askedAt)
         guard left < least else { return }
         violations.report(
             "a TTL does not end early",
