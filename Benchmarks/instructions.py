@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions and allocations per operation on all three members, with callgrind.
 
-One connection sends a batch of commands to the leader and waits for the replies, so the count
-hardly depends on timing. The script fails if a count exceeds its threshold by more than 3%. With
+One connection sends a batch of commands to the leader and waits for the replies, so the batches
+do not depend on timing. The script fails if a count exceeds its threshold by more than 3%. With
 --baseline, it compares with another kvd binary instead.
 """
 
@@ -106,9 +106,9 @@ def measure(program: str, names: list[str], profiles: Path | None) -> dict[str, 
                 count = workload.depth * workload.batches
                 send(connection, workload, 50, min(20, count // 50))
                 work = partial(send, connection, workload, workload.depth, workload.batches)
-                # Without a pipeline, timers and the scheduler add several percent in a busy
-                # moment. They never subtract, so the lowest count is the best estimate.
-                rounds = 3 if workload.depth == 1 else 1
+                # Timers and the scheduler add to a count, most of all without a pipeline.
+                # They never subtract, so the lowest count is the best estimate.
+                rounds = 3 if workload.depth == 1 else 2
                 counts = [counter.count(work, count, keep(name)) for _ in range(rounds)]
                 costs[name] = min(counts, key=lambda cost: cost.instructions)
         if BULLMQ in names:
