@@ -48,6 +48,8 @@ public struct LuaMachine: ~Copyable {
     var listAnswer: ListAnswer = ListAnswer()
     /// The steps that the running native function must not use.
     var withheldSteps: Int = 0
+    /// See ``Table/entry(after:cursor:passed:)``.
+    var tableCursor: Int = 0
     /// Built while native functions make a string.
     var output = Block<UInt8>()
 

@@ -52,7 +52,10 @@ struct ApplyComparison: Sendable {
     mutating func beginWait(at now: MonotonicTime) { waitingSince = waitingSince ?? now }
 
     /// Adds a slice of applying that began at `now`.
-    mutating func add(_ slice: Interval, at now: MonotonicTime) {
+    /// - Parameter isTakingSnapshot: If true, the slice does not count against this member. It includes copies of the
+    ///   changed values, which the others make at other times.
+    mutating func add(_ slice: Interval, isTakingSnapshot: Bool, at now: MonotonicTime) {
+        if isTakingSnapshot { lag?.start.nanoseconds &+= slice.nanoseconds }
         nanoseconds &+=
             slice.nanoseconds &+ (waitingSince.take().map { (now - $0).nanoseconds } ?? 0)
     }

@@ -134,7 +134,8 @@ extension Replica {
 
     /// Reports a slice of applying that began at `now`, for the comparison with other members.
     package mutating func measureApplying(_ slice: Interval, at now: Moment) {
-        health.applying.add(slice, at: now.monotonic)
+        health.applying.add(
+            slice, isTakingSnapshot: snapshots.local.isInProgress, at: now.monotonic)
     }
 
     /// Reports that applying waits for the disk, until the next slice.

@@ -68,6 +68,9 @@ package struct OutboundLink: Sendable {
     /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is,
     /// or names the one at which the peer reaches this member.
     private var claimsVersion: Bool = false
+    /// True once the peer has accepted this process as it is. A later refusal for a wrong address then means that the member
+    /// has been moved, and a connection from the peer is left over from before.
+    private var wasAccepted: Bool = false
     /// What protects the frames of the open connection, if there is a secret.
     private var seal: FrameSeal?
 
@@ -160,7 +163,8 @@ extension OutboundLink {
         isKnocking = isElsewhere && calledAddress == nil
         let isListed: Bool = doorkeeper.book.members.contains { $0.id == doorkeeper.own.member }
         let address: String =
-            (isElsewhere || claimsVersion ? calledAddress : nil) ?? doorkeeper.address
+            (isElsewhere || claimsVersion && !wasAccepted ? calledAddress : nil)
+            ?? doorkeeper.address
         let isLogged: Bool = isListed && !isElsewhere && address == doorkeeper.address
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
@@ -216,6 +220,7 @@ extension OutboundLink {
                 }
                 guard decoded.length == rest.byteCount else { return ended(at: now) }
                 state = .open(since: now)
+                if !hasClaimed { wasAccepted = true }
                 seal = transcript?.seal
                 guard let transcript, let proof else { return .open }
                 return .prove(

@@ -154,8 +154,11 @@ extension LuaMachine {
 
     /// The entry behind a key in the order of `pairs`; nothing behind the last.
     mutating func next(_ table: Value, _ key: Value) throws(Fault) -> Table.Entry? {
-        var passed = 0
-        guard let entry = heap.tables[table.index].entry(after: key, passed: &passed) else {
+        var (cursor, passed): (Int, Int) = (tableCursor, 0)
+        defer { tableCursor = cursor }
+        guard
+            let entry = heap.tables[table.index].entry(after: key, cursor: &cursor, passed: &passed)
+        else {
             throw fault("invalid key to 'next'")
         }
         try prepay(8 + passed / 8)

@@ -99,14 +99,18 @@
     /// The entry behind a key in the order of `next`; nil behind the last.
     /// - Parameters:
     ///   - key: nil for the first entry.
+    ///   - cursor: Where the last call has found its entry. Any value is safe, and the right one saves a lookup.
     ///   - passed: How many places were looked at in vain, of removed keys, is added to this.
     /// - Returns: Nothing if the table never had the key.
-    func entry(after key: Value, passed: inout Int) -> Entry?? {
+    func entry(after key: Value, cursor: inout Int, passed: inout Int) -> Entry?? {
         var position = 0
         var index = 0
         if !key.isNil {
             if let integer = key.integer, integer >= 1, integer <= length {
                 position = integer
+            } else if cursor < entryCount, unsafe entries?[cursor].key == key {
+                position = length
+                index = cursor + 1
             } else if let found = self.index(of: normalized(key)) {
                 position = length
                 index = found + 1
@@ -128,7 +132,10 @@
         }
         if let entries = unsafe entries {
             while index < entryCount {
-                if unsafe !entries[index].value.isNil { return unsafe entries[index] }
+                if unsafe !entries[index].value.isNil {
+                    cursor = index
+                    return unsafe entries[index]
+                }
                 passed += 1
                 WorkMeter.note(elements: 1)
                 index += 1
