@@ -56,4 +56,11 @@ struct SnapshotReplacement: Sendable {
     var retryAt: MonotonicTime = .zero
     /// True if an attempt has failed, for example on a full disk.
     var hasFailed: Bool = false
+    /// The next wait of ``backOff(at:)``.
+    var pause: Interval = .seconds(10)
+
+    /// Plans another attempt. The waits grow, because each attempt reads all values.
+    mutating func backOff(at now: MonotonicTime) {
+        (retryAt, pause) = (now + pause, min(pause * 2, .seconds(60)))
+    }
 }

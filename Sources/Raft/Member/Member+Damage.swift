@@ -146,7 +146,7 @@ extension Member {
     mutating func noteForReplacement(hasDeletedOlder: Bool, at now: MonotonicTime) {
         guard damage.replacement?.stage == .deleting else { return }
         guard !hasDeletedOlder else { return endReplacement() }
-        damage.replacement?.retryAt = now + .seconds(10)
+        damage.replacement?.backOff(at: now)
     }
 
     mutating func endReplacement() {

@@ -267,14 +267,19 @@ def step_on_a_standby():
         old.start()
         locks = Locks(old, ["lock"])
         new.start().wait_for(old)
-        set_hours(clocks, 1, 1, 1)
-        for member in new.members:
-            wait_until("the log follows", lambda m=member: is_log_current(m), 30, 0.1)
-        wait_until("TTLs are right", lambda: new.call("TTL", "lock", is_stale=True) > 500, 30, 0.1)
         old.end()
-        new.end()
-        new.start().promote()
+        step_and_restart(new, clocks)
+        new.promote()
         locks.check(new, "after the promotion")
+
+
+def step_and_restart(region, clocks):
+    set_hours(clocks, 1, 1, 1)
+    for member in region.members:
+        wait_until("the log follows", partial(is_log_current, member), 30, 0.1)
+    wait_until("TTLs are right", lambda: region.call("TTL", "lock", is_stale=True) > 500, 30, 0.1)
+    region.end()
+    region.start()
 
 
 def is_log_current(member):
@@ -296,9 +301,10 @@ class StallingRelay(Relay):
 
 
 def promotion_during_a_copy():
-    """A standby keeps the time of its data while it copies a primary with another time."""
-    with Region(1, 1) as old, Region(1, 1) as other, standby_of(old.addresses, 1) as new:
-        set_hours(clocks_of(other), 1)
+    """A standby keeps the time of its data while it copies another primary and its clocks step."""
+    with Region(1, 1) as old, Region(1, 1) as other, standby_of(old.addresses) as new:
+        clocks = clocks_of(new)
+        set_hours(clocks_of(other), 2)
         locks = Locks(old.start(), ["lock"])
         other.start()
         for number in range(20):
@@ -310,6 +316,7 @@ def promotion_during_a_copy():
         new.call("KV.REGION", "FOLLOW", other.region()["cluster"], f"127.0.0.1:{port}")
         wait_until("the copy has begun", lambda: copied_bytes(new) > 0, 30, 0.1)
         other.members[0].kill()
+        step_and_restart(new, clocks)
         new.promote()
         locks.check(new, "after the promotion")
 
@@ -319,20 +326,39 @@ def copied_bytes(region):
     return sum(group[3] for group in status["groups"]) if status["state"] == "copying" else 0
 
 
+def diverge(old, new):
+    """Gives the old primary locks that the promoted standby lacks."""
+    old.start()
+    new.start().wait_for(old)
+    new.end()
+    locks = Locks(old, ["lock"])
+    old.end()
+    new.start().promote()
+    old.start().wait_state("superseded")
+    return locks
+
+
+def merge(old, new):
+    old.kvcli("region", "rejoin", "--primary", new.addresses[0], "--merge", "--output", old.folder)
+
+
 def merge_with_wrong_clocks():
     """A rejoin merges keys with TTLs into a primary whose clocks are an hour ahead."""
     with Region(1, 1) as old, standby_of(old.addresses) as new:
         set_hours(clocks_of(new), 1, 1, 1)
-        old.start()
-        new.start().wait_for(old)
-        new.end()
-        locks = Locks(old, ["lock"])
-        old.end()
-        new.start().promote()
+        locks = diverge(old, new)
         wait_until("TIME follows", lambda: seconds_ahead(new.members[0]) > HOUR - 3, 30, 0.1)
-        old.start().kvcli(
-            "region", "rejoin", "--primary", new.addresses[0], "--merge", "--output", old.folder
-        )
+        merge(old, new)
+        locks.check(new, "after the merge")
+
+
+def step_on_a_former_primary():
+    """The wall clocks of a superseded primary step forward, and it restarts before its rejoin."""
+    with Region(3, 1) as old, standby_of(old.addresses, 1) as new:
+        clocks = clocks_of(old)
+        locks = diverge(old, new)
+        step_and_restart(old, clocks)
+        merge(old, new)
         locks.check(new, "after the merge")
 
 
@@ -364,6 +390,7 @@ def is_served(connection, command):
 CHECKS = [
     scripts_while_clocks_disagree,
     step_on_a_standby,
+    step_on_a_former_primary,
     promotion_during_a_copy,
     merge_with_wrong_clocks,
     promotion_with_wrong_clocks,

@@ -123,6 +123,8 @@ final class LogFollower {
         guard order.generation == note.generation else {
             return steps.isBusy ? () : begin(order, state)
         }
+        // The lead is logged before the data of the same reply, so no leader has data without it.
+        if state.isStandby, !steps.isBusy { clock.step(note, steps) }
         guard order.task == .copy || order.task == .follow else { return }
         if note.isInstalled { verifier.check(state, on: member.node) }
 
@@ -179,8 +181,6 @@ final class LogFollower {
     }
 
     private func step(_ order: StandbyOrder, _ state: StandbyState, _ note: GroupNote) {
-        // The lead is logged before the data of the same reply, so no leader has data without it.
-        if clock.step(note, steps) { return }
         if order.task == .follow, !note.isInstalled, state.position != nil {
             return steps.submit(.install) {
                 ($0.isInstalled, $0.clockLead, $0.copyClockLead) = (true, $0.copyClockLead, nil)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import Raft
 
 /// Keeps ``GroupNote/clockLead`` true on a standby's leader, so that TTLs keep their length through a promotion.
@@ -27,26 +28,29 @@ struct SourceClock {
     }
 
     /// Logs a new lead if one is needed. Where it is uncertain, it is rather too large, which can only make TTLs longer.
-    /// - Returns: True if it has submitted a step.
-    mutating func step(_ note: GroupNote, _ steps: StepWriter) -> Bool {
+    mutating func step(_ note: GroupNote, _ steps: StepWriter) {
         if let (lead, time) = jump.take(), note.clockLead == lead {
             (measured, jumpedAt, member.wantedLogTime) = (nil, member.now, nil)
             member.node.advanceClock(to: ClusterTime(milliseconds: time))
         }
-        let logged: WritableKeyPath<GroupNote, Int64?> =
-            note.isInstalled ? \.clockLead : \.copyClockLead
-        if let measured, !measured.contains(note[keyPath: logged] ?? 0) {
-            steps.submit(.annotate) { $0[keyPath: logged] = measured.upperBound - Self.tolerance }
-            return true
+        // Without a logged lead, the store relates to this log as it did to the one that it comes from.
+        let current: Int64 = note.clockLead ?? member.clock.skipped
+        if let measured, !measured.contains(note.isInstalled ? current : note.copyClockLead ?? 0) {
+            let logged: WritableKeyPath<GroupNote, Int64?> =
+                note.isInstalled ? \.clockLead : \.copyClockLead
+            return steps.submit(.annotate) {
+                $0[keyPath: logged] = measured.upperBound - Self.tolerance
+            }
         }
         // A restart takes the log's time from the wall clocks. It would shorten every TTL if the log had not followed them.
-        guard note.isInstalled, let wanted = member.wantedLogTime.take(),
+        guard let wanted = member.wantedLogTime.take(),
             wanted - member.logTime > ClientClock.tolerance
-        else { return false }
+        else { return }
         let length: Int64 = min(wanted - member.logTime, Self.longestJump)
-        let lead: Int64 = (note.clockLead ?? 0) + length
-        jump = (lead, member.logTime + length)
-        steps.submit(.annotate) { $0.clockLead = lead }
-        return true
+        jump = (current + length, member.logTime + length)
+        steps.submit(.annotate) {
+            $0.clockLead = current + length
+            if !$0.isInstalled { $0.copyClockLead = ($0.copyClockLead ?? 0) + length }
+        }
     }
 }

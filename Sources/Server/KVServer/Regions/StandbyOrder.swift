@@ -19,9 +19,9 @@ package struct GroupNote: Codable, Equatable, Sendable {
     var download: Download?
     /// True if the state is this generation's copy.
     var isInstalled: Bool = false
-    /// How far this group's log is ahead of the time of the source's store, in milliseconds; nil for 0.
+    /// How far this group's log is ahead of the time of the source's store, in milliseconds; nil for the store's `ClockSetting.skipped`.
     var clockLead: Int64?
-    /// The same for a copy that is not installed yet. Until then, the state has the time of an earlier source.
+    /// The same for a copy that is not installed yet; nil for 0. Until then, the state has the time of an earlier source.
     var copyClockLead: Int64?
     package var fork: Fork?
     /// Only in the directory.

@@ -20,6 +20,9 @@ struct Divergence {
     let isOldSettled: Bool
     /// The users, functions and indexes at the fork, or those of the new primary if there is a ``gap``.
     private(set) var baseDefinitions: DefinitionList
+    /// The time that the new primary's clients see, minus this machine's monotonic clock, in milliseconds. The old
+    /// primary's deadlines are valid as long as it stays the same.
+    private(set) var timeOrigin: Int64?
 
     init(old oldSide: Rejoin.Side, new newSide: Rejoin.Side, scratch: Folder, memoryBytes: Int)
         throws
@@ -51,8 +54,15 @@ struct Divergence {
                 .failure)
         }
         for group in old.groups + new.groups { group.journal = nil }
-        let leads: [GroupNumber: Int64] = try Self.leads(
-            of: old, at: oldSide, over: new, at: newSide)
+        var leads: [GroupNumber: Int64] = [:]
+        let newLead: Int64 = new.directory.inspect { $0.clockSetting.lead }
+        timeOrigin = try Self.storeOrigin(of: .directory, at: newSide).map { $0 - newLead }
+        for group in old.groups.map(\.download.group) {
+            guard let timeOrigin, let own = try Self.storeOrigin(of: group, at: oldSide) else {
+                continue
+            }
+            leads[group] = own - timeOrigin
+        }
         try old.convertDeadlines(by: leads)
         if gap != nil {
             baseDefinitions = try DefinitionList(of: new)
@@ -69,23 +79,11 @@ struct Divergence {
         }
     }
 
-    /// How far the store of each old group is ahead of the time that the new primary's clients see. Releases before 0.5.0 do not tell.
-    private static func leads(
-        of old: ReplayedCluster, at oldSide: Rejoin.Side, over new: ReplayedCluster,
-        at newSide: Rejoin.Side
-    ) throws -> [GroupNumber: Int64] {
-        func storeTime(of group: GroupNumber, _ side: Rejoin.Side) throws -> Int64? {
-            try side.link.header(of: group, in: side.description.cluster).storeTime
-                .flatMap { 0..<1 << 52 ~= $0 ? $0 : nil }
+    /// The time of a group's store minus this machine's monotonic clock. Releases before 0.5.0 do not tell.
+    private static func storeOrigin(of group: GroupNumber, at side: Rejoin.Side) throws -> Int64? {
+        try side.link.header(of: group, in: side.description.cluster).storeTime.flatMap {
+            0..<1 << 52 ~= $0 ? $0 - Int64(SystemClock.monotonicNanoseconds() / 1_000_000) : nil
         }
-        var leads: [GroupNumber: Int64] = [:]
-        for group in old.groups.map(\.download.group) {
-            guard let own = try storeTime(of: group, oldSide),
-                let theirs = try storeTime(of: .directory, newSide)
-            else { continue }
-            leads[group] = own - theirs + new.directory.inspect { $0.clockSetting.lead }
-        }
-        return leads
     }
 
     /// Replays each group up to its fork. A group without one was created later.

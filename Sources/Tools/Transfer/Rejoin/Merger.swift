@@ -2,6 +2,7 @@
 
 internal import RESP
 internal import SwiftRaftAdmin
+internal import SwiftRaftPlatform
 
 /// Writes units to the new primary. Each is one transaction, on the condition that its keys have the replayed revisions.
 final class Merger {
@@ -88,7 +89,21 @@ final class Merger {
         return true
     }
 
+    /// Stops the merge if the new primary has corrected its time, because the deadlines would then shorten the TTLs.
+    private func checkTime() throws {
+        guard let origin = divergence.timeOrigin else { return }
+        let seconds: Int64? = try link.call(["TIME".word]).elements?.first?.text.flatMap {
+            Int64($0)
+        }
+        let expected: Int64 =
+            (origin + Int64(SystemClock.monotonicNanoseconds() / 1_000_000)) / 1000
+        // A correction is a step of more than 10 s.
+        guard let seconds, seconds > expected + 5 else { return }
+        throw Complaint("the new primary has corrected its time", .failure)
+    }
+
     private func flush() throws {
+        if !pending.isEmpty { try checkTime() }
         try link.send(exchange(&request, with: []))
         var replies: ArraySlice<Value> = try link.replies(pending.reduce(0) { $0 + $1.replyCount })[
             ...]

@@ -12,6 +12,10 @@ final class ReplayedCluster {
     /// The position in ``groups`` of the owner of each hash slot and ``DatabaseSlot``.
     private var owners: [Int] = Array(repeating: 0, count: Int(DatabaseSlot.all.upperBound) + 1)
     private var readBytes: Int = 0
+    private var hasConvertedDeadlines: Bool = false
+
+    /// The clocks of two clusters are not read at the same moment. This is the error in milliseconds that is allowed for.
+    static var clockError: Int64 { 2000 }
 
     init(_ groups: [ReplayedGroup]) { self.groups = groups }
 
@@ -25,11 +29,9 @@ final class ReplayedCluster {
     func convertDeadlines(by leads: [GroupNumber: Int64]) throws {
         for group in groups {
             var setting: ClockSetting = group.inspect { $0.clockSetting }
-            // The two clocks were not read at the same moment.
-            guard let lead = leads[group.download.group], abs(lead - setting.lead) > 2000 else {
-                continue
-            }
-            setting.lead = lead
+            guard let lead = leads[group.download.group], abs(lead - setting.lead) > Self.clockError
+            else { continue }
+            (setting.lead, hasConvertedDeadlines) = (lead, true)
             try group.execute(setting.command)
         }
     }
@@ -89,7 +91,9 @@ final class ReplayedCluster {
             return StoredValue(payload: nil, deadline: deadline)
         }
         try noteRead(of: payload.count)
-        return StoredValue(payload: payload, deadline: deadline)
+        return StoredValue(
+            payload: payload, deadline: deadline,
+            uncertainty: hasConvertedDeadlines ? Self.clockError : 0)
     }
 
     /// 0 if the key does not exist.

@@ -18,11 +18,15 @@ struct StoredValue {
     /// The reply of `DUMP`; nil if the value is too large for that.
     let payload: [UInt8]?
     let deadline: Int64?
+    /// How many milliseconds the deadline may be off, because it was converted from another clock.
+    var uncertainty: Int64 = 0
 
     /// Values that are too large to compare count as different.
     static func areEqual(_ a: StoredValue?, _ b: StoredValue?) -> Bool {
         guard let a, let b else { return a == nil && b == nil }
-        return a.payload != nil && a.payload == b.payload && a.deadline == b.deadline
+        guard a.payload != nil, a.payload == b.payload else { return false }
+        guard let one = a.deadline, let other = b.deadline else { return a.deadline == b.deadline }
+        return abs(one - other) <= a.uncertainty + b.uncertainty
     }
 }
 

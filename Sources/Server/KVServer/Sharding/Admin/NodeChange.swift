@@ -132,7 +132,7 @@ struct NodeChange {
         let split: ClusterMap.Group? = map.groups.first { group in
             let others: Int = group.replicas.count { $0.node != node && absent.contains($0.node) }
             let working: Int = group.replicas.count {
-                $0.node != node && !absent.contains($0.node) && $0.isKnownVoter
+                $0.node != node && !absent.contains($0.node) && $0.isKnownVoter && $0.state != .lost
             }
             return group.replica(on: node) != nil && others > 0 && others + 1 > working
         }
