@@ -30,6 +30,19 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         #expect(!local.isDue(isSending: false, rank: 1))
     }
 
+    @Test func `a full disk takes the next snapshot as soon as the log has grown again`() {
+        var local = LocalSnapshots(newest: nil, logBytes: 5000, minimumLogBytes: 8000)
+        local.requestToReclaimSpace(applied: LogIndex(1), at: epoch)
+        local.begin(through: snapshot(1).last, laterLogBytes: 0)
+        _ = local.finish(snapshot(1))
+        local.noteAppended(byteCount: 25)
+        local.requestToReclaimSpace(applied: LogIndex(2), at: epoch)
+        #expect(!local.isRequested)
+        local.noteAppended(byteCount: 1)
+        local.requestToReclaimSpace(applied: LogIndex(3), at: epoch)
+        #expect(local.isRequested)
+    }
+
     @Test func `during a replay, only the applied part of the log counts`() {
         var local = LocalSnapshots(newest: nil, logBytes: 2000, minimumLogBytes: 800)
         local.noteApplied(byteCount: 799)

@@ -40,7 +40,7 @@ struct LocalSnapshots: Sendable {
     private var deferredCompactions = 0
     /// After a failed snapshot, the size that the log must reach before the next attempt.
     private var retryLogBytes = 0
-    /// The size of the log at the last attempt to free disk space, and when to try again although it has hardly grown.
+    /// The size of the log at the last attempt to free disk space, or 0 after a snapshot, and when to try again although it has hardly grown.
     private var reclaimAttempt: (logBytes: Int, retryAt: MonotonicTime) = (0, .zero)
 
     /// For the latest snapshots, the entry after which each began, and the bytes of log that it added. The oldest is first.
@@ -213,7 +213,7 @@ extension LocalSnapshots {
         }
         (isNewestDamaged, needsReplacement, needsPreviousUntil) = (false, false, nil)
         inProgress = nil
-        retryLogBytes = 0
+        (retryLogBytes, reclaimAttempt.logBytes) = (0, 0)
         logBytes -= finished.logBytes
         appliedBytes -= finished.appliedBytes
         return true
