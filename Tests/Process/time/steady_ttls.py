@@ -5,49 +5,24 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries", "last-release"]
-# seconds = 130
+# seconds = 90
 # cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
-import os
 import time
 from functools import partial
 
 import _harness  # noqa: F401
 import wire
-from cluster import Cluster, binary, expect, free_ports, wait_until
+from cluster import Cluster, binary, expect, wait_until
 from mishaps import call
-from regions import Region, standby_of
-from relay import Relay
 from releases import LAST_RELEASE, older_program
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
+from ttls import Locks, names_in, seconds_ahead
 from wall_clock import HOUR, clocks_of, set_hours
 
 STEAL = "return redis.call('SET', KEYS[2], 'thief', 'NX', 'EX', 600)"
-
-
-class Locks:
-    """Keys and hash fields with a TTL of ten minutes."""
-
-    def __init__(self, connection, names):
-        self.names, self.start = names, time.monotonic()
-        for name in names:
-            connection.call("SET", name, "owner", "EX", 600)
-            connection.call("HSETEX", f"{name}:hash", "EX", 600, "FIELDS", 1, "field", 1)
-        self.slack = time.monotonic() - self.start + 2
-
-    def check(self, connection, when):
-        for name in self.names:
-            field = connection.call("HTTL", f"{name}:hash", "FIELDS", 1, "field")[0]
-            for left in (connection.call("TTL", name), field):
-                wanted = 600 - (time.monotonic() - self.start)
-                is_right = wanted - 2 <= left <= wanted + self.slack
-                expect(is_right, f"{when}: {name} has {left} s left, not {wanted:.0f}")
-
-
-def seconds_ahead(member):
-    return int(call(member, "TIME")[0]) - time.time()
 
 
 def uptime(member):
@@ -105,10 +80,6 @@ def old_lead():
         call(member, "SET", "key", 1, "EXAT", int(time.time()) + 3 * HOUR + 100)
         left = call(member, "TTL", "key")
         expect(90 <= left <= 101, f"a key that expires in 100 s has {left} s left")
-
-
-def names_in(cluster):
-    return [group.key("lock") for group in cluster.groups()]
 
 
 def cross_all_groups(cluster, locks):
@@ -224,144 +195,6 @@ def upgrade():
         cross_all_groups(cluster, locks)
 
 
-def promotion_with_wrong_clocks():
-    """A standby whose wall clocks are an hour ahead takes over by force, or by a switch."""
-    for groups, is_forced in ((1, True), (2, True), (2, False)):
-        with Region(1, groups) as old, standby_of(old.addresses) as new:
-            set_hours(clocks_of(new), 1, 1, 1)
-            old.start()
-            with old.proxy() as connection:
-                locks = Locks(connection, names_in(old))
-            write = ("KV.IDEM", "token", "INCR", "counter")
-            expect_equal(old.call(*write), 1, "a write with a token")
-            new.start().wait_for(old)
-            if is_forced:
-                new.wait_for(old)
-                old.end()
-                new.promote()
-            else:
-                old.yield_to(new)
-            locks.check(new, "after the promotion")
-            expect_equal(new.call(*write), 1, "its retry")
-            new.end()
-            locks.check(new.start(), "after a restart")
-
-
-def promotion_after_idle_time():
-    """The time since the last entry counts, although the standby's log is behind the primary's."""
-    with Region(1, 1) as old, standby_of(old.addresses, 1) as new:
-        set_hours(clocks_of(old), 1)
-        old.start()
-        locks = Locks(old, ["lock"])
-        new.start().wait_region("a copy", lambda status: status["state"] == "following")
-        wait_until("6 s have passed", lambda: old.call("TTL", "lock") < 594, 30, 0.2)
-        old.end()
-        new.promote()
-        locks.check(new, "after the promotion")
-
-
-def step_on_a_standby():
-    """A standby's wall clocks step forward. It restarts before it is promoted."""
-    with Region(1, 1) as old, standby_of(old.addresses) as new:
-        clocks = clocks_of(new)
-        old.start()
-        locks = Locks(old, ["lock"])
-        new.start().wait_for(old)
-        old.end()
-        step_and_restart(new, clocks)
-        new.promote()
-        locks.check(new, "after the promotion")
-
-
-def step_and_restart(region, clocks):
-    set_hours(clocks, 1, 1, 1)
-    for member in region.members:
-        wait_until("the log follows", partial(is_log_current, member), 30, 0.1)
-    wait_until("TTLs are right", lambda: region.call("TTL", "lock", is_stale=True) > 500, 30, 0.1)
-    region.end()
-    region.start()
-
-
-def is_log_current(member):
-    return abs(int(member.info()["raft_wall_clock_offset_ms"])) < 3000
-
-
-class StallingRelay(Relay):
-    """Passes on 10 MiB in all."""
-
-    budget = 10 << 20
-
-    def __init__(self, port, target):
-        super().__init__(port, target)
-        self.is_hostile = True
-
-    def _altered(self, data, sent):
-        self.budget -= len(data)
-        return data if self.budget > 0 else b""
-
-
-def promotion_during_a_copy():
-    """A standby keeps the time of its data while it copies another primary and its clocks step."""
-    with Region(1, 1) as old, Region(1, 1) as other, standby_of(old.addresses) as new:
-        clocks = clocks_of(new)
-        set_hours(clocks_of(other), 2)
-        locks = Locks(old.start(), ["lock"])
-        other.start()
-        for number in range(20):
-            other.call("SET", number, os.urandom(1 << 20))
-        (port,) = free_ports(1)
-        StallingRelay(port, int(other.addresses[0].rpartition(":")[2]))
-        new.start().wait_for(old)
-        old.end()
-        new.call("KV.REGION", "FOLLOW", other.region()["cluster"], f"127.0.0.1:{port}")
-        wait_until("the copy has begun", lambda: copied_bytes(new) > 0, 30, 0.1)
-        other.members[0].kill()
-        step_and_restart(new, clocks)
-        new.promote()
-        locks.check(new, "after the promotion")
-
-
-def copied_bytes(region):
-    status = region.region()
-    return sum(group[3] for group in status["groups"]) if status["state"] == "copying" else 0
-
-
-def diverge(old, new):
-    """Gives the old primary locks that the promoted standby lacks."""
-    old.start()
-    new.start().wait_for(old)
-    new.end()
-    locks = Locks(old, ["lock"])
-    old.end()
-    new.start().promote()
-    old.start().wait_state("superseded")
-    return locks
-
-
-def merge(old, new):
-    old.kvcli("region", "rejoin", "--primary", new.addresses[0], "--merge", "--output", old.folder)
-
-
-def merge_with_wrong_clocks():
-    """A rejoin merges keys with TTLs into a primary whose clocks are an hour ahead."""
-    with Region(1, 1) as old, standby_of(old.addresses) as new:
-        set_hours(clocks_of(new), 1, 1, 1)
-        locks = diverge(old, new)
-        wait_until("TIME follows", lambda: seconds_ahead(new.members[0]) > HOUR - 3, 30, 0.1)
-        merge(old, new)
-        locks.check(new, "after the merge")
-
-
-def step_on_a_former_primary():
-    """The wall clocks of a superseded primary step forward, and it restarts before its rejoin."""
-    with Region(3, 1) as old, standby_of(old.addresses, 1) as new:
-        clocks = clocks_of(old)
-        locks = diverge(old, new)
-        step_and_restart(old, clocks)
-        merge(old, new)
-        locks.check(new, "after the merge")
-
-
 def scripts_while_clocks_disagree():
     """Scripts run after a few seconds, whichever of the nodes' clocks agree."""
     expect_scripts(2, 2, 1)
@@ -389,12 +222,6 @@ def is_served(connection, command):
 
 CHECKS = [
     scripts_while_clocks_disagree,
-    step_on_a_standby,
-    step_on_a_former_primary,
-    promotion_during_a_copy,
-    merge_with_wrong_clocks,
-    promotion_with_wrong_clocks,
-    promotion_after_idle_time,
     forward,
     forward_sharded,
     old_lead,
