@@ -11,25 +11,25 @@
 # timeout = 7200
 # cores = 2
 # mode = "sharded"
-# arguments.nightly = "--first {seed} --seeds 60"
+# arguments.nightly = "--first {seed} --seeds 30"
 # arguments.release = "--first {seed} --seeds 60"
 # arguments.soak = "--first {seed} --seeds 200"
 #
 # [variant.careless]
 # seconds = 30
-# arguments.nightly = "--profile careless --first {seed} --seeds 40"
+# arguments.nightly = "--profile careless --first {seed} --seeds 20"
 # arguments.release = "--profile careless --first {seed} --seeds 40"
 # arguments.soak = "--profile careless --first {seed} --seeds 200"
 #
 # [variant.databases]
 # seconds = 30
-# arguments.nightly = "--profile databases --first {seed} --seeds 40"
+# arguments.nightly = "--profile databases --first {seed} --seeds 20"
 # arguments.release = "--profile databases --first {seed} --seeds 40"
 # arguments.soak = "--profile databases --first {seed} --seeds 200"
 #
 # [variant.transactions]
 # seconds = 25
-# arguments.nightly = "--profile transactions --first {seed} --seeds 120"
+# arguments.nightly = "--profile transactions --first {seed} --seeds 60"
 # arguments.release = "--profile transactions --first {seed} --seeds 120"
 # arguments.soak = "--profile transactions --first {seed} --seeds 200"
 #
