@@ -21,6 +21,8 @@ final class ClockChecker {
         var formerHistories: [ClockHistory] = []
         var correctedAt: Int64 = 0
         var isStandby: Bool = false
+        /// When the group has last become a standby.
+        var retiredAt: Int64 = .min
         /// How far the latest entry has moved the store's time beyond the leader's clock.
         var jump: Int64 = 0
         /// The slots that the group owns. The directory begins with all of them.
@@ -100,7 +102,7 @@ final class ClockChecker {
         }
     }
 
-    /// Makes each of these checkers count the promotions of the others.
+    /// Makes each of these checkers count the clocks and promotions of the others.
     static func link(_ all: [ClockChecker]) {
         for clocks in all {
             clocks.regions = all.filter { $0 !== clocks }.map { Region(clocks: $0) }
@@ -112,6 +114,7 @@ final class ClockChecker {
         groups[number]?.isStandby = true
         guard let group = groups[number], group.clock != nil else { return }
         group.formerHistories.append(group.history)
+        group.retiredAt = now
         (group.clock, group.history, releases) = (nil, ClockHistory(), [:])
     }
 
@@ -123,14 +126,24 @@ final class ClockChecker {
 
     /// How much a TTL in a slot can have lost since a time: what the clocks of its owners have gained, and the losses of its moves and promotions.
     func loss(of slot: UInt16, since start: Int64) -> Int64 {
-        regions.compactMap(\.clocks).filter { $0.promotions.contains { $0.at >= start } }
-            .reduce(ownLoss(of: slot, since: start)) { $0 + $1.ownLoss(of: slot, since: start) }
+        primaries(since: start).reduce(0) { $0 + $1.ownLoss(of: slot, since: start) }
+    }
+
+    /// The clusters that have not been standbys all the time since then. Clients follow a promotion to another one.
+    private func primaries(since start: Int64) -> [ClockChecker] {
+        ([self] + regions.compactMap(\.clocks)).filter { clocks in
+            clocks.groups.values.contains { !$0.isStandby || $0.retiredAt >= start }  // unordered: only searched
+        }
     }
 
     /// How far a replica's estimate of its group's time can have been ahead since a time.
     ///
     /// A follower counts on from what it has heard in the last 2 s, so this is what the replicas' boot clocks have gained then.
     func estimateError(of slot: UInt16, since start: Int64) -> Int64 {
+        primaries(since: start).map { $0.ownEstimateError(of: slot, since: start) }.max() ?? 0
+    }
+
+    private func ownEstimateError(of slot: UInt16, since start: Int64) -> Int64 {
         readHostClocks()
         return owners(of: slot, since: start).flatMap(\.group.cluster.memberHosts)
             .map { bootClocks[$0].gain(since: start - 2000) }.max() ?? 0
