@@ -47,7 +47,7 @@ enum ClockCommand: Equatable {
         throw Complaint(
             offset > 0
                 ? "cluster time is \(offset / 1000) s behind the wall clocks; if they are right, run: kvcli clock correct"
-                : "cluster time is \(offset / -1000) s ahead of the wall clocks; the leader corrects that once all members run 0.4.0 or later",
+                : "cluster time is \(offset / -1000) s ahead of the wall clocks; the leader corrects that within seconds, unless a member runs a release before 0.4.0",
             .failure)
     }
 

@@ -260,7 +260,9 @@ extension Member {
         let advice: String = refusal.isMisplaced ? ". " + CopyGuard.advice(for: location) : ""
         actions.append(.tell(.refused(peer, refusal.text + advice)))
         // The entry that moves this member does not arrive if its connections were closed first.
-        if let address = refusal.loggedAddress { stopIfMoved(to: address) }
+        if let address = refusal.loggedAddress {
+            stopIfMoved(to: address, isCertain: refusal.isLasting)
+        }
         if let peer, case .foreignCluster(let cluster) = refusal.cause {
             perform(bootstrap { $0.called(by: peer, of: cluster) }, at: now)
         }

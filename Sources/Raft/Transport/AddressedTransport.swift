@@ -44,9 +44,10 @@ extension Member {
 
     /// Stops a process that has served at the member's old address, so that only one process is the member.
     ///
-    /// The process at the new address learns of the move before it is ready.
-    mutating func stopIfMoved(to address: String) {
-        guard isReady, address != advertisedAddress, replica?.core.configuration.members.count != 1
+    /// - Parameter isCertain: Whether to stop before the process is ready. The one at the new address learns of the move then too.
+    mutating func stopIfMoved(to address: String, isCertain: Bool = false) {
+        guard isReady || isCertain, address != advertisedAddress,
+            replica?.core.configuration.members.count != 1
         else { return }
         fail(
             RaftError(

@@ -206,6 +206,8 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
     package var isMisplaced: Bool = false
     /// This member's address in the log of a peer that is not behind it, if that is another one than it advertises.
     package var loggedAddress: String?
+    /// True if that has been so for seconds, and the peer does not reach this process at ``loggedAddress``.
+    package var isLasting: Bool = false
 
     /// Creates a refusal.
     public init(_ cause: Cause, _ text: String) {

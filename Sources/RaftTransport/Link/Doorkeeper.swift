@@ -189,8 +189,8 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
         case .wrongAddress(let member, let advertised, let logged):
             Self.wrongAddressPrefix
                 + "member \(member) advertises \(advertised), but its logged address is \(logged). "
-                + "If you have moved it, apply MembershipChange.move to \(member) \(advertised). "
-                + "Otherwise it is a copy, which needs DisasterRecovery to become a cluster of its own"
+                + "If the member belongs at \(logged), stop the other process; a copy needs DisasterRecovery to become a cluster of its own. "
+                + "If it belongs at \(advertised), apply MembershipChange.move to \(member) \(advertised)"
         case .ownID(let id): "two processes claim to be member \(id)"
         case .noSecret(let lacking, let other):
             "member \(other) has a cluster secret and member \(lacking) has none; give all members "

@@ -68,9 +68,12 @@ package struct OutboundLink: Sendable {
     /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is,
     /// or names the one at which the peer reaches this member.
     private var claimsVersion: Bool = false
-    /// True once the peer has accepted this process as it is. A later refusal for a wrong address then means that the member
-    /// has been moved, and a connection from the peer is left over from before.
-    private var wasAccepted: Bool = false
+    /// Since when the peer has refused the address that this member advertises.
+    private var refusedSince: MonotonicTime?
+    /// When the peer has last connected to this member, or this link has started.
+    private var lastCall: MonotonicTime = .zero
+    /// True if the peer has refused the logged address for seconds, and calls somebody else.
+    private var isAbandoned: Bool = false
     /// What protects the frames of the open connection, if there is a secret.
     private var seal: FrameSeal?
 
@@ -119,6 +122,7 @@ extension OutboundLink {
     /// The member starts.
     package mutating func start(at now: MonotonicTime) -> Action {
         precondition(state == .idle, "link to member \(peer) started while \(state)")
+        lastCall = now
         return dial(at: now)
     }
 
@@ -135,6 +139,7 @@ extension OutboundLink {
     /// The peer has connected to this member, so it is there: an attempt that has hung for a while, as its first packet
     /// was lost, or that waits for its time, is made anew.
     package mutating func peerCame(at now: MonotonicTime) -> Action {
+        lastCall = now
         switch state {
         case .idle, .greeting, .open: return .none
         case .backingOff: return dial(at: now)
@@ -162,12 +167,16 @@ extension OutboundLink {
         let isElsewhere: Bool = doorkeeper.loggedElsewhere != nil
         isKnocking = isElsewhere && calledAddress == nil
         let isListed: Bool = doorkeeper.book.members.contains { $0.id == doorkeeper.own.member }
+        // A connection from well before the refusals is left over from before a move, and does not show where the peer calls.
+        let isLeftOver: Bool = calledAddress == "" && lastCall + .seconds(3) < refusedSince ?? .zero
         let address: String =
-            (isElsewhere || claimsVersion && !wasAccepted ? calledAddress : nil)
+            (isElsewhere || claimsVersion && !isLeftOver ? calledAddress : nil)
             ?? doorkeeper.address
         let isLogged: Bool = isListed && !isElsewhere && address == doorkeeper.address
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
+        // A peer that calls this process does so well within this time.
+        isAbandoned = claim.version != nil && now - (refusedSince ?? now) > .seconds(5)
         hello = Handshake.encode(
             isKnocking
                 ? doorkeeper.knock(at: peer, challenge)
@@ -208,7 +217,7 @@ extension OutboundLink {
             switch decoded.record {
             case .refused(let acceptor, let reason):
                 if !hasClaimed, reason.hasPrefix(Refusal.wrongAddressPrefix) {
-                    claimsVersion = true
+                    (claimsVersion, refusedSince) = (true, refusedSince ?? now)
                     return ended(at: now)
                 }
                 // Its text says why; who it is, and of which cluster, is told by its introduction.
@@ -220,7 +229,7 @@ extension OutboundLink {
                 }
                 guard decoded.length == rest.byteCount else { return ended(at: now) }
                 state = .open(since: now)
-                if !hasClaimed { wasAccepted = true }
+                if !hasClaimed { refusedSince = nil }
                 seal = transcript?.seal
                 guard let transcript, let proof else { return .open }
                 return .prove(
@@ -290,6 +299,7 @@ extension OutboundLink {
         state = .backingOff(until: now + backoff.nextAfterRefusal())
         var refusal: TransportRefusal = TransportRefusal(cause, reason)
         refusal.loggedAddress = Refusal.loggedAddress(in: reason)
+        refusal.isLasting = isAbandoned && refusal.loggedAddress != nil
         return .closeRefused(refusal)
     }
 }

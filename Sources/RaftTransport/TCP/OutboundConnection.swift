@@ -151,8 +151,12 @@ extension OutboundConnection {
         case .close: closeSocket()
         case .closeRefused(let refusal):
             closeSocket()
-            var reported: TransportRefusal = failure(refusal.cause, refusal.text)
-            reported.loggedAddress = refusal.loggedAddress
+            // Each text is reported only once.
+            let ending: String = refusal.isLasting ? ". The peer does not call this process" : ""
+            var reported: TransportRefusal = failure(refusal.cause, refusal.text + ending)
+            (reported.loggedAddress, reported.isLasting) = (
+                refusal.loggedAddress, refusal.isLasting
+            )
             endpoint.reportRefusal(of: target.id, reported)
         }
     }

@@ -109,6 +109,20 @@ def move_with_old_list():
             expect_equal(call(moved, "INCR", "count"), count, "a write through the moved member")
 
 
+def late_move_with_old_list():
+    """Such a member may also start before its move is logged."""
+    with any_cluster() as cluster:
+        moved = cluster.start().followers()[0]
+        moved.kill()
+        moved.peer_port = free_ports(1)[0]
+        moved.environment["KVD_PEER_ADDRESS"] = moved.peer_address
+        moved.start()
+        await_log(moved, "waiting for a majority")
+        kvcli(cluster.leader(), "member", "move", str(moved.id), moved.peer_address)
+        moved.wait_ready(30)
+        expect_equal(call(moved, "INCR", "count"), 1, "a write through the moved member")
+
+
 def start_copy(cluster, old):
     """Starts a copy of a member at a new address, where it waits, and the member itself again."""
     old.terminate()
@@ -154,6 +168,8 @@ def move_of_running_member():
         await_log(old, f"was moved to {new.peer_address}")
         new.wait_ready(30)
         expect_equal(call(new, "GET", "k"), b"before", "a read at the new address")
+        old.start()
+        expect_equal(old.wait(30), 3, "the exit code after a restart at the old address")
 
 
 def moves_keep_a_majority():
@@ -273,7 +289,8 @@ def old_copy_wins():
         expect_equal(recovered_value(intact.data, "latest"), b"19", "the recovered value")
 
 
-CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list, deleted_lock_file]
+CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list,
+    late_move_with_old_list, deleted_lock_file]
 CHECKS += [move_of_running_member, moves_keep_a_majority, move_over_closed_connections]
 CHECKS += [uncommitted_move, restart_after_move, moves_keep_groups]
 CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]

@@ -26,35 +26,41 @@ import Testing
         return link
     }
 
-    /// Shakes hands, and lets the link dial again.
-    private func isAccepted(_ link: inout OutboundLink, by peer: Doorkeeper) throws -> Bool {
-        guard case .greet(let hello) = link.connected(at: .zero, calledAt: "") else {
+    /// Shakes hands, and ends the connection.
+    private func isAccepted(_ link: inout OutboundLink, by peer: Doorkeeper, second: UInt64 = 0)
+        throws -> Bool
+    {
+        let now = MonotonicTime.zero + .seconds(second)
+        _ = link.timePassed(at: now)
+        guard case .greet(let hello) = link.connected(at: now, calledAt: "") else {
             throw RaftError(.transport, "no hello")
         }
         var inbound = InboundLink(doorkeeper: peer, random: SplitMix64(seed: 1), at: .zero)
         switch unsafe inbound.received(hello.span.bytes, at: 0) {
         case .accept(_, _, let answer, _), .refuse(_, let answer?, _):
-            _ = unsafe link.received(answer.span.bytes, at: .zero)
+            _ = unsafe link.received(answer.span.bytes, at: now)
         default: throw RaftError(.transport, "no answer")
         }
         let isOpen = link.isOpen
-        if isOpen { _ = link.ended(at: .zero) }
-        _ = link.peerCame(at: .zero)
+        if isOpen { _ = link.ended(at: now) }
         return isOpen
     }
 
     @Test func `is refused although the peer's old connection is still open`() throws {
         var link = startedLink()
         #expect(try isAccepted(&link, by: doorkeeper(1, logging: "old:1", index: 1)))
-        for _ in 0..<4 {
-            #expect(try !isAccepted(&link, by: doorkeeper(1, logging: "new:1", index: 2)))
+        let peer = doorkeeper(1, logging: "new:1", index: 2)
+        for second: UInt64 in [10, 20, 30, 40] {
+            #expect(try !isAccepted(&link, by: peer, second: second))
         }
     }
 
-    @Test func `is accepted after its start if the new address leads to it`() throws {
+    @Test func `is accepted if the peer calls it at the new address`() throws {
         var link = startedLink()
+        #expect(try isAccepted(&link, by: doorkeeper(1, logging: "old:1", index: 1)))
         let peer = doorkeeper(1, logging: "alias:1", index: 2)
-        #expect(try !isAccepted(&link, by: peer))
-        #expect(try isAccepted(&link, by: peer))
+        #expect(try !isAccepted(&link, by: peer, second: 10))
+        _ = link.peerCame(at: .zero + .seconds(20))
+        #expect(try isAccepted(&link, by: peer, second: 20))
     }
 }

@@ -71,7 +71,7 @@ package struct HealthSummary {
         if let ownProblem { return ownProblem }
         if let (actual, logged) = misplacement {
             return
-                "member \(node) runs at \(actual), but its logged address is \(logged); if you have moved it, run kvcli member move \(node) \(actual)"
+                "member \(node) runs at \(actual), but its logged address is \(logged); if you have moved it, run kvcli member move \(node) \(actual), or use kvd recover if a majority has moved"
         }
         if let caller = foreignCaller {
             return
