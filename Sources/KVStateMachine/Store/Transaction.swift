@@ -180,7 +180,7 @@ struct TransactionProgress {
         if !exchange(&hasBegun, with: true) {
             (store.scripting.transactionSteps, store.scripting.growth) = (0, ScriptGrowth())
             if scope != .part, store.semantics.has(.scriptRollback) {
-                savepoint = TransactionSavepoint(for: call, in: store)
+                savepoint = TransactionSavepoint(for: call, isPart: scope == .trial, in: store)
             }
         } else if position == 0, store.semantics.lacks(.scriptRollback) {
             store.scripting.transactionSteps = 0

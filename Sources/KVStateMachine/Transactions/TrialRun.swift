@@ -17,11 +17,11 @@ struct TrialRun: StoreWork {
     private var progress: TransactionProgress = TransactionProgress(.trial)
     private var rest: (any StoreWork)?
 
-    /// - Returns: nil if no write among the commands can meet a limit.
+    /// - Returns: nil if none of the commands can meet a limit.
     init?(of commands: KVCommand, _ semantics: Semantics, then continuation: @escaping Continuation)
     {
         guard semantics.has(.scriptRollback),
-            commands.withCall(at: 0, { TransactionSavepoint.hasLimitedWrite($0) })
+            commands.withCall(at: 0, { TransactionSavepoint.canMeetLimit($0, semantics) })
         else { return nil }
         (self.commands, self.continuation) = (commands, continuation)
     }

@@ -17,19 +17,21 @@ struct TransactionSavepoint {
         return CommandID.all.map { names.contains($0.name[...]) }
     }()
 
-    static func hasLimitedWrite(_ transaction: CommandCall) -> Bool {
+    static func canMeetLimit(_ transaction: CommandCall, _ semantics: Semantics) -> Bool {
         var rest: CommandCall = transaction
         while !rest.isEmpty {
             guard case .command(let call) = rest.item() else { continue }
-            if call.command.kind != .read, !isUnlimited[Int(call.command.place)] { return true }
+            if call.command.kind == .read, semantics.lacks(.readTrials) { continue }
+            if !isUnlimited[Int(call.command.place)] { return true }
         }
         return false
     }
 
+    /// - Parameter isPart: Whether other groups have more commands of the transaction, which may write.
     /// - Returns: nil if the transaction only reads, or cannot meet a limit.
-    init?(for transaction: CommandCall, in store: borrowing KVStore) {
+    init?(for transaction: CommandCall, isPart: Bool, in store: borrowing KVStore) {
         var rest: CommandCall = transaction
-        var (writes, isLimited, defines): (Bool, Bool, Bool) = (false, false, false)
+        var (writes, isLimited, defines): (Bool, Bool, Bool) = (isPart, false, false)
         rest.position = 0
         while !rest.isEmpty {
             guard case .command(let call) = rest.item() else { continue }

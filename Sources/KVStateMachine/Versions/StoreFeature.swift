@@ -100,6 +100,8 @@ package enum StoreFeature: Sendable {
     case replicaTags
     /// Corrections of the clock, moves and transactions across groups keep the remaining length of every TTL.
     case steadyTTLs
+    /// A read that meets a limit undoes a transaction across groups.
+    case readTrials
     /// The commands that are new in release 0.5.0.
     case release5Commands
 
@@ -136,7 +138,7 @@ package enum StoreFeature: Sendable {
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
-        case .steadyTTLs, .release5Commands: 17
+        case .steadyTTLs, .readTrials, .release5Commands: 17
         }
     }
 }

@@ -168,4 +168,18 @@ struct RollbackTests {
         #expect(!cluster.hasOpenTransactions)
         cluster.check()
     }
+
+    @Test(arguments: quickSample(["b", "a", "c"]), quickSample([false, true]))
+    func `a read that meets a limit undoes the writes in other groups`(key: String, isCold: Bool)
+        throws
+    {
+        let cluster = try TransactionBench(isCold: isCold)
+        let long = "{\(key)}long"
+        try cluster.run(.multi("SET a 1", "SET c 1", "SETRANGE \(long) 34000 x"))
+        let reply = try cluster.run(.multi("SET a 2", "SET c 2", "LCS \(long) \(long)"))
+        #expect(reply.isRollback, "\(reply)")
+        for key in ["a", "c"] { #expect(try cluster.one("GET \(key)") == .bytes("1".bytes)) }
+        #expect(!cluster.hasOpenTransactions)
+        cluster.check()
+    }
 }
