@@ -15,7 +15,7 @@
 # topic = "unit"
 # tier = "nightly"
 # needs = ["build-folder", "unit-tests"]
-# seconds = 600
+# seconds = 1225
 # release_seconds = 1500
 # arguments.nightly = "--add slow"
 # arguments.release = "--add all"

@@ -12,8 +12,8 @@
 # cores = 2
 # mode = "sharded"
 # arguments.nightly = "--first {seed} --seeds 30"
-# arguments.release = "--first {seed} --seeds 60"
-# arguments.soak = "--first {seed} --seeds 200"
+# arguments.release = "--first {seed} --seeds 60 --scale"
+# arguments.soak = "--first {seed} --seeds 200 --scale"
 #
 # [variant.careless]
 # seconds = 30
@@ -40,8 +40,8 @@
 # arguments.soak = "--profile queries --first {seed} --seeds 200"
 #
 # [variant.regions]
-# seconds = 50
-# arguments.nightly = "--profile regions --first {seed} --seeds 200"
+# seconds = 60
+# arguments.nightly = "--profile regions --first {seed} --seeds 100"
 # arguments.release = "--profile regions --first {seed} --seeds 200"
 # arguments.soak = "--profile regions --first {seed} --seeds 200"
 #
@@ -116,7 +116,7 @@ def simulate(*arguments: str) -> str:
 
 
 def body(options: argparse.Namespace) -> None:
-    if not options.profile:
+    if options.scale:
         simulate("scale")
     profile = ["--profile", options.profile] if options.profile else []
     if options.profile == "queries":
@@ -135,6 +135,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--first", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=2000)
     parser.add_argument("--profile")
+    parser.add_argument("--scale", action="store_true", help="also grow a cluster to 48 nodes")
 
 
 run(__doc__, body, add_options, limit=7200)

@@ -8,7 +8,7 @@ A second member has no limit, and must give the same replies and state hash.
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 85
 # settings = ["io-threads"]
 # no_sharded_setting = "its commands combine more data than a command across groups may copy"
 

@@ -8,14 +8,12 @@ peak above 1.1 times the limit. The full size is --limit-mib 512 --data-mb 5000,
 
 # [test]
 # topic = "cold"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
-# seconds = 50
-# release_seconds = 100
+# seconds = 100
 # timeout = 3600
 # cores = 2
 # settings = ["io-threads"]
-# arguments.nightly = "--seed {seed}"
 # arguments.release = "--seed {seed}"
 # no_sharded_setting = "it compares two backups at one log index, and a sharded backup has none"
 

@@ -12,7 +12,7 @@ that is a missed target and no failure, because its cost per byte depends on the
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 65
 # release_seconds = 1200
 # timeout = 3600
 # arguments.nightly = "--sample 3 --seed {seed}"

@@ -3,12 +3,11 @@
 
 # [test]
 # topic = "cold"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 100
 # cores = 2
 # settings = ["io-threads"]
-# arguments.nightly = "--seed {seed}"
 # arguments.release = "--seed {seed}"
 # no_sharded_setting = "it starts sharded clusters itself"
 

@@ -10,9 +10,9 @@ database 0, those that the manual lists must fail as they are, and work with the
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
-# seconds = 310
+# seconds = 370
 # cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 

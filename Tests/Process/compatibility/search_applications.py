@@ -7,9 +7,9 @@ objects. With the `sharded` setting, they run on a proxy port instead, while slo
 
 # [test]
 # topic = "compatibility"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 115
 # settings = ["io-threads", "cold", "sharded"]
 
 import subprocess

@@ -3,7 +3,7 @@
 
 # [test]
 # topic = "disks"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 40
 # timed = true

@@ -10,7 +10,7 @@ SIGTERM or kill -9 of `kvd local-cluster` ends all members, and a member that ca
 # topic = "documentation"
 # tier = "nightly"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 240
+# seconds = 45
 # no_sharded_setting = "it runs the examples as they are written"
 
 import os

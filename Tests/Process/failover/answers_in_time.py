@@ -9,13 +9,12 @@ time. When all are back, every answer is held against what the keys hold.
 
 # [test]
 # topic = "failover"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 90
 # timed = true
 # settings = ["io-threads", "cold", "sharded"]
 # mode = "both"
-# arguments.nightly = "--seconds 5"
 
 import threading
 import time

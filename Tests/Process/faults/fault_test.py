@@ -19,12 +19,12 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # no_sharded_setting = "it has sharded variants, which also move slots"
 #
 # [variant.cold]
-# arguments.nightly = "--cold --leases on --seed {seed} --minutes 1 --report {output}"
+# tier = "release"
 # arguments.release = "--cold --leases on --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.sharded]
 # mode = "sharded"
-# arguments.nightly = "--groups 4 --seed {seed} --minutes 1 --report {output}"
+# tier = "release"
 # arguments.release = "--groups 4 --seed {seed} --minutes 3 --report {output}"
 #
 # [variant.sharded_cold]

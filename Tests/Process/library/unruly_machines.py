@@ -3,7 +3,7 @@
 
 # [test]
 # topic = "library"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 70
 # timed = true

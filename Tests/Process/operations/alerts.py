@@ -7,7 +7,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 
 # [test]
 # topic = "operations"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "root"]
 # seconds = 305
 # cores = 0.5

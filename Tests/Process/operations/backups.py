@@ -9,7 +9,7 @@ old cluster can't take part in the new one, whatever they are told.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 10
+# seconds = 50
 # settings = ["io-threads", "sharded"]
 # arguments.nightly = "--keys 200000"
 

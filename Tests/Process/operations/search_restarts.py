@@ -10,7 +10,7 @@ lacks a replica on one node, and searches also go on while replicas move.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 60
 # release_seconds = 90
 # arguments.release = "--documents 300000"
 # settings = ["io-threads"]

@@ -10,12 +10,11 @@ A sharded cluster is checked in database 1 and in database 0.
 
 # [test]
 # topic = "overload"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 60
 # timed = true
 # settings = ["io-threads", "sharded"]
-# arguments.nightly = "--rounds 3 --keys 1000000"
 
 import statistics
 import time

@@ -6,7 +6,7 @@ It also checks that the limits of scripts hold on all members and after a restar
 
 # [test]
 # topic = "overload"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 90
 # timed = true

@@ -8,12 +8,11 @@ killed with all of this in their logs. The step limit is set to 100 million; `lo
 
 # [test]
 # topic = "overload"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 40
 # timed = true
 # settings = ["io-threads"]
-# arguments.nightly = "--rounds 1"
 # no_sharded_setting = "its scripts use undeclared keys, which a sharded cluster refuses"
 
 import time

@@ -3,7 +3,7 @@
 
 # [test]
 # topic = "regions"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries"]
 # seconds = 255
 # cores = 0.25

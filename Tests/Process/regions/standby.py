@@ -5,7 +5,7 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 145
+# seconds = 45
 # cores = 0.5
 # settings = ["io-threads", "cold", "sharded"]
 

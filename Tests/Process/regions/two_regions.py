@@ -5,7 +5,7 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 35
+# seconds = 100
 # cores = 0.5
 # settings = ["sharded"]
 

@@ -7,7 +7,7 @@ and the slot must stay there. With kvd it can also use the proxy port, where the
 
 # [test]
 # topic = "sharding"
-# tier = "nightly"
+# tier = "release"
 # needs = ["binaries", "micromamba"]
 # seconds = 50
 # cores = 0.5

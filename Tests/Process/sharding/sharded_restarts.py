@@ -12,7 +12,7 @@
 # arguments.release = "health_gate stock_clients upgrade removal_during_upgrade"
 #
 # [variant.ruby]
-# arguments.nightly = "ruby_client"
+# tier = "release"
 # arguments.release = "ruby_client"
 
 import argparse
