@@ -289,8 +289,13 @@ def old_copy_wins():
         expect_equal(recovered_value(intact.data, "latest"), b"19", "the recovered value")
 
 
-CHECKS = [sharded_clone if IS_SHARDED else clone, late_move, move_with_old_list,
-    late_move_with_old_list, deleted_lock_file]
+CHECKS = [
+    sharded_clone if IS_SHARDED else clone,
+    late_move,
+    move_with_old_list,
+    late_move_with_old_list,
+    deleted_lock_file,
+]
 CHECKS += [move_of_running_member, moves_keep_a_majority, move_over_closed_connections]
 CHECKS += [uncommitted_move, restart_after_move, moves_keep_groups]
 CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]

@@ -132,7 +132,9 @@ final class ClockChecker {
     /// The clusters that have not been standbys all the time since then. Clients follow a promotion to another one.
     private func primaries(since start: Int64) -> [ClockChecker] {
         ([self] + regions.compactMap(\.clocks)).filter { clocks in
-            clocks.groups.values.contains { !$0.isStandby || $0.retiredAt >= start }  // unordered: only searched
+            clocks.groups.values.contains {  // unordered: only searched
+                !$0.isStandby || $0.retiredAt >= start
+            }
         }
     }
 
