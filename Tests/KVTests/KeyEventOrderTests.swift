@@ -56,12 +56,24 @@ final class KeyEventOrderTests {
 }
 
 @Suite struct `Keyspace events from several replicas of a group` {
-    @Test func `are admitted once, although the next replica is behind`() throws {
+    private func admitted(_ batches: [(index: UInt64, batch: UInt64, node: UInt64)]) throws
+        -> [Bool]
+    {
         var positions = KeyEventPositions()
-        let batches: [(index: UInt64, node: UInt64)] = [(5, 1), (5, 1), (4, 2), (5, 2), (6, 2)]
-        let admitted = try batches.map {
-            positions.admit($0.index, of: 1, from: try #require(MemberID($0.node)))
+        return try batches.map {
+            var events = [KeyEventPositions.marker(for: .init(index: $0.index, batch: $0.batch))]
+            let position = try #require(KeyEventPositions.take(from: &events))
+            return positions.admit(position, of: 1, from: try #require(MemberID($0.node)))
         }
+    }
+
+    @Test func `are admitted once, although the next replica is behind`() throws {
+        let admitted = try admitted([(5, 0, 1), (5, 1, 1), (4, 0, 2), (5, 2, 2), (6, 0, 2)])
         #expect(admitted == [true, true, false, false, true])
+    }
+
+    @Test func `are admitted once, although a replica applies its log again`() throws {
+        let admitted = try admitted([(5, 0, 1), (4, 0, 1), (5, 0, 1), (6, 0, 1)])
+        #expect(admitted == [true, false, false, true])
     }
 }

@@ -18,6 +18,7 @@ struct EntryEvents {
         through service: GroupService?
     ) {
         var isInParts: Bool = false
+        var position: KeyEventPositions.Position = KeyEventPositions.Position(index: index.rawValue)
         let hasUnchanged: Bool = store.news.takeHasUnchanged()
         while let all = store.news.takeChanges() {
             if let changes = hasUnchanged ? all.withoutUnchanged : all {
@@ -27,7 +28,8 @@ struct EntryEvents {
                 tracking.record(changes)
             }
             pubSub.publishKeyEvents(all.bytes)
-            service?.relayKeyEvents(all.bytes, at: index)
+            service?.relayKeyEvents(all.bytes, at: position)
+            position.batch += 1
         }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.

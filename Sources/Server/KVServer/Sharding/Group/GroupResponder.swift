@@ -94,13 +94,13 @@ final class GroupResponder {
     }
 
     /// Passes an entry's changes on to the nodes whose clients listen to keyspace notifications.
-    func relayKeyEvents(_ changes: [UInt8], at index: LogIndex) {
-        if group != .directory { relay(position(index) + KeyEvent.all(in: changes)) }
+    func relayKeyEvents(_ changes: [UInt8], at position: KeyEventPositions.Position) {
+        if group != .directory { relay(markers(for: position) + KeyEvent.all(in: changes)) }
     }
 
-    private func position(_ index: LogIndex) -> [KeyEvent] {
+    private func markers(for position: KeyEventPositions.Position) -> [KeyEvent] {
         switchboard.machineVersion.withLock { $0 } >= StoreFeature.steadyTTLs.version
-            ? [KeyEventPositions.marker(for: index)] : []
+            ? [KeyEventPositions.marker(for: position)] : []
     }
 
     func relay(_ marker: MoveMarker) {

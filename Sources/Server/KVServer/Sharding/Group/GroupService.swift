@@ -312,9 +312,9 @@ final class GroupService {
     }
 
     /// Keyspace notifications show a write as its reply does, so they wait for a backup too.
-    func relayKeyEvents(_ changes: [UInt8], at index: LogIndex) {
-        guard gate.isClosed else { return responder.relayKeyEvents(changes, at: index) }
-        gate.postpone { [responder] in responder.relayKeyEvents(changes, at: index) }
+    func relayKeyEvents(_ changes: [UInt8], at position: KeyEventPositions.Position) {
+        guard gate.isClosed else { return responder.relayKeyEvents(changes, at: position) }
+        gate.postpone { [responder] in responder.relayKeyEvents(changes, at: position) }
     }
 
     private func relayMarkers(of slots: GroupSlots?, isNext: Bool) {

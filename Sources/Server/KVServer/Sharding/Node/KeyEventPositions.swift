@@ -3,31 +3,42 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Drops the keyspace events that a replica sends after another replica of its group has sent them.
+/// Drops keyspace events that were sent before: by another replica of the group, or by one that now applies its log again.
 struct KeyEventPositions {
-    /// The entry of each group's latest events, and the node that has sent them. Only looked up.
-    private var latest: [GroupNumber: (index: UInt64, node: MemberID)] = [:]
+    struct Position {
+        let index: UInt64
+        /// Counts the batches of one entry's events.
+        var batch: UInt64 = 0
+    }
+
+    /// The position of each group's latest events, and the node that has sent them. Only looked up.
+    private var latest: [GroupNumber: (position: Position, node: MemberID)] = [:]
 
     private static var name: String { "position" }
 
-    /// The marker that precedes the events of an entry. Like a ``MoveMarker``, it has no type.
-    static func marker(for index: LogIndex) -> KeyEvent {
-        KeyEvent(name: name, type: [], key: Array("\(index.rawValue)".utf8), database: 0)
+    /// The marker that precedes a batch. Like a ``MoveMarker``, it has no type.
+    static func marker(for position: Position) -> KeyEvent {
+        let text: String = "\(position.index) \(position.batch)"
+        return KeyEvent(name: name, type: [], key: Array(text.utf8), database: 0)
     }
 
     /// Removes the marker from the start of a batch.
-    /// - Returns: Its index; nil before machine version 17, and for a ``MoveMarker``.
-    static func takeIndex(from events: inout [KeyEvent]) -> UInt64? {
+    /// - Returns: nil before machine version 17, and for a ``MoveMarker``.
+    static func take(from events: inout [KeyEvent]) -> Position? {
         guard let first = events.first, first.type.isEmpty, first.name == name else { return nil }
-        return UInt64(String(decoding: events.removeFirst().key, as: UTF8.self))
+        let text: String = String(decoding: events.removeFirst().key, as: UTF8.self)
+        let numbers: [UInt64] = text.split(separator: " ").compactMap { UInt64($0) }
+        return numbers.count == 2 ? Position(index: numbers[0], batch: numbers[1]) : nil
     }
 
-    /// Whether a batch is new. One replica may send an entry's events in several batches.
-    mutating func admit(_ index: UInt64, of group: GroupNumber, from node: MemberID) -> Bool {
-        if let old = latest[group], index < old.index || index == old.index && node != old.node {
-            return false
+    /// Whether a batch is new. Another replica may divide an entry differently, so it cannot continue one.
+    mutating func admit(_ position: Position, of group: GroupNumber, from node: MemberID) -> Bool {
+        if let (old, sender) = latest[group], position.index <= old.index {
+            guard position.index == old.index, position.batch > old.batch, node == sender else {
+                return false
+            }
         }
-        latest[group] = (index, node)
+        latest[group] = (position, node)
         return true
     }
 }

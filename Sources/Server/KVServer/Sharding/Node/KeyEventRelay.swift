@@ -55,14 +55,14 @@ struct KeyEventRelay {
         at now: UInt64
     ) {
         var events: [KeyEvent] = events
-        let index: UInt64? = KeyEventPositions.takeIndex(from: &events)
+        let position: KeyEventPositions.Position? = KeyEventPositions.take(from: &events)
         if isLed {
             for event in events where MoveMarker(event) == nil {
                 Self.publish(event, to: pubSub, forwarding: false)
             }
         }
         guard sources[group] == node || group == .directory else { return }
-        if let index, !positions.admit(index, of: group, from: node) { return }
+        if let position, !positions.admit(position, of: group, from: node) { return }
         order.add(events, of: group, at: now) { [pubSub] in
             Self.publish($0, to: pubSub, forwarding: true)
         }
