@@ -68,7 +68,9 @@ extension KVStore: StandbyStateMachine {
             let change = command.withCall(
                 at: 0, { try? $0.next().bytes.decoded() as DirectoryChange })
         else { return nil }
-        return directory.apply(change, at: clock.storeTime(at: context.now).milliseconds, to: &self)
+        return directory.apply(
+            change, at: clock.storeTime(at: context.now).milliseconds, in: context.version,
+            to: &self)
     }
 
     /// The standby's own nodes and replicas.

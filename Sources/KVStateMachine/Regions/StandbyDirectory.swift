@@ -40,8 +40,17 @@ final class StandbyDirectory: Codable {
     }
 
     /// - Returns: nil if only a primary can make the change.
-    func apply(_ change: DirectoryChange, at now: Int64, to store: inout KVStore) -> KVReply? {
-        if case .prepareCopy(let groups) = change { return prepareCopy(of: groups, in: &store) }
+    func apply(
+        _ change: DirectoryChange, at now: Int64, in version: MachineVersion,
+        to store: inout KVStore
+    ) -> KVReply? {
+        if case .prepareCopy(let groups) = change {
+            // The store has the version of the source's last entry, which a snapshot does not keep.
+            let ofSource: MachineVersion = store.version
+            if version >= StoreFeature.groupVersions.version { store.clock.version = version }
+            defer { store.clock.version = ofSource }
+            return prepareCopy(of: groups, in: &store)
+        }
         guard let sharding = store.sharding, var map = sharding.map.map(map(following:)),
             Self.isLocal(change)
         else {
@@ -53,7 +62,7 @@ final class StandbyDirectory: Codable {
         {
             return .error(.outdatedStep)
         }
-        guard map.apply(change, at: now) else { return .error(.outdatedStep) }
+        guard map.apply(change, at: now, in: version) else { return .error(.outdatedStep) }
         own = map
         sharding.mapChanges += 1
         return .ok

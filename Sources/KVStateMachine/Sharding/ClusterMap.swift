@@ -94,10 +94,17 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var isRestored: Bool = false
         /// The directory's cluster time in milliseconds when it planned the group. The group's clock starts there.
         package var createdAt: Int64 = 0
+        /// The directory's machine version at that time, from version 17 on.
+        var createdIn: UInt32?
         /// Set in a group that replaces a lost one, until it has a ``leader``.
         package var repair: GroupRepair?
 
         package var id: GroupNumber { placement.group }
+
+        /// The machine version in which the group starts. It cannot rise while one of its members is down.
+        package var initialVersion: MachineVersion {
+            createdIn.map { MachineVersion($0) } ?? StoreFeature.sharding.version
+        }
 
         /// True if the group has ever had a member with this id.
         package func hasHad(_ member: MemberID) -> Bool {

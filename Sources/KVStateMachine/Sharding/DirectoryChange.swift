@@ -81,8 +81,10 @@ package struct ClusterPlan: Codable, Equatable, Sendable {
 }
 
 extension ClusterMap {
-    /// Applies a change at a cluster time, which becomes the start time of the groups that it creates.
-    mutating func apply(_ change: DirectoryChange, at now: Int64) -> Bool {
+    /// Applies a change. The groups that it creates start at this cluster time, and in this version.
+    mutating func apply(_ change: DirectoryChange, at now: Int64, in version: MachineVersion)
+        -> Bool
+    {
         if case .pauseFor(let time) = change { return apply(.pause(until: now &+ Int64(time))) }
         let last: GroupNumber = lastGroup
         guard apply(change) else { return false }
@@ -90,6 +92,9 @@ extension ClusterMap {
         guard isPlan || lastGroup > last else { return true }
         for index in groups.indices where groups[index].createdAt == 0 {
             groups[index].createdAt = now
+            if version >= StoreFeature.groupVersions.version {
+                groups[index].createdIn = version.rawValue
+            }
         }
         return true
     }

@@ -136,7 +136,8 @@ extension ShardCommands {
         if case .startMove = change, store.now < store.sharding?.map?.pausedUntil ?? 0 {
             throw .outdatedStep
         }
-        guard let sharding = store.sharding, sharding.map?.apply(change, at: store.now) == true
+        guard let sharding = store.sharding,
+            sharding.map?.apply(change, at: store.now, in: store.version) == true
         else {
             throw .outdatedStep
         }

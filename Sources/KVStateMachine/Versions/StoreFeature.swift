@@ -102,6 +102,8 @@ package enum StoreFeature: Sendable {
     case steadyTTLs
     /// A read that meets a limit undoes a transaction across groups.
     case readTrials
+    /// New groups start in the directory's version, and a standby is sharded in its own version.
+    case groupVersions
     /// The commands that are new in release 0.5.0.
     case release5Commands
 
@@ -138,7 +140,7 @@ package enum StoreFeature: Sendable {
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
-        case .steadyTTLs, .readTrials, .release5Commands: 17
+        case .steadyTTLs, .readTrials, .groupVersions, .release5Commands: 17
         }
     }
 }

@@ -17,10 +17,12 @@ from cluster import expect, wait_until
 from script import run
 from sharded import (
     TIMEOUT,
+    Group,
     Sharded,
     add_check_names,
     expect_equal,
     expect_error,
+    expect_reply,
     fields,
     run_checks,
     select_checks,
@@ -113,6 +115,21 @@ def growth() -> None:
                     cluster.settle()
             expect_equal(writer.errors, [], f"the errors with {policy}")
             expect_equal(len(contents(cluster)), len(data), f"the keys with {policy}")
+
+
+def new_group_without_a_member() -> None:
+    """A new group has the features of the cluster, although one of its nodes never answers."""
+    with Sharded(groups=2) as cluster:
+        leader = cluster.start().leader()
+        cluster.followers()[0].pause()
+        cluster.admin("ADD", 1, on=leader)
+
+        def new_group() -> Group | None:
+            return next((g for g in cluster.groups(leader)[2:] if g.slots), None)
+
+        group = wait_until("the new group has slots", new_group, TIMEOUT)
+        with cluster.proxy(leader) as connection:
+            expect_reply(connection, ["BF.ADD", group.key("filter"), "x"], 1)
 
 
 def node_limit() -> None:
@@ -223,6 +240,7 @@ def body(options: argparse.Namespace) -> None:
                 dead_node,
                 missing_volumes,
                 growth,
+                new_group_without_a_member,
                 node_limit,
                 limit_without_directory,
                 lowered_limit,

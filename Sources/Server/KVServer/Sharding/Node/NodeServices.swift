@@ -20,8 +20,8 @@ package struct ReplicaName: Hashable, Comparable, Sendable {
 
 /// What the data directory of a new replica starts with. A member's address is the id of its node.
 package enum ReplicaOrigin: Sendable {
-    /// A new group, at ``StoreFeature/sharding``.
-    case initial(ClusterID, members: [Peer], time: ClusterTime)
+    /// A new group.
+    case initial(ClusterID, members: [Peer], time: ClusterTime, MachineVersion)
     case invited(Invitation)
 }
 

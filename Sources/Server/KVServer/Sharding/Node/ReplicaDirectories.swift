@@ -52,10 +52,10 @@ package struct ReplicaDirectories<Folder: ReplicaFolder> {
         let invitation: Invitation =
             switch origin {
             case .invited(let invitation): invitation
-            case .initial(let cluster, let members, let time):
+            case .initial(let cluster, let members, let time, let version):
                 try Invitation(
                     initialMember: name.member, of: members, group: GroupID(UInt64(name.group)),
-                    cluster: cluster, machineVersion: StoreFeature.sharding.version, time: time)
+                    cluster: cluster, machineVersion: version, time: time)
             }
         try create(name, filledBy: invitation.accept)
     }

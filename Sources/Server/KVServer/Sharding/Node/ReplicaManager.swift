@@ -233,7 +233,8 @@ final class ReplicaManager {
         if replica.addedAt == 0 {
             origin = .initial(
                 ClusterID(high: cluster.high, low: cluster.low &+ UInt64(group.id)),
-                members: group.initialMembers, time: ClusterTime(milliseconds: group.createdAt))
+                members: group.initialMembers, time: ClusterTime(milliseconds: group.createdAt),
+                group.initialVersion)
         } else {
             guard let invitation = try? Invitation(from: &reader) else { return }
             origin = .invited(invitation)
