@@ -118,18 +118,22 @@ def growth() -> None:
 
 
 def new_group_without_a_member() -> None:
-    """A new group has the features of the cluster, although one of its nodes never answers."""
+    """A new group has the machine version of the cluster, although one of its members cannot start."""
     with Sharded(groups=2) as cluster:
         leader = cluster.start().leader()
-        cluster.followers()[0].pause()
+        follower = cluster.followers()[0]
+        (follower.data / "groups" / f"3-{follower.id}").touch()
         cluster.admin("ADD", 1, on=leader)
 
         def new_group() -> Group | None:
             return next((g for g in cluster.groups(leader)[2:] if g.slots), None)
 
         group = wait_until("the new group has slots", new_group, TIMEOUT)
+        key = group.key("counter")
+        script = "redis.call('INCR', KEYS[1]) redis.call('SRANDMEMBER', KEYS[1], -2000000)"
         with cluster.proxy(leader) as connection:
-            expect_reply(connection, ["BF.ADD", group.key("filter"), "x"], 1)
+            expect_error(connection, ["EVAL", script, 1, key], "all writes were undone")
+            expect_reply(connection, ["EXISTS", key], 0)
 
 
 def node_limit() -> None:
