@@ -114,7 +114,8 @@ def directory_without_majority() -> None:
         with cluster.proxy() as proxy:
             expect_reply(proxy, ["EVAL", script, 1, key], b"served")
             expect_reply(proxy, ["EVAL", f"{script} -- new", 1, key], b"served")
-            expect_error(proxy, "KV.GROUP ADD 1", "CLUSTERDOWN the directory has no leader")
+            # After two seconds, the check of the client's permissions finds that out first.
+            expect_error(proxy, "KV.GROUP ADD 1", "no leader: ")
         with cluster.cluster_client() as client:
             expect_equal(client.get(key), b"served", "a cluster client's GET")
         survivors[0].kill()
