@@ -121,7 +121,9 @@ class Comparison:
                 say(f"  {shlex.join(part)}"[:300])
                 if part is not command or isinstance(command, Batch):
                     say(f"    in {command[0]} of {command.commands}"[:1500])
-                say(f"    {name}: {wanted!r}"[:400] + f"\n    got: {found!r}"[:400])
+                start = max(0, len(os.path.commonprefix([repr(wanted), repr(found)])) - 200)
+                say(f"    {name}: {repr(wanted)[start : start + 400]}")
+                say(f"    got: {repr(found)[start : start + 400]}")
                 return True
         return False
 

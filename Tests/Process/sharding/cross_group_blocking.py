@@ -158,6 +158,9 @@ def consumer_groups(cluster: Sharded, proxy: wire.Wire) -> None:
     added = transact(proxy, f"XADD {a} * f v", f"XADD {b} * f v")
     expect_error(proxy, f"XREADGROUP GROUP g one STREAMS {a} {missing} > >", "NOGROUP")
     expect_reply(proxy, reads[0], list(map(entry, (a, b), added)))
+    for keys in (f"{a} {missing}", f"{missing} {a}"):
+        expect_error(proxy, f"XREADGROUP GROUP g three BLOCK 0 STREAMS {keys} > >", "NOGROUP")
+    expect_equal(len(proxy.call("XINFO", "CONSUMERS", a, "g")), 2, "the number of consumers")
 
 
 def moving_timeouts(cluster: Sharded, proxy: wire.Wire) -> None:

@@ -39,7 +39,8 @@ final class BlockingCoordinator {
         {
             return run(isLast: false)
         }
-        guard let choice, choice.needsLastIDs,
+        // Waiting creates the consumer of `XREADGROUP`, so it must not begin if another key makes the command fail.
+        guard let choice, choice.needsLastIDs || !choice.isPop && !choice.isRead,
             let owners = operation.table?.map.owners
         else { return wait() }
         guard let plan = try? TransactionPlan(choice.survey(), owners) else {
@@ -51,7 +52,11 @@ final class BlockingCoordinator {
         survey.start { [self] result in
             switch result {
             case .value(let reply) where !reply.elements.contains(where: \.isError):
-                command = choice.resolvingLastIDs(by: reply.elements)
+                if choice.isRead {
+                    command = choice.resolvingLastIDs(by: reply.elements)
+                } else if reply.elements.contains(where: \.isNull) {
+                    return run(isLast: false)
+                }
                 wait()
             case .value: retry(plan.parts[0].group, after: .unavailable, start)
             case .conflict: retry(plan.parts[0].group, after: .locked, start)
