@@ -187,15 +187,23 @@ struct ReplicaScenarios {
     @Test("a group that has yet to be upgraded redirects outdated writes, as it does reads", .slow)
     func revokedUserDuringUpgrade() throws {
         var far: [MemberID] = []
-        let script = try MoveScript(prepare: { cluster in
-            cluster.directory.hosting?.drops = { _, to, message in
-                guard case .frame(let frame, let group) = message else { return false }
-                guard group != nil else { return far.contains(to) }
-                guard case .versionQuestion? = try? WireMessage.decode(frame.head, frame.tail).1
-                else { return false }
-                return true
-            }
-        })
+        // Before machine version 17, groups start at version 12.
+        let release4: (inout SimulationProfile) -> Void = {
+            ($0.versions.count, $0.versions.isMixed) = (
+                UInt64(KVStore.machineVersions.upperBound.rawValue) - 15, false
+            )
+        }
+        let script = try MoveScript(
+            profile: release4,
+            prepare: { cluster in
+                cluster.directory.hosting?.drops = { _, to, message in
+                    guard case .frame(let frame, let group) = message else { return false }
+                    guard group != nil else { return far.contains(to) }
+                    guard case .versionQuestion? = try? WireMessage.decode(frame.head, frame.tail).1
+                    else { return false }
+                    return true
+                }
+            })
         let cluster = script.cluster
         let near = script.nodes(of: script.target)[0]
         cluster.directory.inject(.transfer(asking: .leader, to: .member(near)))
