@@ -28,11 +28,12 @@ final class AddressedEndpoint {
     private var now: MonotonicTime { network.scheduler.now }
 
     init(
-        at address: String, as own: Introduction, on network: AddressedNetwork,
+        at address: String, advertising advertised: String, as own: Introduction,
+        on network: AddressedNetwork,
         deliver: @escaping (TransportEvent, _ sender: String?) -> Void
     ) {
         (self.address, self.network, self.deliver) = (address, network, deliver)
-        doorkeeper = Doorkeeper(own: own, peers: [], address: address)
+        doorkeeper = Doorkeeper(own: own, peers: [], address: advertised)
         network.listeners[address] = self
         network.endpoints.append(self)
     }
@@ -79,7 +80,8 @@ final class AddressedEndpoint {
 
     private func setDoorkeeper(_ own: Introduction, _ book: AddressBook) {
         doorkeeper = Doorkeeper(
-            own: own, peers: book.members.map(\.id).filter { $0 != own.member }, address: address)
+            own: own, peers: book.members.map(\.id).filter { $0 != own.member },
+            address: doorkeeper.address)
         doorkeeper.book = book
     }
 
@@ -122,6 +124,13 @@ final class AddressedEndpoint {
             }
         case .open, .prove: deliver?(.connected(dialer.target.id, dialer.link.channel), nil)
         case .close: hangUp(dialer)
+        case .closeMisaddressed(let logged):
+            hangUp(dialer)
+            let peer: MemberID = dialer.target.id
+            guard callers.note(loggedAddress: logged, of: peer) else { break }
+            for connection in inbound where connection.origin?.peer ?? peer == peer {
+                ended(connection)
+            }
         case .closeRefused(let refusal):
             hangUp(dialer)
             deliver?(.refused(dialer.target.id, refusal), nil)
@@ -150,8 +159,12 @@ final class AddressedEndpoint {
 
     private func hangUp(_ dialer: Dialer) {
         guard let connection = dialer.connection.take() else { return }
-        network.send(to: .acceptor, of: connection) { [unowned connection] in
-            connection.acceptor?.ended(connection)
+        // If the close is lost, the acceptor notices the end only through keepalive probes.
+        let delay: Interval = network.random.next(below: 4) == 0 ? .seconds(5) : .seconds(0)
+        network.scheduler.after(delay) { [unowned network] in
+            network.send(to: .acceptor, of: connection) { [unowned connection] in
+                connection.acceptor?.ended(connection)
+            }
         }
     }
 

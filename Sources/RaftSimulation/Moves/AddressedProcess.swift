@@ -9,6 +9,8 @@ final class AddressedProcess {
     let disk: SimulatedDisk
     /// The options of its next start.
     var options: ReplicaOptions
+    /// The address that it advertises from its next start. It can be another name for ``peer``'s address, which no log has.
+    var advertisedAddress: String
     /// nil while the process does not run.
     private(set) var member: Member?
     /// Why it has exited by itself, if so.
@@ -45,7 +47,7 @@ final class AddressedProcess {
     ) {
         (self.peer, self.initialMembers, self.disk) = (peer, initialMembers, disk)
         (self.network, self.checker, self.group) = (network, checker, group)
-        options = group.profile.options
+        (options, advertisedAddress) = (group.profile.options, peer.address)
     }
 
     func start() {
@@ -58,7 +60,7 @@ final class AddressedProcess {
             configuration, abilities: Abilities(machine: group.programs),
             logOptions: group.logOptions, location: "its directory",
             random: SplitMix64(seed: network.random.next()), secret: 0)
-        new.advertisedAddress = peer.address
+        new.advertisedAddress = advertisedAddress
         writer = LogWriter(
             fileSystem: disk, member: peer.id, group: configuration.options.group,
             restore: group.machines.restoration(running: group.programs, values: nil))
@@ -160,9 +162,9 @@ final class AddressedProcess {
     private func perform(_ action: Member.Action) {
         switch action {
         case .startTransport(let introduction, let peers):
-            endpoint = AddressedEndpoint(at: peer.address, as: introduction, on: network) {
-                [unowned self] in take($0, from: $1)
-            }
+            endpoint = AddressedEndpoint(
+                at: peer.address, advertising: advertisedAddress, as: introduction, on: network
+            ) { [unowned self] in take($0, from: $1) }
             endpoint?.connect(by: AddressBook(members: peers))
         case .introduce(let introduction): endpoint?.introduce(as: introduction)
         case .connect(let peers): connect(to: peers)

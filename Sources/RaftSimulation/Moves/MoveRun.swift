@@ -75,6 +75,9 @@ package final class MoveRun {
         guard let original = random.pick(processes.filter { checker.members.contains($0.peer) })
         else { return }
         original.kill()
+        if random.next(below: 3) == 0 {
+            original.advertisedAddress = "alias-" + original.peer.address
+        }
         let copy: AddressedProcess = addProcess(
             Peer(id: original.peer.id, address: address), on: original.disk.clone())
         if random.next(below: 5) > 0 { original.start() }

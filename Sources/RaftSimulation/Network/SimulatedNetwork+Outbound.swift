@@ -33,7 +33,7 @@ extension SimulatedNetwork {
             if let connection = endpoint.dialers[index].connection, connection.bytes.queued > 0 {
                 write(connection, at: now, into: &heap)
             }
-        case .close: closeByDialer(index, endpoint, at: now, into: &heap)
+        case .close, .closeMisaddressed: closeByDialer(index, endpoint, at: now, into: &heap)
         case .closeRefused(let refusal):
             closeByDialer(index, endpoint, at: now, into: &heap)
             let peer = endpoint.dialers[index].link.peer
@@ -97,7 +97,7 @@ extension SimulatedNetwork {
                 connection.answer.take(connection.answer.available)
             } else {
                 switch action {
-                case .close: judgeParting(connection, nil)
+                case .close, .closeMisaddressed: judgeParting(connection, nil)
                 case .closeRefused(let refusal): judgeParting(connection, refusal)
                 case .none, .dial, .greet, .open, .prove: break
                 }

@@ -27,7 +27,7 @@ package struct AddressBook: Sendable {
 ///
 /// Releases before 0.4.0 never refuse for that reason, so they never get the long form.
 struct AddressClaim {
-    /// Empty if the dialer knows that the acceptor's address for it works.
+    /// Empty if the dialer has no address to advertise. A dialer of release 0.4.0 also leaves it empty if the acceptor calls it.
     let address: String
     /// The ``AddressBook/version`` in which the dialer has that address.
     var version: LogEnd?

@@ -8,6 +8,8 @@ package struct CallerWatch {
     private(set) var deadline: MonotonicTime?
     /// The last knock of each peer. Only looked up.
     private var knocks: [MemberID: (address: String, time: MonotonicTime)] = [:]
+    /// The address that each peer has last named in a refusal. Only looked up.
+    private var loggedAddresses: [MemberID: String] = [:]
     private var hasBegun: Bool = false
 
     package init() {}
@@ -25,13 +27,25 @@ package struct CallerWatch {
         end()
     }
 
-    /// The address at which a peer reaches this member; nil if it does not call, and empty if it calls without saying where.
+    /// Records the address that a peer has for this member. Only the peer's later calls can show that it leads to this process.
+    /// - Returns: Whether the address is new. The caller must then close the peer's connections, and those that are not identified yet.
+    package mutating func note(loggedAddress address: String, of peer: MemberID) -> Bool {
+        guard loggedAddresses.updateValue(address, forKey: peer) != address else { return false }
+        knocks[peer] = nil
+        return true
+    }
+
+    /// The address at which a peer reaches this member; nil if it does not call, and empty if the address is not known.
     ///
-    /// A knock can come from a copy with outdated addresses, so the real peer has to check the address.
+    /// A connection can be left over from before a move, and a knock can come from a copy with outdated addresses.
+    /// So the member claims this address in its hello, where the peer compares it with its current log.
     package func address(calledBy peer: MemberID, isConnected: Bool, at now: MonotonicTime)
         -> String?
     {
-        isConnected ? "" : knocks[peer].flatMap { now - $0.time < .seconds(3) ? $0.address : nil }
+        let logged: String = loggedAddresses[peer] ?? ""
+        if isConnected { return logged }
+        guard let knock = knocks[peer], now - knock.time < .seconds(3) else { return nil }
+        return knock.address.isEmpty ? logged : knock.address
     }
 }
 

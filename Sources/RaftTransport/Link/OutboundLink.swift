@@ -42,6 +42,8 @@ package struct OutboundLink: Sendable {
         case close
         /// The same, and report why this will not succeed.
         case closeRefused(TransportRefusal)
+        /// Close the socket, and call ``CallerWatch/note(loggedAddress:of:)``: the peer has this address for the member.
+        case closeMisaddressed(logged: String)
     }
 
     /// How long the operating system may take to connect.
@@ -65,13 +67,12 @@ package struct OutboundLink: Sendable {
     private var hello: [UInt8] = []
     /// True if that was only a knock.
     private var isKnocking: Bool = false
-    /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is,
-    /// or names the one at which the peer reaches this member.
+    /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is.
     private var claimsVersion: Bool = false
+    /// True if the peer has refused that too, so its log is not the older one. The second hello may then claim the address that it calls.
+    private var isOutdated: Bool = false
     /// Since when the peer has refused the address that this member advertises.
     private var refusedSince: MonotonicTime?
-    /// When the peer has last connected to this member, or this link has started.
-    private var lastCall: MonotonicTime = .zero
     /// True if the peer has refused the logged address for seconds, and calls somebody else.
     private var isAbandoned: Bool = false
     /// What protects the frames of the open connection, if there is a secret.
@@ -122,7 +123,6 @@ extension OutboundLink {
     /// The member starts.
     package mutating func start(at now: MonotonicTime) -> Action {
         precondition(state == .idle, "link to member \(peer) started while \(state)")
-        lastCall = now
         return dial(at: now)
     }
 
@@ -139,7 +139,6 @@ extension OutboundLink {
     /// The peer has connected to this member, so it is there: an attempt that has hung for a while, as its first packet
     /// was lost, or that waits for its time, is made anew.
     package mutating func peerCame(at now: MonotonicTime) -> Action {
-        lastCall = now
         switch state {
         case .idle, .greeting, .open: return .none
         case .backingOff: return dial(at: now)
@@ -167,11 +166,9 @@ extension OutboundLink {
         let isElsewhere: Bool = doorkeeper.loggedElsewhere != nil
         isKnocking = isElsewhere && calledAddress == nil
         let isListed: Bool = doorkeeper.book.members.contains { $0.id == doorkeeper.own.member }
-        // A connection from well before the refusals is left over from before a move, and does not show where the peer calls.
-        let isLeftOver: Bool = calledAddress == "" && lastCall + .seconds(3) < refusedSince ?? .zero
-        let address: String =
-            (isElsewhere || claimsVersion && !isLeftOver ? calledAddress : nil)
-            ?? doorkeeper.address
+        let reached: String =
+            (isElsewhere || claimsVersion && isOutdated ? calledAddress : nil) ?? ""
+        let address: String = reached.isEmpty ? doorkeeper.address : reached
         let isLogged: Bool = isListed && !isElsewhere && address == doorkeeper.address
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
@@ -216,9 +213,10 @@ extension OutboundLink {
             let hasClaimed: Bool = exchange(&claimsVersion, with: false)
             switch decoded.record {
             case .refused(let acceptor, let reason):
-                if !hasClaimed, reason.hasPrefix(Refusal.wrongAddressPrefix) {
+                if !hasClaimed, let logged = Refusal.loggedAddress(in: reason) {
                     (claimsVersion, refusedSince) = (true, refusedSince ?? now)
-                    return ended(at: now)
+                    state = .backingOff(until: now + backoff.next())
+                    return .closeMisaddressed(logged: logged)
                 }
                 // Its text says why; who it is, and of which cluster, is told by its introduction.
                 let refusal = doorkeeper.refusal(ofAcceptor: acceptor, dialed: peer)
@@ -229,7 +227,7 @@ extension OutboundLink {
                 }
                 guard decoded.length == rest.byteCount else { return ended(at: now) }
                 state = .open(since: now)
-                if !hasClaimed { refusedSince = nil }
+                (refusedSince, isOutdated) = (nil, false)
                 seal = transcript?.seal
                 guard let transcript, let proof else { return .open }
                 return .prove(
@@ -299,7 +297,8 @@ extension OutboundLink {
         state = .backingOff(until: now + backoff.nextAfterRefusal())
         var refusal: TransportRefusal = TransportRefusal(cause, reason)
         refusal.loggedAddress = Refusal.loggedAddress(in: reason)
-        refusal.isLasting = isAbandoned && refusal.loggedAddress != nil
+        isOutdated = refusal.loggedAddress != nil
+        refusal.isLasting = isAbandoned && isOutdated
         return .closeRefused(refusal)
     }
 }

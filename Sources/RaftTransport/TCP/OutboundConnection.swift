@@ -149,6 +149,9 @@ extension OutboundConnection {
             greet(proof)
             if link.isOpen { opened() }
         case .close: closeSocket()
+        case .closeMisaddressed(let logged):
+            closeSocket()
+            endpoint.awaitCall(from: target.id, at: logged)
         case .closeRefused(let refusal):
             closeSocket()
             // Each text is reported only once.

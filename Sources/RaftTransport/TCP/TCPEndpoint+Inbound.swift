@@ -124,6 +124,14 @@ extension TCPEndpoint {
             isConnected: inbound.contains { $0.origin?.peer == peer && !$0.isOutsider }, at: now)
     }
 
+    /// Makes a peer call again, which shows whether the address that it has logged leads to this process.
+    func awaitCall(from peer: MemberID, at address: String) {
+        guard callers.note(loggedAddress: address, of: peer) else { return }
+        for connection in inbound where connection.origin?.peer ?? peer == peer {
+            ended(connection)
+        }
+    }
+
     func take(_ knock: Knock) {
         let isNew: Bool = address(calledBy: knock.peer) == nil
         callers.note(knock, at: now)

@@ -80,7 +80,7 @@ import Testing
             switch outbound.received(reply, at: .zero) {
             case .prove(let bytes): proof = bytes
             case .closeRefused(let refusal): self.refusal = refusal
-            case .none, .dial, .greet, .open, .close: return
+            case .none, .dial, .greet, .open, .close, .closeMisaddressed: return
             }
         }
 
