@@ -23,6 +23,8 @@ struct HealthMonitor: Sendable {
     private var peers: [PeerHealth] = []
     /// The last symptom, which still counts for a while. The time doubles after each early relapse.
     private var probation: (cause: DegradedMember.Cause, until: MonotonicTime, length: Interval)?
+    /// The last leader that a check has seen.
+    private var leader: MemberID?
     private var retest: LinkRetest = LinkRetest()
     private var diskStalledSince: MonotonicTime?
     private var wantsProbesUntil: MonotonicTime = .zero
@@ -112,6 +114,12 @@ struct HealthMonitor: Sendable {
         for member in core.configuration.members
         where member.id != core.id && position(of: member.id) == nil {
             peers.append(PeerHealth(member.id))
+        }
+        if let new = core.leader, exchange(&leader, with: new) != new {
+            // Probes back off for seconds, and an outdated verdict on its links would make the new leader resign.
+            for index in peers.indices where new == core.id || new == peers[index].id {
+                peers[index].outgoing.expedite(to: .zero)
+            }
         }
         if let lost = lostEntry, core.matched >= lost || core.role == .leader { lostEntry = nil }
     }

@@ -8,7 +8,10 @@ struct ProbeReceiver: Sendable {
     var bulkBytes: Int = 0
     private var announced: UInt32?
     private var arrived: UInt32 = 0
+    /// When the oldest probe that is still missing was announced, and when it is late.
     private var measurement: (start: MonotonicTime, deadline: MonotonicTime)?
+    /// The same for the newest probe.
+    private var newest: (start: MonotonicTime, deadline: MonotonicTime) = (.zero, .zero)
     private var verifiedUntil: MonotonicTime = .zero
     private var blockedUntil: MonotonicTime = .zero
 
@@ -26,14 +29,15 @@ struct ProbeReceiver: Sendable {
         if announced == nil, arrived == 0 { arrived = number }
         guard let previous = exchange(&announced, with: number), number != previous, number != 0
         else { return }
-        if measurement == nil {
-            (measurement, bulkBytes) = ((clock.running, clock.running + clock.limit + grace), 0)
-        }
-        if arrived == number { finish(clock) }
+        newest = (clock.running, clock.running + clock.limit + grace)
+        if measurement == nil { (measurement, bulkBytes) = (newest, 0) }
+        if arrived == number { arrive(number, clock) }
     }
 
     mutating func arrive(_ number: UInt32, _ clock: HealthClock) {
         arrived = number
+        // If the newest probe is on time, the link works now, whatever has happened to earlier ones.
+        if number == announced, measurement != nil { measurement = newest }
         finish(clock)
     }
 

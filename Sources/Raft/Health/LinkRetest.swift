@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// SPDX-License-Identifier: Apache-2.0
-
 /// Keeps a leader from resigning because of a fault of the whole network that has just ended.
 ///
 /// Probes back off on blocked links. So the links between the others may be found to work again before the leader's are.

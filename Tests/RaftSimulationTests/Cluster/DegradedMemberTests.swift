@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// SPDX-License-Identifier: Apache-2.0
-
 import Fuzzing
 import Testing
 
@@ -57,6 +55,42 @@ struct DegradedMemberTests {
         SickHostDrill(world: world).run(.dropsLongMessages, on: leader.host)
         #expect(cluster.failure == nil, "\(cluster.report)")
         #expect(cluster.group.leader !== leader)
+    }
+
+    @Test
+    func `the links of a new leader are probed at once, although their probes have backed off`()
+        throws
+    {
+        let (world, successor) = (cluster.world, followers[0])
+        cluster.run(for: .seconds(3))
+        let link = world.network.link(successor.position, followers[1].position)
+        let end = cluster.group.now + .seconds(25)
+        world.network.links[link].bottleneck = LinkBottleneck(kind: .size(limit: 1400), until: end)
+        func probe(ticks: Int) {
+            for _ in 0..<ticks {
+                cluster.group.leader?.replica?.health.suspectNetwork()
+                cluster.run(for: .milliseconds(100))
+            }
+        }
+        probe(ticks: 250)
+        try #require(health.missingLinks.count == 1)
+        _ = cluster.group.transfers.transfer(asking: successor, to: .member(successor.id))
+        probe(ticks: 10)
+        try #require(cluster.group.leader === successor)
+        #expect(health.missingLinks.isEmpty)
+    }
+
+    @Test
+    func `a link works again when its newest probe is on time, although an older one was lost`() {
+        var clock = HealthClock(CoreOptions(), at: .zero)
+        var receiver = ProbeReceiver()
+        for number: UInt32 in [1, 2] { receiver.announce(number, grace: .seconds(0), clock) }
+        for _ in 0..<4 { clock.advance(to: clock.now + clock.quick, isBusy: false) }
+        receiver.check(clock)
+        #expect(receiver.state(clock) == .blocked)
+        receiver.announce(3, grace: .seconds(0), clock)
+        receiver.arrive(3, clock)
+        #expect(receiver.state(clock) == .verified)
     }
 
     @Test func `a receiver waits for the newest probe although an older one has passed the link`() {
