@@ -224,9 +224,10 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     private func isFollowed(_ leader: SimulatedMember, by core: [SimulatedMember]) -> Bool {
         guard let term = leader.standing?.term else { return false }
-        // One that is still finishing before it stops follows too, and takes no more calls.
+        // A member that is shutting down takes no more calls. One whose log has failed exits as soon as it learns of that.
         return core.allSatisfy {
-            $0.isServing && $0.standing?.term == term && $0.standing?.leader == leader.id
+            $0.isServing && $0.logWriter?.failure == nil && $0.standing?.term == term
+                && $0.standing?.leader == leader.id
         }
     }
 

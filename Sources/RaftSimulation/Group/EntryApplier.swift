@@ -36,6 +36,10 @@ final class EntryApplier: GroupPart {
         if case .nothing = need, !member.isCapturing { return }
         guard let part = machines.capture(member.position, need) else {
             if case .nothing = need { member.isCapturing = false }
+            // As in a node, clearing an abandoned snapshot does not wait for the next heartbeat.
+            if case .begin = need, machines.isClearingForCapture(member.position) {
+                group.loops.wake(member)
+            }
             return
         }
         member.isCapturing = part.progress == .more

@@ -37,6 +37,9 @@ protocol MachineHost: AnyObject {
     /// Does a slice of what is to be done for a member's snapshot.
     func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart?
 
+    /// True if no capture can begin until further iterations have cleared the machine's deferred work.
+    func isClearingForCapture(_ member: Int) -> Bool
+
     /// The machine that never fails begins so.
     func beginReference(at origin: Origin)
 

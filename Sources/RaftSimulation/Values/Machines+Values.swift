@@ -36,6 +36,12 @@ extension Machines where Machine: ~Copyable {
         return work
     }
 
+    func isClearingForCapture(_ member: Int) -> Bool {
+        let station: Station = stations[member]
+        return !station.applier.isHalfway && !station.applier.machine.canBeginCapture
+            && station.applier.machine.hasLeftovers
+    }
+
     func capturedState(_ member: Int) -> CapturedState {
         var writer: ByteWriter = ByteWriter()
         stations[member].applier.metadata.write(to: &writer)
