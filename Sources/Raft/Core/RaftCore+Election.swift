@@ -24,10 +24,11 @@ extension RaftCore {
 
     /// Asks the voters whether a campaign would succeed.
     mutating func startPreVote(at now: MonotonicTime, into effects: inout Effects) {
-        guard now >= promisedUntil else {
-            // It would vote for itself.
+        // A campaign includes a vote for itself, which a lease promise forbids.
+        let earliest: MonotonicTime = max(promisedUntil, campaignsFrom)
+        guard now >= earliest else {
             let delay = options.electionDelayAfterDisconnect
-            electionDeadline = promisedUntil + draw(delay.lowerBound, delay.upperBound)
+            electionDeadline = earliest + draw(delay.lowerBound, delay.upperBound)
             return
         }
         restartElectionTimer(now)
@@ -44,6 +45,14 @@ extension RaftCore {
         role = .preCandidate
         campaign = Campaign()
         countVote(of: id, as: .preCandidate, at: now, into: &effects)
+    }
+
+    /// Ends the wait for ``campaignsFrom``. An election that it has postponed starts soon.
+    mutating func allowCampaigns(at now: MonotonicTime) {
+        let end: MonotonicTime = exchange(&campaignsFrom, with: .zero)
+        guard now < end, electionDeadline >= end else { return }
+        let delay: ClosedRange<Interval> = options.electionDelayAfterDisconnect
+        electionDeadline = now + draw(delay.lowerBound, delay.upperBound)
     }
 
     /// Asks for votes in the next term.

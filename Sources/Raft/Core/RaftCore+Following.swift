@@ -17,7 +17,7 @@ extension RaftCore {
         }
         precondition(
             leader == sender, "two leaders in term \(term): \(leader.debugDescription), \(sender)")
-        leaderContact = now
+        (leaderContact, campaignsFrom) = (now, .zero)
         restartElectionTimer(now)
         return true
     }

@@ -50,6 +50,8 @@ package struct RaftCore: Sendable {
     var busyUntil: MonotonicTime = .zero
     /// True while this member is degraded. It then lets a few election timeouts pass before it campaigns.
     var yields: Bool = false
+    /// A member that has not heard from a leader since its start does not campaign before this time. It still votes.
+    var campaignsFrom: MonotonicTime = .zero
     /// The election timeouts that have passed in that way since there was a leader.
     var yieldCount: Int = 0
     /// The members to which leadership is not transferred.

@@ -98,6 +98,12 @@ extension Replica {
         timekeeper.lead = min(max(-limit, milliseconds), limit)
     }
 
+    /// See ``RaftNode/limitClockStart(to:)``.
+    package mutating func limitClockStart(to time: ClusterTime?, at now: Moment) {
+        timekeeper.limitStart(to: time, at: now.monotonic)
+        core.allowCampaigns(at: now.monotonic)
+    }
+
     /// See ``RaftNode/advanceClock(to:)``.
     package mutating func advanceClock(to time: ClusterTime, at now: Moment) {
         ClockHandler.advance(&timekeeper, to: time, core, at: now, into: &output)

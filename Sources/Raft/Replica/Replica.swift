@@ -92,6 +92,9 @@ package struct Replica: Sendable {
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
         core.keepEarlierPromise(lasting: recovered.promise, at: now.monotonic)
+        if core.log.lastIndex > .zero {
+            core.campaignsFrom = now.monotonic + options.clockStartTimeout
+        }
         containment = ContainmentHandler(recovered, crashes: crashes, inspector: inspector, options)
         membership.noteRemoval(through: origin.last.index, core)
         containment.updateGate(

@@ -79,6 +79,11 @@ package struct Timekeeper: Sendable {
 
     mutating func stepDown(at now: MonotonicTime) { clock.stopLeading(at: now) }
 
+    mutating func limitStart(to time: ClusterTime?, at now: MonotonicTime) {
+        let latest: ClusterTime = ClusterTime(milliseconds: FrameHeader.clockRange.upperBound)
+        clock.startLimit = time.map { SteeredClock(showing: min(max(.zero, $0), latest), at: now) }
+    }
+
     /// Starts a new leader's clock.
     mutating func lead(
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
@@ -152,15 +157,18 @@ package struct Timekeeper: Sendable {
     ) -> Bool {
         guard clock.awaitsMajority, !hasCommandsSinceStart else { return false }
         var time: ClusterTime? = agreedTime(core, options, at: now)
+        let limit: ClusterTime? = clock.startLimit?.time(at: now.monotonic)
         if time != nil {
-            clock.awaitsMajority = false
+            // The limit rises if the group that it comes from catches up.
+            clock.awaitsMajority = limit != nil
         } else if case .log = beginning {
             // After a stop of weeks, the clocks may have drifted apart.
             time = clock.agreedTime(
                 as: core.id, in: core.configuration, within: .seconds(3600), at: now,
                 recent: Self.recent(core))
         }
-        guard let time, mayJump(to: time, options, at: now) else { return false }
+        guard let time = time.map({ min($0, limit ?? $0) }), mayJump(to: time, options, at: now)
+        else { return false }
         jump(to: time, at: now, events: &events)
         return true
     }

@@ -60,6 +60,18 @@ extension RaftNode where Machine: ~Copyable {
         lane.member.replica?.setClockLead(milliseconds: milliseconds)
     }
 
+    /// Limits the time at which the group resumes if all its members have restarted, for a service that knows it from another group.
+    ///
+    /// Without a limit, the group resumes at its wall clocks, and fast ones make its timers fire early. Set
+    /// ``ReplicaOptions/clockStartTimeout``, and call this method on the event loop once the node has loaded its state.
+    /// - Parameter time: The latest time that the group can have now; nil to rely on the wall clocks.
+    public func limitClockStart(to time: ClusterTime?) {
+        precondition(
+            eventLoop.isCurrent, "limitClockStart was called outside the node's event loop")
+        lane.member.replica?.limitClockStart(to: time, at: lane.moment)
+        lane.wake()
+    }
+
     /// Whether there are sessions or tokens, which a jump of cluster time would end early. Read it only on the event loop.
     public var hasRetryRecords: Bool {
         precondition(eventLoop.isCurrent, "hasRetryRecords was read outside the node's event loop")

@@ -50,6 +50,8 @@ package struct ClusterClock: Sendable {
     /// True while this leader's clock, which began after a restart of the whole cluster, has not been compared
     /// with a majority of wall clocks that agree.
     var awaitsMajority = false
+    /// Wall clocks do not start cluster time later than this. See ``RaftNode/limitClockStart(to:)``.
+    var startLimit: SteeredClock?
 
     /// What cluster time it is; nil if this member has heard no leader since it was started.
     func estimate(at now: MonotonicTime) -> ClusterTime? {
@@ -160,7 +162,7 @@ extension ClusterClock {
                 beginning = .log(ahead: ahead)
             } else {
                 beginning = .wallClocks
-                time = max(stamp, median)
+                time = max(stamp, min(median, startLimit?.time(at: now.monotonic) ?? median))
             }
         }
         state = .leading(SteeredClock(showing: time, at: now.monotonic))

@@ -131,6 +131,7 @@ extension ProfileField {
             ProfileField("options.clockAlarmOffset", \.options.clockAlarmOffset),
             ProfileField("options.stateCheckInterval", \.options.stateCheckInterval),
             ProfileField("options.correctsClock", \.options.correctsClock),
+            ProfileField("options.clockStartTimeout", \.options.clockStartTimeout),
         ] + core
 
     private static let core = [

@@ -43,6 +43,13 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         calls.member?.replica?.setClockLead(milliseconds: milliseconds)
     }
 
+    package func limitClockStart(to time: ClusterTime?) {
+        guard let member = calls.member else { return }
+        let now: Moment = member.moment(member.group.now)
+        member.replica?.limitClockStart(to: time, at: now)
+        calls.wake()
+    }
+
     /// Makes the event loop run an iteration, as another thread would.
     package func wake() { calls.wake() }
 

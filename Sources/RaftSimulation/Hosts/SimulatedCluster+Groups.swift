@@ -21,11 +21,15 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     /// Adds a group whose initial members have the ids 1, 2 and so on. They have no data directories yet.
-    /// - Parameter time: The cluster time in their invitations.
-    package func addGroup(_ id: GroupID, on hosts: [MemberID], startingAt time: ClusterTime = .zero)
-        throws(RaftError) -> SimulatedCluster
-    {
+    /// - Parameters:
+    ///   - time: The cluster time in their invitations.
+    ///   - adjust: Changes the options that the group takes from the primary group.
+    package func addGroup(
+        _ id: GroupID, on hosts: [MemberID], startingAt time: ClusterTime = .zero,
+        adjust: (inout ReplicaOptions) -> Void = { _ in }
+    ) throws(RaftError) -> SimulatedCluster {
         var profile: SimulationProfile = world.profile
+        adjust(&profile.options)
         (profile.members, profile.spares) = (hosts.count, 0)
         let peers: [Peer] = zip(profile.ids, hosts).map { Peer(id: $0, address: "\($1)") }
         profile.options = try RaftHost.adapt(

@@ -49,6 +49,8 @@ package protocol GroupNode: AnyObject {
     func stopCorrectingClock()
 
     func setClockLead(milliseconds: Int64)
+
+    func limitClockStart(to time: ClusterTime?)
     var standby: StandbyState { get }
     func submit(_ step: StandbyStep, after stepCount: UInt64)
     func ship(
@@ -101,6 +103,8 @@ extension GroupNode {
     package func stopCorrectingClock() {}
 
     package func setClockLead(milliseconds: Int64) {}
+
+    package func limitClockStart(to time: ClusterTime?) {}
 
     // A node without log shipping.
     package var standby: StandbyState { StandbyState() }

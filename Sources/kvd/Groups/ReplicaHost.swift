@@ -205,6 +205,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         configuration.clientTraffic = clientTraffic
         // Groups that corrected their time one by one would expire each other's keys.
         configuration.options.correctsClock = false
+        configuration.options.awaitDirectoryClock()
         // A node has many of them.
         configuration.options.windowBytes = ServerOptions.windowBytes / 4
         let count: Int = max(2, storedReplicas.count, nodes.count + 1, options.sharding.groupCount)

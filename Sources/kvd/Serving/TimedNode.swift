@@ -80,6 +80,8 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     func setClockLead(milliseconds: Int64) { node.setClockLead(milliseconds: milliseconds) }
 
+    func limitClockStart(to time: ClusterTime?) { node.limitClockStart(to: time) }
+
     var standby: StandbyState { node.standby }
 
     func submit(_ step: StandbyStep, after stepCount: UInt64) {

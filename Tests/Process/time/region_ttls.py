@@ -13,7 +13,7 @@ import os
 from functools import partial
 
 import _harness  # noqa: F401
-from cluster import free_ports, wait_until
+from cluster import expect, free_ports, wait_until
 from regions import Region, standby_of
 from rejoins import Report
 from relay import Relay
@@ -150,6 +150,38 @@ def merge_with_wrong_clocks():
         locks.check(new, "after the merge")
 
 
+class PausingRelay(Relay):
+    """Calls a function before it passes on the first command of a merge."""
+
+    def __init__(self, port, target, before_merge):
+        super().__init__(port, target)
+        self.is_hostile, self.before_merge = True, before_merge
+        self.addresses = [f"127.0.0.1:{port}"]
+
+    def _altered(self, data, sent):
+        if b"KV.FORWARD" in data:
+            self.before_merge()
+        return data
+
+
+def correction_during_a_merge():
+    """A merge stops if the new primary corrects its time, and a second one keeps the TTLs."""
+    with Region(1, 1) as old, standby_of(old.addresses) as new:
+        clocks = clocks_of(new)
+        locks = diverge(old, new)
+
+        def step():
+            set_hours(clocks, 1, 1, 1)
+            wait_until("TIME follows", lambda: seconds_ahead(new.members[0]) > HOUR - 3, 30, 0.1)
+
+        (port,) = free_ports(1)
+        relay = PausingRelay(port, int(new.addresses[0].rpartition(":")[2]), step)
+        output = Report(old, relay, "--merge", code=1).output
+        expect("has corrected its time" in output, f"the merge says: {output}")
+        Report(old, new, "--merge").expect(merge="lock lock:hash twin")
+        locks.check(new, "after the second merge")
+
+
 def step_on_a_former_primary():
     """The wall clocks of a superseded primary step forward, and it restarts before its rejoin."""
     with Region(3, 1) as old, standby_of(old.addresses, 1) as new:
@@ -165,6 +197,7 @@ CHECKS = [
     step_on_a_former_primary,
     promotion_during_a_copy,
     merge_with_wrong_clocks,
+    correction_during_a_merge,
     promotion_with_wrong_clocks,
     promotion_after_idle_time,
 ]

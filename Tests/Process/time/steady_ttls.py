@@ -30,12 +30,16 @@ def uptime(member):
 
 
 def log_leads(member, groups):
+    return clock_fields(member, groups, b"log_lead_ms")
+
+
+def clock_fields(member, groups, name):
     with member.connect(15) as connection:
         for group in groups:
             if group:
                 connection.call("KV.GROUP", "SELECT", group)
             status = connection.call("KV.CLOCK", "STATUS")
-            yield status[status.index(b"log_lead_ms") + 1]
+            yield status[status.index(name) + 1]
 
 
 def step_forward(cluster, connect, names, groups):
@@ -116,6 +120,22 @@ def restart_with_one_wrong_clock():
         cross_all_groups(cluster, locks)
 
 
+def restart_of_one_group():
+    """All replicas of a group restart on a fast clock, while the rest of the cluster runs."""
+    with Sharded(groups=3, replicas=1, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        names = names_in(cluster.start())
+        with cluster.proxy() as connection:
+            locks = Locks(connection, names)
+        for hours in (1, 24 * 10):
+            set_hours(clocks, 0, 0, hours)
+            cluster.node(3).kill()
+            cluster.restart(cluster.node(3))
+            cluster.settle()
+            with cluster.proxy() as connection:
+                locks.check(connection, f"after a restart {hours} hours ahead")
+
+
 def new_groups_with_one_wrong_clock():
     """A group that is created on a node with a fast clock loses no keys."""
     with Sharded(groups=2, replicas=1, election_timeout=300) as cluster:
@@ -128,6 +148,8 @@ def new_groups_with_one_wrong_clock():
             fast = [group.id for group in cluster.groups() if group.members == [3]]
             expect(max(log_leads(cluster.node(3), fast)) > 3_000_000, "no group is ahead")
             locks.check(connection, "after the groups were added")
+            locks = Locks(connection, names_in(cluster))
+        cross_all_groups(cluster, locks)
 
 
 def retries_in_a_new_group():
@@ -163,6 +185,22 @@ def mistaken_step():
             expect(abs(seconds_ahead(leader) - hours * HOUR) < 3, f"TIME with the limit {limit}")
             (lead,) = log_leads(leader, [0])
             expect(abs(lead + hours * HOUR * 1000) < 3000, f"the log's lead is {lead} ms")
+
+
+def status_during_a_step():
+    """Until a step is corrected, every group reports how far the wall clocks are ahead."""
+    with Sharded(groups=2, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        for member in cluster.members:
+            member.environment["KVD_CLOCK_JUMP_LIMIT"] = "1"
+        member = cluster.start().members[0]
+        set_hours(clocks, 48, 48, 48)
+
+        def is_reported():
+            offsets = clock_fields(member, [0, 1, 2], b"majority_offset_ms")
+            return all(abs(offset - 48 * HOUR * 1000) < 3000 for offset in offsets)
+
+        wait_until("all groups report the step", is_reported, 30, 0.1)
 
 
 def upgrade():
@@ -226,9 +264,11 @@ CHECKS = [
     forward_sharded,
     old_lead,
     restart_with_one_wrong_clock,
+    restart_of_one_group,
     new_groups_with_one_wrong_clock,
     retries_in_a_new_group,
     mistaken_step,
+    status_during_a_step,
     upgrade,
 ]
 

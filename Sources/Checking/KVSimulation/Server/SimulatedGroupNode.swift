@@ -128,6 +128,8 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
         if hasWallClock { node.setClockLead(milliseconds: milliseconds) }
     }
 
+    func limitClockStart(to time: ClusterTime?) { node.limitClockStart(to: time) }
+
     var standby: StandbyState { node.standby }
 
     func submit(_ step: StandbyStep, after stepCount: UInt64) {

@@ -46,8 +46,8 @@ final class MemberState {
     private(set) var wallTime: Int64 = .max
     /// True if a majority says that this machine's wall clock is wrong.
     var isWallClockOutvoted: Bool = false
-    /// True if a majority of the wall clocks that decide on corrections agree. For a data group, those are the directory's.
-    var doClocksAgree: Bool = false
+    /// How far a majority of wall clocks are ahead of ``clientTime``; nil if they disagree. A data group has the directory's value.
+    var majorityOffset: Int64?
     /// True while a data group waits for its leader to compare its clock with the directory's. See ``GroupClock``.
     var awaitsAlignment: Bool = false { didSet { if awaitsAlignment { restrictsWrites = true } } }
     /// True while ``WriteRestrictions`` apply.

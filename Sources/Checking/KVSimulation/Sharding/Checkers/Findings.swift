@@ -8,7 +8,7 @@ enum NodeCoveragePoint: CaseIterable {
     case nodeAdded, nodeRemoved, removalRefused, commandsBackToBack, commandWhileNodeDown,
         volumeCameBack
     case evictionDuringMove, diskFreed, replicaCameBack, deadNodeReplaced, backupAtOneTime
-    case allClocksStepped, groupsHadDifferentTimes, permissionsRevoked
+    case allClocksStepped, groupsHadDifferentTimes, groupRestartedAfterStep, permissionsRevoked
     case lockAborted, moveWaitedForLock, workersServed
     case shardedWithDatabases, databaseLeftDirectory, databaseMoved, databaseThawed,
         evictionInDatabase

@@ -173,7 +173,8 @@ final class ShardedCluster {
             do throws(RaftError) {
                 let group: SimulatedCluster<KVStore> = try directory.addGroup(
                     GroupID(UInt64(record.id)), on: record.initialNodes,
-                    startingAt: ClusterTime(milliseconds: record.createdAt))
+                    startingAt: ClusterTime(milliseconds: record.createdAt),
+                    adjust: { $0.awaitDirectoryClock() })
                 dataGroups[record.id] = group
                 follow(group, as: record.id)
             } catch {

@@ -75,8 +75,22 @@ final class ClockDrill {
             cluster.scheduler.run(for: .milliseconds(random.next(below: 100)))
         }
         cluster.scheduler.log("all wall clocks have stepped by \(step) ms")
+        if random.isOne(in: 2) { restartOneGroup() }
         cluster.scheduler.run(for: .seconds(3))
         cluster.findings.reach(.allClocksStepped)
+    }
+
+    /// Restarts all replicas of a data group, unless that includes the directory's leader, which keeps the time.
+    private func restartOneGroup() {
+        guard let map = cluster.groups.map, !map.groups.isEmpty,
+            let group = cluster.group(random.one(of: map.groups.map(\.id)))
+        else { return }
+        let hosts: [MemberID] = group.memberHosts.map { cluster.directory.hosts[$0].id }
+        guard let leader = cluster.directory.leader, !hosts.contains(leader) else { return }
+        for host in hosts {
+            cluster.directory.inject(.crash(.member(host), .kill, downFor: .milliseconds(200)))
+        }
+        cluster.findings.reach(.groupRestartedAfterStep)
     }
 
     private func wallClockError(of node: MemberID) -> Int64 {

@@ -124,12 +124,11 @@ final class ClientClock {
 
     private func judgeWallClock(_ status: NodeStatus) {
         if directoryLead == nil {
-            (member.isWallClockOutvoted, member.doClocksAgree) = (
-                false, status.agreedClockOffset != nil
-            )
+            member.isWallClockOutvoted = false
+            member.majorityOffset = status.agreedClockOffset.map { $0 + member.logLead }
             let isConfirmed: Bool =
-                status.agreedClockOffset.map {
-                    ($0 + member.logLead) * (member.isWallClockBehind ? -1 : 1) <= Self.tolerance
+                member.majorityOffset.map {
+                    $0 * (member.isWallClockBehind ? -1 : 1) <= Self.tolerance
                 } ?? false
             outvotedSince = isConfirmed && member.questionsTime ? outvotedSince ?? member.now : nil
             // The other members' readings are up to a second old.
@@ -153,7 +152,12 @@ final class ClientClock {
     func describe(_ ticket: Ticket) {
         member.node.status { [member, directoryLead, keepsTTLs] status in
             let lead: Int64 = member.logLead
-            let majority: Int64? = directoryLead ?? status.agreedClockOffset.map { $0 + lead }
+            let majority: Int64? =
+                if let directoryLead {
+                    member.majorityOffset.map { $0 + directoryLead }
+                } else {
+                    status.agreedClockOffset.map { $0 + lead }
+                }
             let fields: KeyValuePairs<String, Int64> = [
                 "time": status.clusterTime.milliseconds - lead, "log_lead_ms": lead,
                 "wall_offset_ms": status.wallClockOffset ?? 0,

@@ -71,7 +71,7 @@ struct WriteRestrictions {
     private func wouldExpireEarly(_ survey: WriteSurvey) -> Bool {
         // If a majority agrees on the time, the doubt ends within seconds. A script's expiry times are unknown.
         let isBrief: Bool =
-            member.doClocksAgree
+            member.majorityOffset != nil
             && member.view.supports(StoreFeature.release4Commands.version)
         if isBrief, survey.hasScripts { return true }
         // Otherwise, a key is accepted if it keeps at least nine tenths of its lifetime.

@@ -9,10 +9,17 @@ final class DirectoryClock: Sendable {
     /// True if the directory's voters say that this machine's wall clock is wrong.
     let isWallClockOutvoted: Atomic<Bool> = Atomic(false)
 
-    /// True if the wall clocks of a majority of the directory's voters agree.
-    let doClocksAgree: Atomic<Bool> = Atomic(false)
-
+    private let storedOffset: Atomic<Int64> = Atomic(.min)
     private let storedOrigin: Atomic<Int64> = Atomic(.min)
+
+    /// The directory's ``MemberState/majorityOffset``.
+    var majorityOffset: Int64? {
+        get {
+            let offset: Int64 = storedOffset.load(ordering: .relaxed)
+            return offset == .min ? nil : offset
+        }
+        set { storedOffset.store(newValue ?? .min, ordering: .relaxed) }
+    }
 
     /// The time of the directory's store minus the monotonic clock, in milliseconds; nil while it is not certain.
     var origin: Int64? {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
+package import Raft
 internal import Synchronization
 
 /// Relates the clocks of all groups to the directory's.
@@ -44,10 +44,34 @@ struct GroupClock {
         if shared.isWallClockOutvoted.load(ordering: .relaxed) != member.isWallClockOutvoted {
             shared.isWallClockOutvoted.store(member.isWallClockOutvoted, ordering: .relaxed)
         }
-        if shared.doClocksAgree.load(ordering: .relaxed) != member.doClocksAgree {
-            shared.doClocksAgree.store(member.doClocksAgree, ordering: .relaxed)
+        if shared.majorityOffset != member.majorityOffset {
+            shared.majorityOffset = member.majorityOffset
         }
         if shared.origin.map({ abs(origin - $0) > 10 }) ?? true { shared.origin = origin }
+    }
+
+    /// Tells a restarted replica of a data group what time it is by the directory's clock, so that fast wall clocks end no TTL.
+    /// - Returns: False if that is not known yet.
+    static func limitStart(of member: MemberState, by shared: DirectoryClock, isEnabled: Bool)
+        -> Bool
+    {
+        // After a refused jump, the group follows the directory if that catches up with the wall clocks.
+        let isRefused: Bool =
+            if case .jumpRefused = member.status?.clockAlarm { true } else { false }
+        guard isRefused || member.status?.wallClockOffset == nil else { return true }
+        guard member.view.hasReplayedLog else { return false }
+        var limit: ClusterTime?
+        // A new group has no keys yet, and has not compared its clock with the directory's.
+        if isEnabled, member.status?.lastIndex != .zero,
+            member.view.supports(StoreFeature.steadyTTLs.version)
+        {
+            guard let origin = shared.origin else { return false }
+            let setting: ClockSetting = member.node.inspect { $0.clockSetting }
+            limit = ClusterTime(
+                milliseconds: origin + Int64(member.now) + setting.offset + setting.skipped)
+        }
+        member.node.limitClockStart(to: limit)
+        return true
     }
 
     /// Call it in each iteration of a data group's back end, before the requests.
@@ -81,7 +105,7 @@ struct GroupClock {
         )
         let previous: (offset: Int64, since: UInt64)? = candidate.take()
         member.isWallClockOutvoted = shared.isWallClockOutvoted.load(ordering: .relaxed)
-        member.doClocksAgree = shared.doClocksAgree.load(ordering: .relaxed)
+        member.majorityOffset = shared.majorityOffset
         backEnd.admin.clock.directoryLead = time - lead - member.clientTime
         var setting: ClockSetting = member.clock
         let error: Int64 = abs(offset - setting.offset)
@@ -108,5 +132,12 @@ struct GroupClock {
         }
         backEnd.admin.clock.propose(setting)
         return false
+    }
+}
+
+extension ReplicaOptions {
+    /// Gives the directory time for an election before a restarted data group falls back on its wall clocks.
+    package mutating func awaitDirectoryClock() {
+        clockStartTimeout = max(.seconds(4), core.electionTimeoutMaximum * 4)
     }
 }

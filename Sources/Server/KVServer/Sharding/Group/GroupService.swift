@@ -65,7 +65,11 @@ final class GroupService {
         gate = ReplyGate(switchboard)
         memory = ReplicaMemory(group, backEnd.member, switchboard.memory)
         victims = VictimChooser(group, backEnd, switchboard, seed: seed)
-        if group != .directory { shareMemory() }
+        if group != .directory {
+            shareMemory()
+            // A restarted replica needs the directory's time before it has a leader.
+            nextCheck = 0
+        }
         backEnd.service = self
         backEnd.admission.sessions = SessionGate(backEnd.member, backEnd.writes, calls)
         switchboard.register(inbox, for: group)
@@ -366,7 +370,15 @@ final class GroupService {
         backEnd.member.regions?.observe()
         retainer.observe(status, hasCaughtUp: backEnd.hasCaughtUp)
         backEnd.writes.stamper.isLogHeld = !status.retention.activeHolds.isEmpty
-        defer { if backEnd.saves.isWaiting { nextCheck = min(nextCheck, backEnd.member.now + 50) } }
+        let hasTime: Bool =
+            group == .directory
+            || GroupClock.limitStart(
+                of: backEnd.member, by: switchboard.directoryClock, isEnabled: hasClockOffsets)
+        defer {
+            if backEnd.saves.isWaiting || !hasTime {
+                nextCheck = min(nextCheck, backEnd.member.now + 50)
+            }
+        }
         guard let table = calls.table else { return }
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
