@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// `ApplyBatch` handed out whole records before it handed out `CommandHead`.
+// Compatibility with callers from when `ApplyBatch` returned a `CommandRecord` instead of a
+// `CommandHead`.
 
 extension CommandRecord {
     /// True if the output is needed, by a caller on this member or for a retry.
@@ -23,7 +24,7 @@ extension ApplyBatch where Machine: ~Copyable {
 
     /// Keeps the output of a command.
     /// - Parameters:
-    ///   - command: The one that was taken last.
+    ///   - command: The most recently taken command.
     ///   - output: Its result.
     @available(*, deprecated, message: "pass a CommandHead")
     public mutating func finish(_ command: CommandRecord, with output: Output) {
@@ -32,7 +33,7 @@ extension ApplyBatch where Machine: ~Copyable {
 
     /// Stops at a command that cannot be decoded.
     /// - Parameters:
-    ///   - command: The one that was taken last.
+    ///   - command: The most recently taken command.
     ///   - failure: What is wrong with its bytes.
     @available(*, deprecated, message: "pass a CommandHead")
     public mutating func stop(at command: CommandRecord, _ failure: DecodingFailure) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The async calls took `Interval` before they took `Duration`. A literal such as `.seconds(1)` selects the current one.
+// The async methods formerly took `Interval` instead of `Duration`. A literal such as `.seconds(1)`
+// selects the `Duration` overload.
 extension RaftNode where Machine: ~Copyable {
     /// Proposes a command.
     /// - Parameters:

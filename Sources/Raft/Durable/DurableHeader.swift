@@ -41,14 +41,18 @@ struct DurableHeader {
     let cluster: ClusterID
     /// The last entry that the state reflects. A transaction never ends within an entry.
     var index: LogIndex
-    /// The keys from ``firstKey`` on have the cached replies of all commands after this many.
+    /// The keys from ``firstKey`` on hold the cached replies of all commands after this execution
+    /// count.
     var repliesAfter: UInt64
     /// The keys from here up to ``firstKey`` have yet to be deleted.
     var oldestKey: Int64 = 1
     var firstKey: Int64 = 1
     var nextKey: Int64 = 1
 
-    /// Whether the state is that of a snapshot, or a later one that has all replies since.
+    /// Returns whether the machine's files can be used together with a snapshot.
+    ///
+    /// The state must be the same as the snapshot's, or a later one whose journal has all replies
+    /// since.
     func continues(_ snapshot: ExecutionCount, at location: DurableLocation) -> Bool {
         guard cluster == location.cluster else { return false }
         return executed == snapshot

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where a member keeps the files of its ``DurableStateMachine``, and what they have to continue.
+/// The location of a ``DurableStateMachine``'s files, and the cluster and snapshot that they must
+/// match.
 struct DurableLocation: Sendable {
     let dataDirectory: String
     let cluster: ClusterID
@@ -14,13 +15,13 @@ struct DurableLocation: Sendable {
 
 /// What a member does with a ``Durable`` state machine besides applying entries.
 protocol DurableControl: AnyObject {
-    /// Once it is set, the state machine is not called again.
+    /// The first failure, if any. Once it is set, the state machine is not called again.
     var failure: RaftError? { get }
     /// While the member replays entries that the state already reflects, the last of them.
     var replayEnd: LogIndex? { get }
     /// The size of the replies that the next snapshot would remove from the metadata.
     var replyBytes: Int { get }
-    /// Call it after every entry.
+    /// Records that an entry has been applied. Call it after every entry.
     func finishEntry(_ index: LogIndex)
     /// Commits the open transaction, if there is one.
     func commit()

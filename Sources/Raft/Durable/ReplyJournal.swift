@@ -2,15 +2,19 @@
 
 /// Keeps the position and the cached replies of a ``DurableStateMachine`` in its metadata.
 ///
-/// The session table is too large for every transaction. So a restart loads it from the snapshot, and replays the log into it with
-/// these replies in place of the state machine's. Each key from 1 on has the replies of one transaction: the command's
-/// ``ExecutionCount/count`` in 8 bytes and its optional output, followed by a CRC32C of all.
+/// The session table is too large to store in every transaction. So a restart loads the table from
+/// the snapshot and replays the log into it, with the journal's replies in place of calls to the
+/// state machine.
+///
+/// Each key from 1 on holds the replies of one transaction. A reply is the command's
+/// ``ExecutionCount/count`` in 8 bytes and its optional output. A CRC32C of all replies ends the
+/// value.
 struct ReplyJournal {
     private(set) var header: DurableHeader
     private var uncommitted: ByteWriter = ByteWriter()
     /// The unread part of the current value, and the next key, during a replay.
     private var replay: (reader: ByteReader, key: Int64)
-    /// Where the journal stood when the latest snapshot began.
+    /// The journal's position when the latest snapshot began.
     private var snapshot: (index: LogIndex, count: UInt64, key: Int64)?
 
     /// Bounds the work that deletions add to one transaction.
@@ -62,7 +66,7 @@ struct ReplyJournal {
         snapshot = (index, header.executed.count, header.nextKey)
     }
 
-    /// Lets go of the replies that a durable snapshot has.
+    /// Marks for deletion the replies that a durable snapshot now contains.
     mutating func noteSnapshot(at index: LogIndex) {
         guard let snapshot, snapshot.index == index else { return }
         (header.repliesAfter, header.firstKey) = (snapshot.count, snapshot.key)

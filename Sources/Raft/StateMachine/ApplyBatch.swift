@@ -19,27 +19,30 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     /// Whether some of the entry's work has been done in an earlier slice.
     @usableFromInline private(set) var isContinued = false
-    /// A command that the machine has begun and not finished.
+    /// The command that the state machine has started and paused, if any.
     @usableFromInline var begun: CommandHead?
 
     @usableFromInline var kept: [AppliedCommand<Output>]
-    /// The sequence of the last command in ``kept``.
+    /// The sequence number of the last command in ``kept``.
     @usableFromInline var lastKept: UInt64?
-    /// Whether a command so far had to do with clients' sessions or tokens.
+    /// True once a command of this entry has involved a client session or a token.
     private(set) var hasSessions = false
-    /// The members' own streams: lent for as long as the entry takes, as every command needs them.
+    /// The member streams, on loan from the session table until the entry is finished.
+    ///
+    /// Every command is checked against them, so the batch holds them directly.
     var streams = MemberStreams()
-    /// All else that makes retries harmless; only commands that may be repeats come by here.
+    /// The rest of the deduplication state. Plain commands do not use the session table.
     private let sessions: ApplierState
     private var reader: ByteReader
     @usableFromInline private(set) var remaining: UInt32
-    /// How many commands there are behind those that ``lookAhead()`` has shown.
+    /// The number of commands that follow those that ``lookAhead()`` has already returned.
     @usableFromInline var unshown: UInt32
-    /// The slice ends with the command that reaches this place.
+    /// The byte offset at which the current slice ends. The command that reaches it is the slice's
+    /// last.
     private var sliceEnd: Int
-    /// Commands before this position begin without a look at the clock.
+    /// Commands that start before this byte offset begin without a check of the clock.
     private var untimedEnd: Int
-    /// Nil if every outcome is wanted.
+    /// The stream whose outcomes are kept, or nil to keep all outcomes.
     private let awaitedStream: StreamID?
     /// The stream whose outputs reach `finish`; nil for all streams, as while recording.
     private var finishedStream: StreamID?
@@ -48,9 +51,10 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// True if `recorded` is not nil. Inlinable code cannot name that type.
     @usableFromInline private(set) var isRecording = false
     private let count: UInt32
-    /// nil if the member records no crashes.
+    /// Records the running command's offset for crash reports. Nil if the member records no
+    /// crashes.
     var cursor: CommandCursor?
-    /// nil unless a member has died at this entry.
+    /// The commands to skip in this entry. Nil unless a member has crashed at this entry.
     private(set) var precautions: Precautions?
     /// The skipped command at which ``next()`` has paused.
     var skipped: CommandHead?
@@ -68,8 +72,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             sessions: ApplierState(ReplicatedMetadata(sessions: SessionTable())))
     }
 
-    /// Prepares the commands of an entry; the streams of these sessions are still to be lent.
-    /// - Parameter outputs: None yet.
+    /// Creates a batch from an entry. The caller must then move the member streams into `streams`.
+    /// - Parameter outputs: An empty array in which the outcomes are collected.
     init(
         to outputs: [AppliedCommand<Output>], _ entry: LogEntry, awaiting stream: StreamID?,
         version: MachineVersion, steps: Int, sessions: ApplierState
@@ -88,10 +92,10 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         untimedEnd = sessions.hasTime == nil ? sliceEnd : reader.position + 1
     }
 
-    /// As many bytes of small commands take a step, about.
+    /// The approximate number of bytes of small commands that are applied in one step.
     private static var bytesPerStep: Int { 128 }
 
-    /// Whether there is nothing more to do, be it because of a failure.
+    /// True if all commands are complete, or if one has failed to decode.
     var isFinished: Bool { failure != nil || remaining == 0 && begun == nil }
 
     /// The offset of the command that has begun and not finished, if any.
@@ -104,7 +108,10 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         finishedStream = nil
     }
 
-    /// Call it before the first command. It turns off prefetching, whose crashes belong to no single command.
+    /// Sets the precautions for an entry at which a member has crashed.
+    ///
+    /// Call it before the first command. It turns off prefetching, because a crash during a
+    /// prefetch cannot be attributed to a single command.
     mutating func take(_ precautions: Precautions) {
         self.precautions = precautions
         unshown = 0
@@ -116,14 +123,14 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         refuse(command, .rejected(.malformed))
     }
 
-    /// Makes ``next()`` go on where it has paused.
+    /// Starts a new slice, so that ``next()`` continues where it paused.
     mutating func goOn() {
         isContinued = true
         sliceEnd = reader.position + context.steps * Self.bytesPerStep
         untimedEnd = sessions.hasTime == nil ? sliceEnd : reader.position + 1
     }
 
-    /// Some of the next commands, if those that were shown before are done.
+    /// Returns the next commands to prefetch, once those that were returned before have been taken.
     @inlinable
     mutating func lookAhead() -> UpcomingCommands? {
         remaining > 1 && remaining <= unshown ? showNext() : nil
@@ -137,7 +144,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         return UpcomingCommands(records: reader, count: count)
     }
 
-    /// The next commands that have not begun, as many as a disk serves at once.
+    /// The next commands that have not started, limited to about as many as a disk can read in
+    /// parallel.
     var rest: UpcomingCommands { UpcomingCommands(records: reader, count: min(remaining, 64)) }
 
     /// Returns the next command to apply, or `nil` at the end of the entry or the current slice.
@@ -170,8 +178,9 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Returns the bytes of a command that ``next()->CommandHead?`` returned.
     public func payload(of command: CommandHead) -> ByteReader { reader.sub(command.payload) }
 
-    /// Takes whatever is not a plain first use.
-    /// - Returns: What the machine has to carry out of it.
+    /// Handles a record that needs more than the fast path, such as a duplicate or a session's
+    /// command.
+    /// - Returns: The command that the state machine must execute, or nil if there is none.
     @inline(never)
     private mutating func take(
         _ record: CommandHead, isAdmitted: Bool
@@ -266,13 +275,17 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         awaitedStream == nil || command.stream == awaitedStream
     }
 
-    /// A member's stream has come past this command, or has ended: nobody waits for it.
+    /// Drops a command that is a duplicate in its member stream, or whose stream has ended.
+    ///
+    /// No caller waits for such a command.
     private mutating func refuse(_ command: CommandHead) {
-        // Who wants everybody's outcomes wants one for each command.
+        // A caller that asks for the outcomes of all streams expects one for every command.
         if awaitedStream == nil { keep(.refused(.outcomeUnknown), of: command) }
     }
 
-    /// Whether the machine has to carry out a command that may be a repeat.
+    /// Returns whether the state machine must execute a command that has a stamp or a token.
+    ///
+    /// Otherwise, this method records the refusal or the cached reply as the command's outcome.
     private mutating func isDue(
         _ command: CommandHead, _ decision: SessionTable.Decision
     ) -> Bool {
@@ -286,7 +299,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         return false
     }
 
-    // These are rare, and generic code takes its time before it begins.
+    // These paths are rare. They are not inlined, because generic code pays for them on entry to
+    // the caller.
 
     @inline(never)
     private mutating func refuse(_ command: CommandHead, _ error: ProposalError) {

@@ -2,11 +2,17 @@
 
 /// Where a node runs its state machine, and when it interrupts it. See <doc:LifeCycle>.
 public enum ApplyScheduling: Sendable {
-    /// On the event loop, in slices of a few milliseconds. During a slow command, another thread repeats the last heartbeats.
+    /// On the event loop, in slices of a few milliseconds.
+    ///
+    /// During a slow command, another thread repeats the last heartbeats.
     case timed
-    /// On a thread of its own, together with reads and watchers. Use it if commands or reads wait for a disk or a lock.
+    /// On a thread of its own, together with reads and watchers.
+    ///
+    /// Use it if commands or reads wait for a disk or a lock.
     case blocking
-    /// On the event loop, without a look at the clock. Every long command must pause after ``ApplyContext/steps``.
+    /// On the event loop, without checking the clock.
+    ///
+    /// Every long command must pause after ``ApplyContext/steps``.
     case stepped
 }
 

@@ -1,27 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What cluster time it is, as far as one member can tell.
+/// One member's estimate of cluster time.
 ///
-/// A leader's clock is cluster time: it begins, with its leadership, at the latest of what the log says and
-/// what the members that elected it knew, and then runs on its boot clock. A follower knows what the
-/// leader said last and counts on from there, so that time goes on while there is no leader, and whoever
-/// is elected next takes it up where it is. Wall clocks decide only where nobody knows anything: when so
-/// many members were started at once that those who elect the leader have not heard one before. Otherwise
-/// they steer, the median of them, by 500 parts per million at most. ``Timekeeper`` decides
-/// when a majority of them may move the clock forward.
+/// The leader's clock defines cluster time. A new leader starts its clock at the latest of the
+/// log's last timestamp, its own estimate and the estimates of the members that elected it. The
+/// clock then advances with the leader's boot clock.
+///
+/// A follower extrapolates from the times that the leader sends. So cluster time keeps advancing
+/// while there is no leader, and the next leader continues from there.
+///
+/// Wall clocks set the time only if neither the new leader nor its voters have an estimate. That
+/// happens when so many members start together that none of those has heard from a leader.
+/// Otherwise, the median of the wall clocks only adjusts the clock's rate, by at most 500 parts per
+/// million. ``Timekeeper`` decides when a majority of wall clocks may move the clock forward.
 package struct ClusterClock: Sendable {
-    /// By how much wall clocks speed a leader's clock up or slow it down at most, in parts per million.
+    /// The maximum adjustment of a leader's clock rate toward the wall clocks, in parts per
+    /// million.
     static let steeringLimit: Int64 = 500
-    /// For how long the best of what a leader said counts before something newer has to take its place:
-    /// that long two crystals may run apart unnoticed.
-    static let hearingWindow = Interval.seconds(1)
-    /// What a leader has said.
+    /// The length of a window in which a follower keeps the highest time received from the leader.
     ///
-    /// What comes late says too little, so the highest counts; but not for ever, as a follower whose crystal
-    /// is faster than the leader's would believe itself more and more.
+    /// This bounds how long the two members' clocks can drift apart unnoticed.
+    static let hearingWindow = Interval.seconds(1)
+    /// A follower's estimate of the leader's clock, from the times that the leader has sent.
+    ///
+    /// A delayed message understates the time, so the highest reading counts. Readings expire,
+    /// because a follower whose clock runs faster than the leader's would otherwise drift ever
+    /// further ahead.
     private struct Hearing: Sendable {
         var best: SteeredClock
-        /// The best before ``begun``.
+        /// The highest reading of the previous window, which ended at ``begun``.
         var earlier: SteeredClock?
         var begun: MonotonicTime
 
@@ -31,13 +38,13 @@ package struct ClusterClock: Sendable {
     }
 
     private enum State: Sendable {
-        /// No leader was heard in this life.
+        /// This incarnation has not heard from a leader.
         case unknown
         case following(Hearing)
         case leading(SteeredClock)
     }
 
-    /// What another member said of its clocks, last.
+    /// The latest clock readings received from another member.
     private struct Other: Sendable {
         let member: MemberID
         var estimate: SteeredClock?
@@ -53,7 +60,7 @@ package struct ClusterClock: Sendable {
     /// Wall clocks do not start cluster time later than this. See ``RaftNode/limitClockStart(to:)``.
     var startLimit: SteeredClock?
 
-    /// What cluster time it is; nil if this member has heard no leader since it was started.
+    /// Returns the current cluster time, or nil if this member has not known it since it started.
     func estimate(at now: MonotonicTime) -> ClusterTime? {
         switch state {
         case .unknown: nil
@@ -68,14 +75,15 @@ package struct ClusterClock: Sendable {
         return true
     }
 
-    /// When a leader's clock will show a time; nil if this member does not lead.
+    /// Returns when the leader's clock will reach `time`, or nil if this member is not the leader.
     func moment(showing time: ClusterTime) -> MonotonicTime? {
         guard case .leading(let clock) = state else { return nil }
         return clock.moment(showing: time)
     }
 
-    /// Notes what a frame from another member says of its clocks.
-    /// - Parameter recent: How long a reading of cluster time outlasts frames that have none.
+    /// Records the clock readings in a frame from another member.
+    /// - Parameter recent: For how long a stored reading of cluster time is kept if later frames
+    ///   have none.
     /// - Returns: Whether this is the first frame from that member.
     @discardableResult
     mutating func heard(
@@ -98,7 +106,7 @@ package struct ClusterClock: Sendable {
         return false
     }
 
-    /// Notes what the leader says its clock shows.
+    /// Updates a follower's estimate with a time that the leader has sent.
     mutating func follow(_ leaderClock: ClusterTime, at now: MonotonicTime) {
         let heard = SteeredClock(showing: leaderClock, at: now)
         switch state {
@@ -115,7 +123,8 @@ package struct ClusterClock: Sendable {
         }
     }
 
-    /// This member leads no more; what it knows of cluster time it goes on counting.
+    /// Turns a former leader's clock into a follower's estimate, which keeps advancing without
+    /// steering.
     mutating func stopLeading(at now: MonotonicTime) {
         guard case .leading(var clock) = state else { return }
         clock.steer(by: 0, at: now)
@@ -126,23 +135,27 @@ package struct ClusterClock: Sendable {
 
 // A leader's clock.
 extension ClusterClock {
-    /// Where a leader's clock began, and why there.
+    /// The source of the time at which a leader's clock started.
     package enum Beginning: Sendable, Hashable {
-        /// This member knew no less than the others did.
+        /// This member's own estimate or log, because no other member had a later time.
         case own
-        /// One of the others knew of a later time.
+        /// Another member's estimate, which was later than this member's.
         case others
-        /// Nobody knew anything: the median of wall clocks, unless the log has a later time.
+        /// The median of the wall clocks, or the log's time if that is later. No member had an
+        /// estimate.
         case wallClocks
-        /// Nobody knew anything, and wall clocks are so far ahead of the log, by so many milliseconds, that
-        /// they are not believed: the time of the log.
+        /// The log's time, because no member had an estimate and the wall clocks exceeded the jump
+        /// limit.
+        ///
+        /// They were `ahead` milliseconds ahead of the log.
         case log(ahead: Int64)
     }
 
-    /// Begins a leader's clock.
+    /// Starts a new leader's clock.
     /// - Parameters:
     ///   - stamp: The time of the last entry in the log; zero if there is none.
-    ///   - recent: How long ago others were heard at most to be taken into account; those that voted are.
+    ///   - recent: The maximum age of another member's readings. It covers the members that just
+    ///     voted.
     ///   - jumpLimit: How far ahead of the log wall clocks may set the time.
     mutating func lead(
         after stamp: ClusterTime, at now: Moment, recent: Interval, jumpLimit: Interval
@@ -155,7 +168,8 @@ extension ClusterClock {
         if own == nil, theirs == nil {
             awaitsMajority = true
             let walls = (others.map { $0.wall.time(at: now.monotonic) } + [now.wall]).sorted()
-            // Of the two in the middle the lower one: rather late than early.
+            // With an even count, take the lower median: a clock that is behind is safer than one
+            // that is ahead.
             let median = walls[(walls.count - 1) / 2]
             let ahead = median.milliseconds - stamp.milliseconds
             if stamp > .zero, ahead > Int64(jumpLimit.nanoseconds / 1_000_000) {
@@ -192,12 +206,13 @@ extension ClusterClock {
         state = .leading(SteeredClock(showing: time, at: now))
     }
 
-    /// Steers a leader's clock towards the median of the members' wall clocks.
+    /// Steers a leader's clock toward the median of the members' wall clocks.
     ///
-    /// Of an even number the two in the middle decide together: only what both ask for is done.
+    /// An even number of clocks has two medians. The clock is then steered only if both are on the
+    /// same side of it, and toward the nearer one.
     /// - Parameters:
-    ///   - quorum: Of how many wall clocks at least something must be known.
-    ///   - recent: How long ago at most.
+    ///   - quorum: The minimum number of known wall clocks. With fewer, the clock is not steered.
+    ///   - recent: The maximum age of another member's reading.
     mutating func discipline(at now: Moment, quorum: Int, recent: Interval) {
         guard case .leading(var clock) = state else { return }
         let time = clock.time(at: now.monotonic).milliseconds
@@ -208,7 +223,8 @@ extension ClusterClock {
             let low = offsets[(offsets.count - 1) / 2]
             let high = offsets[offsets.count / 2]
             let offset = max(low, min(high, 0))
-            // Made up for within ten seconds, if it is no more than five milliseconds.
+            // This rate corrects an offset of up to five milliseconds in ten seconds. Larger
+            // offsets take longer.
             steering = max(-5, min(5, offset)) * (Self.steeringLimit / 5)
         }
         guard steering != clock.steering else { return }

@@ -10,7 +10,7 @@
 /// The header holds no reference to the entry, because reference counting would cost more than many
 /// commands do.
 public struct CommandHead: Sendable {
-    /// What the bytes of a record are.
+    /// The kind of a record's payload.
     enum Form: UInt8, Sendable {
         /// A command.
         case plain = 0
@@ -26,7 +26,7 @@ public struct CommandHead: Sendable {
     public let stream: StreamID
     /// The command's sequence number in that stream, starting at 1.
     public let sequence: UInt64
-    /// Where in the entry the command's bytes are.
+    /// The range of the command's bytes in the entry.
     var payload: Range<Int>
     /// Whether the output is needed: by a caller on this member, for the retry cache, or for
     /// ``AppliedCommands``.
@@ -35,22 +35,23 @@ public struct CommandHead: Sendable {
     public let keepsOutput: Bool
     let form: Form
 
-    /// Bytes a command takes in an entry besides its own: stream, sequence, length.
+    /// The size of the header in bytes: stream id, sequence number and length.
     package static let overhead = 8 + 8 + 4
-    /// How many bits of the length are a length.
+    /// The number of low bits of the length field that hold the length. The other bits hold the
+    /// form.
     private static let lengthBits: UInt32 = 28
 
-    /// The length and form of a record's bytes in four bytes.
+    /// Packs a payload's length and form into the 4-byte length field.
     static func header(length: Int, _ form: Form) -> UInt32 {
         precondition(length < 1 << lengthBits, "a command of \(length) bytes")
         return UInt32(form.rawValue) << lengthBits | UInt32(length)
     }
 
-    /// The length that such four bytes tell.
+    /// Extracts the payload's length from the 4-byte length field.
     static func length(_ header: UInt32) -> Int { Int(header & (1 << lengthBits - 1)) }
 
-    /// Takes a head off the front of `reader`, and passes its command.
-    /// - Parameter awaited: Whose commands' outputs are wanted; nil for everybody's.
+    /// Reads a header from `reader`, and skips the payload that follows it.
+    /// - Parameter awaited: The stream whose outputs are needed, or nil for all streams.
     @inline(__always)
     init(from reader: inout ByteReader, awaiting awaited: StreamID?) throws(DecodingFailure) {
         let fields = try reader.skip(Self.overhead)
@@ -90,26 +91,27 @@ public struct CommandRecord: Sendable {
         self.payload = payload
     }
 
-    /// Takes a record off the front of `reader`.
+    /// Reads the next record from `reader`.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         head = try CommandHead(from: &reader, awaiting: nil)
         payload = reader.sub(head.payload)
     }
 
-    /// Of a record as it stands in an entry, the stamp of its session; nil if it has none.
+    /// The session stamp at the start of the payload, or nil if the record has none.
     package var stamp: SessionStamp? {
         var reader = payload
         return form == .ofSession ? try? SessionStamp(from: &reader) : nil
     }
 
-    /// Of a record as it stands in an entry, its token and the command's bytes; nil if it has none.
+    /// The token at the start of the payload and the command after it, or nil if the record has no
+    /// token.
     package var named: (token: CommandToken, command: ByteReader)? {
         var reader = payload
         guard form == .ofToken, let token = try? CommandToken(from: &reader) else { return nil }
         return (token, reader)
     }
 
-    /// Of a record as it stands in an entry, the operation it is; nil if it is a command.
+    /// The session operation in the payload, or nil if the record is a command.
     package var operation: SessionOperation? {
         var reader = payload
         return form == .operation ? try? SessionOperation(from: &reader) : nil
@@ -132,7 +134,8 @@ public struct CommandRecord: Sendable {
         return try? all(in: entry)[Int(offset)].command
     }
 
-    /// Whether applying it will find all that it expects.
+    /// Returns whether the whole record can be decoded, so that applying it will not stop the
+    /// member.
     func isWhole(_ isCommand: CommandCheck) -> Bool {
         var bytes = payload
         do throws(DecodingFailure) {
@@ -150,7 +153,7 @@ public struct CommandRecord: Sendable {
         return isCommand(bytes, head.keepsOutput)
     }
 
-    /// All records of an entry as they stand there, whatever becomes of them.
+    /// Returns all records of an entry, including those that would be refused or deduplicated.
     package static func all(in entry: LogEntry) throws(DecodingFailure) -> [CommandRecord] {
         var reader = ByteReader(entry.bytes, in: LogEntry.headerLength..<entry.bytes.count)
         var records: [CommandRecord] = []
@@ -163,11 +166,11 @@ public struct CommandRecord: Sendable {
 
 /// Commands that are about to be applied. See ``StateMachine/prefetch(for:)``.
 public struct UpcomingCommands {
-    /// Stands before the first.
+    /// A reader that is positioned at the first command's header.
     let records: ByteReader
     let count: UInt32
 
-    /// About as many lines as a processor fetches at once.
+    /// About the number of cache lines that a processor can fetch in parallel.
     static let mostCommands: UInt32 = 16
 
     /// Calls `body` with the bytes of each command that has no stamp or token.
@@ -200,8 +203,9 @@ public struct UpcomingCommands {
     }
 }
 
-/// Whether the bytes that are left are a command of a state machine's, and nothing else; one whose output may be kept
-/// for a repeat, if it is to be.
+/// Returns whether the reader's remaining bytes are exactly one valid command of the state machine.
+///
+/// If `keepsOutput` is true, the command's output must also be allowed in the retry cache.
 package typealias CommandCheck = @Sendable (ByteReader, _ keepsOutput: Bool) -> Bool
 
 /// The outcome of a committed command.

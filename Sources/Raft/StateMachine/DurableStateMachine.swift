@@ -35,7 +35,8 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     ///
     /// The metadata holds the position in the log and the replies for retries. A power cut may undo the latest
     /// transactions, but never a part of one.
-    /// - Parameter metadata: The values to store. Delete a key whose value is `nil`, if it exists. Other keys keep their values.
+    /// - Parameter metadata: The values to store. Delete a key whose value is `nil`, if it exists.
+    ///   Other keys keep their values.
     /// - Throws: If the transaction cannot be committed.
     func commit(metadata: [(key: Int64, value: [UInt8]?)]) throws
 
@@ -75,7 +76,9 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     static func requiredVersion(of command: Command) -> MachineVersion
 }
 
-/// Returns the next part of a snapshot, or `nil` after the last one. Each part is held in memory, so keep it near a megabyte or below.
+/// Returns the next part of a snapshot, or `nil` after the last one.
+///
+/// Each part is held in memory, so keep it near a megabyte or below.
 /// - Throws: If the part cannot be read.
 public typealias SnapshotParts = () throws -> [UInt8]?
 

@@ -56,7 +56,7 @@ extension ClosedRange<MachineVersion> {
         lowerBound < .first ? "machineVersions includes version 0; versions start at 1" : nil
     }
 
-    /// As a part of a sentence.
+    /// The range as text, for use in a message.
     package var words: String {
         lowerBound == upperBound ? "\(lowerBound) alone" : "\(lowerBound) to \(upperBound)"
     }

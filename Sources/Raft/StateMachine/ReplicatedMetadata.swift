@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a group replicates beside its state machine. It precedes the state in a snapshot.
+/// The state that a group replicates in addition to its state machine's. It comes first in a
+/// snapshot.
 package struct ReplicatedMetadata: Sendable {
     package var sessions: SessionTable
-    /// The skipped commands whose decisions have not been applied yet. A state that lacks one has executed the command.
+    /// The skipped commands whose skip decisions have not been applied yet.
+    ///
+    /// If such a command is missing from this list, the state has executed it.
     package var skipped: [CommandPosition] = []
     var standby: StandbyState = StandbyState()
 
@@ -42,6 +45,8 @@ final class ApplierState {
         (table, skipped, standby) = (metadata.sessions, metadata.skipped, metadata.standby)
     }
 
+    /// Returns a hash of the session table and the standby's step count.
+    ///
     /// It is not inlined, because generic code would copy the table.
     @inline(never)
     func hash(withReplies: Bool) -> UInt64 {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// How commands, outputs and states become bytes. What is `Codable` does so by itself; for a command that comes a
-// million times a second, conform it to WireCodable, which counts if it is both.
+// The default serialization of commands, outputs and states. `Codable` types need no extra code.
+// For very frequent commands, such as a million per second, adopt WireCodable. It takes precedence
+// if a type conforms to both.
 
 extension StateMachine where Self: Codable, Capture == Self, Environment == Void {
     /// Restores a `Codable` state machine from the bytes that ``write(_:to:)`` wrote.

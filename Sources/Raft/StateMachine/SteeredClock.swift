@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A clock that runs on a member's boot clock and can be made to run a little faster or slower, but
-/// neither stepped nor turned back.
+/// A clock that is derived from a member's boot clock, and whose rate can be adjusted slightly.
+///
+/// It never jumps and never goes back.
 struct SteeredClock: Sendable {
     private static let million: UInt64 = 1_000_000
 
-    /// What it showed at ``since``: milliseconds, and nanoseconds beyond them.
+    /// The clock's reading at ``since``, in whole milliseconds. `excess` holds the remaining
+    /// nanoseconds.
     private var milliseconds: Int64
     private var excess: UInt64 = 0
     private var since: MonotonicTime
-    /// By how many parts per million it runs faster than the boot clock; negative: slower.
+    /// The rate relative to the boot clock, in parts per million. A negative value slows the clock
+    /// down.
     private(set) var steering: Int64 = 0
 
     /// A clock that shows `time` at `now` and runs as fast as the boot clock.
@@ -20,7 +23,7 @@ struct SteeredClock: Sendable {
 
     private var speed: UInt64 { UInt64(Int64(Self.million) + steering) }
 
-    /// Nanoseconds beyond ``milliseconds`` that it shows at `now`.
+    /// Returns the clock's reading at `now`, in nanoseconds after ``milliseconds``.
     private func passed(at now: MonotonicTime) -> UInt64 {
         let elapsed = (now - since).nanoseconds
         guard steering != 0 else { return excess + elapsed }
@@ -28,19 +31,21 @@ struct SteeredClock: Sendable {
             + Self.million.dividingFullWidth(elapsed.multipliedFullWidth(by: speed)).quotient
     }
 
-    /// What it shows.
+    /// Returns the clock's reading at `now`.
     func time(at now: MonotonicTime) -> ClusterTime {
         let (sum, isTooLarge) = milliseconds.addingReportingOverflow(
             Int64(passed(at: now) / Self.million))
         return ClusterTime(milliseconds: isTooLarge ? .max : sum)
     }
 
-    /// The first reading of the boot clock at which it shows `time`, as it is steered now; one that has
-    /// passed if it has been shown already.
+    /// Returns the first boot clock time at which this clock reaches `time`, at its current rate.
+    ///
+    /// If the clock has already reached `time`, the result is in the past.
     func moment(showing time: ClusterTime) -> MonotonicTime {
         guard time.milliseconds > milliseconds else { return since }
         let (ahead, isTooLarge) = time.milliseconds.subtractingReportingOverflow(milliseconds)
-        // Later than any boot clock gets, in nanoseconds.
+        // No boot clock runs this long (about 30 years). The limit keeps the nanoseconds from
+        // overflowing.
         guard !isTooLarge, ahead < 1_000_000_000_000 else {
             return MonotonicTime(nanoseconds: .max)
         }
@@ -51,7 +56,8 @@ struct SteeredClock: Sendable {
         return since + Interval(nanoseconds: elapsed + (rest > 0 ? 1 : 0))
     }
 
-    /// Makes it run faster from `now` on by so many parts per million, or slower if negative.
+    /// Sets the rate from `now` on. A positive value is faster than the boot clock, a negative one
+    /// slower.
     mutating func steer(by partsPerMillion: Int64, at now: MonotonicTime) {
         precondition(
             abs(partsPerMillion) < Int64(Self.million), "a clock \(partsPerMillion) ppm off")

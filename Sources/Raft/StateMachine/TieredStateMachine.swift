@@ -51,14 +51,14 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// - Returns: A description of each removed item, for an operator.
     mutating func removeUnreadableValues() -> [String]
 
-    /// The first machine version that all programs run only if they implement ``copies(of:)``.
+    /// The first machine version that is supported only by programs that implement ``copies(of:)``.
     ///
     /// The default is `nil`: a member that cannot read a value then replaces its whole state.
     /// Otherwise it repairs the value, and loads wait for that. It asks other members only while
     /// this version or a later one is active.
     static var valueRepairVersion: MachineVersion? { get }
 
-    /// Shows a search the addresses that the state holds, until it is complete.
+    /// Passes the value addresses in the state to a search, until the search is complete.
     ///
     /// The member also calls this method while a command or a read is paused, and commands can run
     /// between two calls.

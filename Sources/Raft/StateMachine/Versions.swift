@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is in force of replicated behaviour: the state machine's version, and the framework's own.
+/// The active versions of replicated behavior: the state machine's and the framework's.
 ///
-/// What the framework does with entries is replicated like what a machine does: how sessions end, how long tokens
-/// are remembered, what an entry may hold. Whoever changes that counts ``framework`` up, and goes on as before
-/// until the new number is in force. Both rise by the same entries, see ``VersionSurvey``.
+/// The framework's handling of entries is replicated behavior too: how sessions end, how long
+/// tokens are remembered, and what an entry may contain. If you change any of that, increment
+/// ``framework``, and keep the old behavior until the new version is active. The same log entries
+/// raise both versions; see ``VersionSurvey``.
 package struct Versions: Hashable, Sendable, CustomStringConvertible {
-    /// 1 or more.
+    /// The framework's version, which is at least 1.
     package var framework: UInt32
     package var machine: MachineVersion
 
@@ -15,23 +16,23 @@ package struct Versions: Hashable, Sendable, CustomStringConvertible {
         self.machine = machine
     }
 
-    /// As a part of a sentence; the framework's is of interest only where it has changed.
+    /// The versions as text for a message. The framework's version is omitted while it is 1.
     package var description: String {
         "machine version \(machine)" + (framework == 1 ? "" : " (framework version \(framework))")
     }
 
-    /// Whether these bring something new and take nothing back.
+    /// Returns whether at least one version is higher than in `others`, and neither is lower.
     func rises(above others: Versions) -> Bool {
         framework >= others.framework && machine >= others.machine && self != others
     }
 }
 
-/// What a program can run.
+/// The ranges of framework and machine versions that a program supports.
 package struct Abilities: Hashable, Sendable {
     package var framework: ClosedRange<UInt32>
     package var machine: ClosedRange<MachineVersion>
 
-    /// - Parameter framework: What this framework can do, unless a test wants others.
+    /// - Parameter framework: The supported framework versions. Only tests override the default.
     package init(
         machine: ClosedRange<MachineVersion> = .first ... .first,
         framework: ClosedRange<UInt32> = 1...1
@@ -48,8 +49,8 @@ package struct Abilities: Hashable, Sendable {
         framework.contains(versions.framework) && machine.contains(versions.machine)
     }
 
-    /// The newest that all programs can run; nil if there is nothing.
-    /// - Parameter programs: What each can; not empty.
+    /// Returns the newest versions that all programs support, or nil if they have none in common.
+    /// - Parameter programs: The supported versions of each program. It must not be empty.
     static func newestCommon(_ programs: [Abilities]) -> Versions? {
         guard let framework = programs.map(\.framework.upperBound).min(),
             let machine = programs.map(\.machine.upperBound).min()
@@ -58,7 +59,7 @@ package struct Abilities: Hashable, Sendable {
         return programs.allSatisfy { $0.include(versions) } ? versions : nil
     }
 
-    /// As a part of a sentence; the framework's are of interest only where there are several.
+    /// The ranges as text for a message. The framework's range is omitted if it is only version 1.
     package var words: String {
         machine.words
             + (framework == 1...1
@@ -102,8 +103,8 @@ extension Abilities: WireCodable {
 }
 
 extension LogEntry {
-    /// What a ``Kind/versions`` entry puts in force.
-    /// - Throws: If it does not hold versions and nothing else.
+    /// Returns the versions that a ``Kind/versions`` entry activates.
+    /// - Throws: If the entry's payload is not exactly one pair of versions.
     package func versions() throws(DecodingFailure) -> Versions {
         var reader = ByteReader(bytes, in: Self.headerLength..<bytes.count)
         let versions = try Versions(from: &reader)

@@ -21,7 +21,7 @@ public struct ClientSession: Sendable {
     public private(set) var last: UInt64 = 0
     /// The sequence number up to which all commands are finished.
     public private(set) var finishedThrough: UInt64 = 0
-    /// Of those after it, in order, which are finished too.
+    /// For each command after `finishedThrough`, in order, whether it is finished.
     private var finished = Queue<Bool>()
 
     /// Creates the client side of a session in which no command has been started.

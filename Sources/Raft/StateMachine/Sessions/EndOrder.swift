@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Slots in the order in which they end, and of those that end together, in which they were inserted: a
-/// binary heap.
+/// A binary min-heap of table slots, ordered by expiry time and then by insertion order.
 struct EndOrder: Sendable {
     private struct Item: Sendable, Comparable {
         let end: ClusterTime
@@ -16,14 +15,14 @@ struct EndOrder: Sendable {
     private var items: [Item] = []
     private var nextNumber: UInt64 = 0
 
-    /// The slot that ends first.
+    /// The slot that expires first.
     var first: (slot: Int, end: ClusterTime)? { items.first.map { ($0.slot, $0.end) } }
 
     /// All slots, in order.
     /// - Complexity: O(n log n)
     var sorted: [Int] { items.sorted().map(\.slot) }
 
-    /// - Complexity: O(log n), O(1) for one that ends after all others.
+    /// - Complexity: O(log n), or O(1) if the slot expires after all others.
     mutating func insert(_ slot: Int, at end: ClusterTime) {
         let item = Item(end: end, number: nextNumber, slot: slot)
         nextNumber += 1

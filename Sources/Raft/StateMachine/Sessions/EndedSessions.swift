@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How far sessions had come when they ended: enough to tell a command that was never carried out from one
-/// that may have been, for as many of the latest ends as there is room for.
+/// The highest executed sequence number of each recently ended session.
+///
+/// It distinguishes a command that was never executed from one that may have been. The number of
+/// sessions is limited, and the oldest is forgotten first.
 struct EndedSessions: Sendable {
-    /// In the order they ended.
+    /// The sessions, in the order in which they ended.
     private var ids = Queue<SessionID>()
-    /// Looked up only.
+    /// Used only for lookups, so its hash order cannot affect the replicated state.
     private var highest: [SessionID: UInt64] = [:]
-    /// The sum of what ``SessionDigest`` makes of each.
+    /// The sum of the ``SessionDigest`` hashes of all remembered sessions.
     private(set) var digest: UInt64 = 0
 
-    /// The highest sequence of the session that was carried out; nil if that is not remembered.
+    /// Returns the session's highest executed sequence number, or nil if the session is not
+    /// remembered.
     func highest(of session: SessionID) -> UInt64? { highest[session] }
 
-    /// Remembers one more.
+    /// Records an ended session, and forgets the oldest ones beyond `limit`.
     mutating func append(_ session: SessionID, highest sequence: UInt64, keeping limit: Int) {
         ids.append(session)
         highest[session] = sequence
@@ -24,13 +27,14 @@ struct EndedSessions: Sendable {
         }
     }
 
-    /// All of them, in the order they ended.
+    /// All remembered sessions, in the order in which they ended.
     var all: [(session: SessionID, highest: UInt64)] {
         ids.elements.map { ($0, highest[$0] ?? 0) }
     }
 }
 
-/// A hash of a few numbers in order; sums of such hashes tell sets apart.
+/// A hash of a short sequence of numbers. The sum of such hashes is an order-independent hash of a
+/// set.
 struct SessionDigest {
     private(set) var value: UInt64 = 0x9E37_79B9_7F4A_7C15
 
@@ -38,7 +42,7 @@ struct SessionDigest {
         for number in numbers { add(number) }
     }
 
-    /// Adds bytes, eight at a time, and how many they were.
+    /// Hashes the length of `bytes`, and then their content, eight bytes at a time.
     init(_ bytes: UnsafeRawBufferPointer) {
         add(UInt64(bytes.count))
         var at = 0
@@ -64,12 +68,13 @@ struct SessionDigest {
 }
 
 extension SessionTable.Session {
-    /// Bytes it counts for besides its replies.
+    /// The bytes that a session counts toward the table's size limit, excluding its replies.
     static let overhead = 128
 
-    /// The reply to a command, if that was carried out and is not acknowledged.
+    /// Returns the cached reply of a command that has been executed and not yet acknowledged.
     func reply(to sequence: UInt64) -> SessionTable.Reply? {
-        // Nearly always it is a first use, and the next one.
+        // Fast path: nearly every command is a first attempt, with a higher number than all cached
+        // replies.
         guard let last = replies.last, sequence <= last.sequence else { return nil }
         var low = 0
         var high = replies.count
@@ -89,7 +94,7 @@ extension SessionTable.Session {
 }
 
 extension SessionTable.Reply {
-    /// Bytes it counts for.
+    /// The bytes that this reply counts toward the table's size limit.
     var byteCount: Int { 48 + (bytes?.count ?? 0) }
 
     func digest(of session: SessionID) -> UInt64 {

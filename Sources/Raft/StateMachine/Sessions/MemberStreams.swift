@@ -1,28 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How far the members' own streams of commands have come in the log: every member's session with it.
+/// The last sequence number in the log of each member's command stream.
 ///
-/// A stream's commands stand in the log in order (see ``Outbox`` and ``Admissions``), so one number a
-/// member tells a repeat from a first use, and the member, which applies the first use itself, needs no
-/// reply to be kept for it. A stream ends when a later life of its member has a command in the
-/// log; never by time.
+/// A stream acts as the member's own session. Its commands appear in the log in order (see
+/// ``Outbox`` and ``Admissions``), so one number per member is enough to detect duplicates. No
+/// replies are cached, because the member gets each output when it applies the first copy of the
+/// command.
+///
+/// A stream ends when a later incarnation of its member has a command in the log. It never expires.
 struct MemberStreams: Sendable {
     struct Entry: Sendable, Equatable {
-        /// The latest life's.
+        /// The stream of the member's latest incarnation that has a command in the log.
         var stream: StreamID
-        /// The last sequence in the log.
+        /// The stream's last sequence number in the log.
         var last: UInt64
     }
 
-    /// In order of members, but for the stream that is ``current``.
+    /// One entry per member, sorted by member id. The entry that is cached in ``current`` may be
+    /// outdated.
     private var settled: [Entry] = []
-    /// The stream of the last command: most follow one of the same stream.
+    /// The entry of the last command's stream. It is cached, because most commands follow one of
+    /// the same stream.
     private var current = Entry(stream: StreamID(rawValue: 0), last: .max)
-    /// Where ``current`` belongs in ``settled``; nil if that stream has ended.
+    /// The index of ``current`` in ``settled``, or nil if that stream has ended.
     private var place: Int?
 
-    /// Takes the next command of the log.
-    /// - Returns: Whether it has an effect: it is neither a repeat nor of a stream that has ended.
+    /// Records the next command of the log.
+    /// - Returns: False if the command must be ignored, because it is a duplicate or its stream has
+    ///   ended.
     mutating func admit(_ stream: StreamID, _ sequence: UInt64) -> Bool {
         if stream != current.stream { turn(to: stream) }
         guard sequence > current.last else { return false }
@@ -30,7 +35,7 @@ struct MemberStreams: Sendable {
         return true
     }
 
-    /// In order of members.
+    /// The current entries, sorted by member id.
     var entries: [Entry] {
         var entries = settled
         if let place { entries[place] = current }
@@ -62,7 +67,7 @@ struct MemberStreams: Sendable {
 }
 
 extension StreamID {
-    /// Whose stream it is, whatever the life.
+    /// The bits that identify the stream's member, without the incarnation.
     fileprivate var owner: UInt64 { rawValue >> 47 }
 }
 

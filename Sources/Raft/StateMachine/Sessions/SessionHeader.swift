@@ -2,8 +2,8 @@
 
 /// The start of an encoded ``SessionTable``, which changes when another group takes the table over.
 ///
-/// Format 3 adds the skipped commands to format 2. In format 4, a ``StandbyState`` also follows the header, after its length
-/// in 4 bytes.
+/// Format 3 adds the skipped commands to format 2. In format 4, the header is also followed by a
+/// 4-byte length and a ``StandbyState``.
 struct SessionHeader {
     var skipped: [CommandPosition]
     var nextSession: UInt64

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where the session ids of a cluster begin that is bootstrapped from a backup.
+/// Chooses the range of session ids for a cluster that is bootstrapped from a backup.
 ///
 /// A client may outlive its cluster. Its session id must then mean nothing to the next cluster, even one restored from
 /// the same backup, or its commands would be taken for another client's. So each cluster skips a number of ids that is

@@ -1,37 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How much the replicated table of sessions holds.
+/// The limits of the replicated session table.
 ///
-/// What is refused or ended for want of room is refused or ended on every member at the same index, so
-/// these numbers are part of what is replicated: all members must have the same ones.
+/// When the table is full, every member must refuse the same commands and evict the same sessions
+/// at the same index. So these limits are replicated behavior, and all members must use the same
+/// values.
 package struct SessionLimits: Sendable, Hashable {
-    /// How many clients' sessions there are at most; the least recently used one makes room.
+    /// The maximum number of client sessions. The least recently used one is evicted for a new one.
     package var sessions = 10_000
-    /// How far a sequence may be ahead of what is acknowledged with it.
+    /// How far a command's sequence number may be ahead of the acknowledged number in the same
+    /// stamp.
     package var window: UInt64 = 1024
-    /// How many bytes a reply may have to be kept; of a longer one only the index is.
+    /// The maximum size of a cached reply in bytes. For a longer reply, only the log index is kept.
     package var replyBytes = 4096
-    /// How many bytes all sessions take at most, by ``SessionTable``'s own count.
+    /// The maximum size of all sessions in bytes, as ``SessionTable`` counts it.
     package var totalBytes = 256 << 20
-    /// How many tokens are remembered at most.
+    /// The maximum number of remembered tokens.
     package var tokens = 100_000
-    /// How many bytes all tokens and their replies take at most, by ``TokenTable``'s own count.
+    /// The maximum size of all tokens and their replies in bytes, as ``TokenTable`` counts it.
     package var tokenBytes = 64 << 20
-    /// For how long, in milliseconds, no token makes room for another, unless its window ends before:
-    /// longer than a client waits that asks again.
+    /// The minimum age in milliseconds at which a token can be evicted before the end of its
+    /// window.
+    ///
+    /// It is longer than a client waits before it retries.
     package var tokenAge: Int64 = 10_000
-    /// How many tokens one entry forgets at most because they are over.
+    /// The maximum number of expired tokens that are purged at the start of one entry.
     package var tokenPurge = 1024
-    /// Of how many sessions that have ended it is remembered how far they had come.
+    /// The number of ended sessions whose highest executed sequence number is remembered.
     package var endedSessions = 65_536
     /// The shortest and the longest lifetime, in milliseconds.
     package var lifetimes: ClosedRange<Int64> = 1000...86_400_000
-    /// How long no session ends for want of use after a change of leader, in milliseconds: their
-    /// clients may have been unable to use them.
+    /// The time after a change of leader during which no idle session expires, in milliseconds.
+    ///
+    /// Clients may have been unable to use their sessions while there was no leader.
     package var grace: Int64 = 5000
-    /// How often all sessions are looked at for such as have outlived themselves, in milliseconds.
+    /// The interval between scans for expired sessions, in milliseconds.
     package var sweepInterval: Int64 = 1000
 
-    /// What members use.
+    /// Creates the limits that members use in production.
     package init() {}
 }

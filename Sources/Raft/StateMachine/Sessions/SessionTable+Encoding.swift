@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The table as bytes; equal tables give equal bytes.
+// Serialization. Equal tables produce equal bytes.
 extension SessionTable {
 
     /// Writes the table of a group that has skipped no command and has never been a standby.
@@ -23,7 +23,7 @@ extension SessionTable {
     }
 
     /// Reads what ``write(to:)`` wrote.
-    /// - Throws: If the bytes are not those of a table, or of one within these limits.
+    /// - Throws: If the bytes are not a valid table, or if the table exceeds `limits`.
     package init(
         from reader: inout ByteReader, _ limits: SessionLimits = SessionLimits()
     ) throws(DecodingFailure) {
@@ -54,11 +54,14 @@ extension SessionTable {
         if try SessionHeader(from: &reader).hasStandbyState { _ = try reader.readCountedRange() }
     }
 
-    /// Makes the beginning of a table's bytes that of another group, which goes on with what this one's clients did.
+    /// Rewrites the header of an encoded table for a new group that takes over this group's
+    /// clients.
     ///
-    /// Its members are others, even where they have the same ids. Sessions that were opened after these bytes were
-    /// written are unknown to it: their numbers are not given again, see ``SessionIDRange``.
-    /// - Parameter bytes: At least all that stands before the clients' sessions.
+    /// The member streams and skipped commands are dropped. The new group has different members,
+    /// even if their ids are the same. It does not know the sessions that were opened after these
+    /// bytes were written, so it skips their ids; see ``SessionIDRange``.
+    /// - Parameter bytes: A prefix of the encoded table that includes everything before the client
+    ///   sessions.
     static func forAnotherGroup(_ bytes: [UInt8], in cluster: ClusterID) throws(DecodingFailure)
         -> [UInt8]
     {

@@ -1,29 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Who has had what carried out: the part of the replicated state that makes retries harmless
-/// (dissertation §6.3).
+/// The part of the replicated state that deduplicates retried commands (dissertation §6.3).
 ///
-/// Stands beside every state machine and is a function of the log alone. Two kinds of sessions, and
-/// something for clients that have none:
+/// Every state machine has such a table, whose content depends only on the log. There are three
+/// mechanisms:
 ///
-/// - *Members' own streams* (``MemberStreams``): what a member's clients send without a session of their
-///   own takes effect at most once however often it is handed to leaders.
-/// - *Clients' sessions*: every command has a ``SessionStamp``. The first time it is carried out and its
-///   reply is kept until acknowledged; a repeat, by whatever member it comes, gets that reply and
-///   has no effect. Commands of one session may arrive in any order within its window.
-/// - *Tokens* (``TokenTable``): a command with a name of its own, recognised for a while.
+/// - *Member streams* (``MemberStreams``): a command that a member proposes takes effect at most
+///   once, however often the member resends it to leaders. This needs no client session.
+/// - *Client sessions*: every command has a ``SessionStamp``. The first attempt is executed, and
+///   its reply is cached until the client acknowledges it. A retry through any member gets that
+///   reply and has no effect. A session's commands may arrive in any order within its window.
+/// - *Tokens* (``TokenTable``): a command has an idempotency token, which is recognized for a
+///   limited time.
 ///
-/// A client's session ends when it is closed, was not used for its lifetime in cluster time, or is the least
-/// recently used one when room is needed. Commands of a session that has ended are refused, never
-/// carried out: such as certainly never were (``ProposalError/Rejection/sessionEnded``) are told apart
-/// from such as may have been (``ProposalError/sessionEnded``).
+/// A client session ends when it is closed, when it has been idle for its lifetime in cluster time,
+/// or when it is evicted from a full table as the least recently used one. Commands of an ended
+/// session are refused. The error says whether the command was certainly never executed
+/// (``ProposalError/Rejection/sessionEnded``) or may have been executed earlier
+/// (``ProposalError/sessionEnded``).
 package struct SessionTable: Sendable {
-    /// A command that was carried out.
+    /// The cached result of an executed command.
     struct Reply: Sendable {
         let sequence: UInt64
         /// Zero if the command was skipped and has no output.
         let index: LogIndex
-        /// Nil if it was too long to be kept.
+        /// The serialized output, or nil if it was too long to cache.
         let bytes: [UInt8]?
     }
 
@@ -32,11 +33,11 @@ package struct SessionTable: Sendable {
         /// In milliseconds.
         let lifetime: Int64
         var lastUse: ClusterTime
-        /// Commands through this one will not be asked for again.
+        /// The client will not retry commands up to and including this sequence number.
         var acknowledgedThrough: UInt64 = 0
-        /// The highest sequence that was ever carried out.
+        /// The highest sequence number that has been executed.
         var highest: UInt64 = 0
-        /// In order of sequences, all after ``acknowledgedThrough``.
+        /// The cached replies, sorted by sequence number. All are after ``acknowledgedThrough``.
         var replies: [Reply] = []
     }
 
@@ -48,31 +49,31 @@ package struct SessionTable: Sendable {
     }
 
     let limits: SessionLimits
-    /// The members' own.
+    /// The last sequence number of each member's command stream.
     var streams = MemberStreams()
-    /// Commands that have names instead of a session.
+    /// The commands that have an idempotency token instead of a session.
     var tokens: TokenTable
     private(set) var nextSession: UInt64 = 1
-    /// By slot; nil where there is none.
+    /// The open sessions by slot. A free slot is nil.
     private var slots: [Session?] = []
     private var freeSlots: [Int] = []
-    /// Looked up only.
+    /// Used only for lookups, so its hash order cannot affect the replicated state.
     private var slotOfSession: [SessionID: Int] = [:]
     private var order = UseOrder()
-    /// Sessions that have ended, oldest end first.
+    /// The sessions that have ended recently, oldest first.
     private(set) var ended = EndedSessions()
-    /// No session ends for want of use before.
+    /// No idle session expires before this time. See ``SessionLimits/grace``.
     private(set) var graceEnd = ClusterTime.zero
     private(set) var lastSweep = ClusterTime.zero
     /// The time of the last entry.
     private(set) var time = ClusterTime.zero
     /// How many bytes the sessions take.
     private(set) var byteCount = 0
-    /// The sum of what ``SessionDigest`` makes of each session.
+    /// The sum of the ``SessionDigest`` hashes of all open sessions.
     private var digest: UInt64 = 0
-    /// The same for each reply.
+    /// The sum of the hashes of all cached replies.
     private var replyDigest: UInt64 = 0
-    /// Where the command under way belongs.
+    /// The session command that is being executed, and whose reply has yet to be cached.
     private var underWay: (slot: Int, sequence: UInt64, index: LogIndex)?
 
     /// Creates the table as it is before the first entry.
@@ -81,7 +82,7 @@ package struct SessionTable: Sendable {
         tokens = TokenTable(limits)
     }
 
-    /// How many clients' sessions there are.
+    /// The number of open client sessions.
     package var count: Int { slotOfSession.count }
 
     /// Whether a session or token would end if time jumped ahead. Expired sessions count until the next entry sweeps them.
@@ -89,10 +90,10 @@ package struct SessionTable: Sendable {
         count > 0 || tokens.hasToken(openAt: now)
     }
 
-    /// Sorted by id.
+    /// The open sessions, sorted by id.
     var openSessions: [Session] { slots.compactMap { $0 }.sorted { $0.id < $1.id } }
 
-    /// A number that differs between tables that differ, nearly certainly.
+    /// A hash of the table. Different tables almost certainly have different hashes.
     /// - Complexity: O(members)
     @inline(__always)
     package var hash: UInt64 { digest(withReplies: true).value }
@@ -123,16 +124,17 @@ package struct SessionTable: Sendable {
 
     // MARK: Entries
 
-    /// An entry begins: time has come so far.
+    /// Advances the table's time at the start of an entry.
     ///
-    /// Whatever is over at an entry has ended with it. That is found out when the session is used, or room is
-    /// needed, or by a sweep now and then.
+    /// A session counts as ended from the first entry at which it has expired. It is removed
+    /// lazily: when it is next used, when space is needed, or by a periodic sweep.
     package mutating func begin(_ kind: LogEntry.Kind, at now: ClusterTime) {
         let before = time
         time = now
         tokens.expire(at: now, atMost: limits.tokenPurge)
         if kind == .termStart {
-            // The grace is for those that were not over when the last leader was heard of.
+            // The grace period is only for sessions that had not expired by the previous leader's
+            // last entry.
             sweep(at: before)
             graceEnd = ClusterTime(milliseconds: now.milliseconds + limits.grace)
         }
@@ -140,7 +142,7 @@ package struct SessionTable: Sendable {
         sweep(at: now)
     }
 
-    /// Ends what has outlived itself.
+    /// Ends all expired sessions.
     private mutating func sweep(at now: ClusterTime) {
         lastSweep = now
         var slot = order.first
@@ -191,7 +193,7 @@ package struct SessionTable: Sendable {
 
     // MARK: Commands
 
-    /// Decides on a command; if it is to be executed, ``keep(_:)`` has to follow.
+    /// Decides whether to execute, answer or refuse a command. After `.execute`, call ``keep(_:)``.
     mutating func use(
         _ stamp: SessionStamp, at index: LogIndex, _ now: ClusterTime
     ) -> Decision {
@@ -212,7 +214,7 @@ package struct SessionTable: Sendable {
         return .execute
     }
 
-    /// Keeps the reply of the command that was decided to be executed.
+    /// Caches the reply of the command for which `use` has just returned `.execute`.
     /// - Parameter bytes: Nil if the output cannot be encoded.
     mutating func keep(_ bytes: [UInt8]?) {
         guard let (slot, sequence, index) = underWay, var session = take(slot) else {
@@ -244,9 +246,11 @@ package struct SessionTable: Sendable {
         session.replies.removeFirst(place)
     }
 
-    /// Why a command is refused whose session is not there.
+    /// Returns the error for a command whose session is not open.
     private func refusal(of stamp: SessionStamp) -> ProposalError {
-        // Whatever was not carried out when its session ended never is.
+        // A command that was not executed before its session ended will never be executed. So it is
+        // safe to reject a command if the session never existed, or never reached the command's
+        // sequence number.
         if stamp.session.rawValue == 0 || stamp.session.rawValue >= nextSession {
             return .rejected(.sessionEnded)
         }
@@ -258,7 +262,7 @@ package struct SessionTable: Sendable {
 
     // MARK: Sessions
 
-    /// The slot of a session that has not ended; one that is over ends now.
+    /// Returns the slot of an open session. If the session has expired, ends it and returns nil.
     private mutating func live(_ id: SessionID, at now: ClusterTime) -> Int? {
         guard let slot = slotOfSession[id], let session = slots[slot] else { return nil }
         guard isOver(session, at: now) else { return slot }
@@ -266,9 +270,9 @@ package struct SessionTable: Sendable {
         return nil
     }
 
-    /// Ends the least recently used sessions until the rest fits.
+    /// Evicts the least recently used sessions until the table is within its size limit.
     private mutating func makeRoom() {
-        // What has outlived itself goes first, wherever it is in the order.
+        // Expired sessions are removed first, even if they are not the least recently used.
         if byteCount > limits.totalBytes { sweep(at: time) }
         while byteCount > limits.totalBytes, let slot = order.first, slot != order.last {
             end(slot)
@@ -329,7 +333,8 @@ package struct SessionTable: Sendable {
         (time, graceEnd) = (now, ClusterTime(milliseconds: graceEnd.milliseconds + skipped))
     }
 
-    /// Leaves out the ids that a lost source may have issued after its last shipped entry.
+    /// Skips the session ids that a lost source cluster may have issued after its last shipped
+    /// entry.
     /// - Parameter salt: Differs between clusters that are promoted from the same state.
     mutating func skipSessionIDs(salt: UInt32) { nextSession &+= 1 << 32 + UInt64(salt) << 10 }
 

@@ -1,54 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which tokens were used for what, and what that gave: exactly-once for clients without a session.
+/// The idempotency tokens and their cached replies, which give exactly-once execution without a
+/// session.
 ///
-/// Part of ``SessionTable``, and a function of the log alone as that is. A token is remembered for its
-/// window, except where there is no room for another: then the one whose window ends first makes room,
-/// once it is old enough that nobody asks again (``SessionLimits/tokenAge``); until then new ones are
-/// refused, as a command told *not executed* does less harm than one executed twice.
+/// It is part of ``SessionTable``, and likewise depends only on the log. A token is remembered for
+/// its window, unless the table is full. Then the token whose window ends first is evicted,
+/// provided that it is too old to be retried (``SessionLimits/tokenAge``). Until then, new tokens
+/// are rejected, because rejecting a command does less harm than executing one twice.
 struct TokenTable: Sendable {
-    /// A command that was carried out.
+    /// The record of an executed command with a token.
     struct Use: Sendable {
         let token: [UInt8]
-        /// What ``SessionDigest`` makes of the command's bytes.
+        /// The ``SessionDigest`` of the command's bytes, which detects a token that is reused for
+        /// another command.
         let command: UInt64
         var index: LogIndex
         var begin: ClusterTime
         /// The token is forgotten at this time.
         var end: ClusterTime
-        /// Nil if it was too long to be kept.
+        /// The serialized output, or nil if it was too long to cache.
         var reply: [UInt8]?
     }
 
     let limits: SessionLimits
-    /// By slot; nil where there is none.
+    /// The records by slot. A free slot is nil.
     private var slots: [Use?] = []
     private var freeSlots: [Int] = []
-    /// Looked up only.
+    /// Used only for lookups, so its hash order cannot affect the replicated state.
     private var slotOfToken: [Name: Int] = [:]
     private var ends = EndOrder()
 
-    /// Whether a token's window is still open.
+    /// Returns whether the window of any token is still open.
     func hasToken(openAt now: ClusterTime) -> Bool {
         slots.contains { $0.map { $0.end > now } ?? false }
     }
 
     /// How many bytes the tokens and replies take.
     private(set) var byteCount = 0
-    /// The sum of what ``SessionDigest`` makes of each use.
+    /// The sum of the ``SessionDigest`` hashes of all records.
     private(set) var digest: UInt64 = 0
-    /// The command under way.
+    /// The command that is being executed, and whose reply has yet to be cached.
     private var underWay: Use?
 
     init(_ limits: SessionLimits) { self.limits = limits }
 
-    /// How many tokens are remembered; some of them may be over.
+    /// The number of remembered tokens, including expired ones that have not been purged yet.
     var count: Int { slotOfToken.count }
 
-    /// In the order in which they end.
+    /// All records, sorted by expiry time.
     var uses: [Use] { ends.sorted.compactMap { slots[$0] } }
 
-    /// Decides on a command; if it is to be executed, ``keep(_:)`` has to follow.
+    /// Decides whether to execute, answer or refuse a command. After `.execute`, call ``keep(_:)``.
     /// - Complexity: O(log n)
     mutating func use(
         _ token: CommandToken, for command: UInt64, at index: LogIndex, _ now: ClusterTime
@@ -68,7 +70,7 @@ struct TokenTable: Sendable {
         return .execute
     }
 
-    /// Keeps the reply of the command that was decided to be executed.
+    /// Caches the reply of the command for which `use` has just returned `.execute`.
     /// - Parameter bytes: Nil if the output cannot be encoded.
     mutating func keep(_ bytes: [UInt8]?) {
         guard var use = underWay else {
@@ -85,7 +87,7 @@ struct TokenTable: Sendable {
         keep([])
     }
 
-    /// Forgets tokens that are over.
+    /// Purges at most `limit` expired tokens.
     /// - Complexity: O(log n) for each of them.
     mutating func expire(at now: ClusterTime, atMost limit: Int) {
         var left = limit
@@ -95,7 +97,7 @@ struct TokenTable: Sendable {
         }
     }
 
-    /// Moves every window by so many milliseconds.
+    /// Moves the start and the end of every token's window forward by `milliseconds`.
     /// - Complexity: O(n log n)
     mutating func postpone(by milliseconds: Int64) {
         let old: [Use] = uses
@@ -107,9 +109,9 @@ struct TokenTable: Sendable {
         }
     }
 
-    /// Whether there is room for another token, now at least.
+    /// Evicts old tokens as needed, and returns whether another token now fits.
     private mutating func makeRoom(at now: ClusterTime) -> Bool {
-        // How long the reply will be is not known yet.
+        // The size of the reply is not known yet, so reserve the maximum.
         let bytes = Use.overhead + CommandToken.lengths.upperBound + limits.replyBytes
         while count >= limits.tokens || byteCount + bytes > limits.tokenBytes {
             guard let first = ends.first, let use = slots[first.slot],
@@ -141,7 +143,7 @@ struct TokenTable: Sendable {
 }
 
 extension TokenTable.Use {
-    /// Bytes it counts for besides token and reply.
+    /// The bytes that a record counts toward the size limit, excluding its token and reply.
     static let overhead = 160
 
     var byteCount: Int { Self.overhead + token.count + (reply?.count ?? 0) }
@@ -157,7 +159,7 @@ extension TokenTable.Use {
     }
 }
 
-// The table as bytes; equal tables give equal bytes.
+// Serialization. Equal tables produce equal bytes.
 extension TokenTable {
     func write(to writer: inout ByteWriter) {
         let uses = uses
@@ -202,7 +204,7 @@ extension TokenTable {
     }
 }
 
-/// A token's bytes, hashed at once: an array hashes them one by one.
+/// A dictionary key that hashes a token's bytes in one call. An array would hash them one by one.
 private struct Name: Hashable {
     private let bytes: [UInt8]
 

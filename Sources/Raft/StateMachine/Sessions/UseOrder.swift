@@ -2,7 +2,7 @@
 
 /// Slots in the order in which they were last used: a doubly linked list in two arrays.
 struct UseOrder: Sendable {
-    /// By slot; ``none`` at either end.
+    /// The links of the list, indexed by slot. ``none`` marks either end.
     private var next: [Int] = []
     private var previous: [Int] = []
     private(set) var first: Int?
