@@ -6,7 +6,8 @@ struct CallTable<Caller> {
     /// The token that the next ``add(_:)`` uses. A token is added at most once.
     private(set) var nextToken: UInt64 = 1
 
-    /// Stored, because in generic code a look at the dictionary costs more than an idle iteration.
+    /// The count is stored, because in generic code querying the dictionary costs more than an idle
+    /// iteration.
     private var count: Int = 0
 
     @inline(__always)

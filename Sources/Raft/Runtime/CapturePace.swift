@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How much of the loop's time a capture gets.
+/// Decides how much of the event loop's time an incremental snapshot gets.
 ///
-/// Beside commands, a quarter of the time that they leave over, in short slices: a loop without time to spare can't catch up
-/// after a delay, and all clients wait. But meanwhile the log grows, and what changes has to be kept for the capture. So one
-/// that is about to fall behind gets a quarter of all time, and one that has fallen behind gets a long slice in every turn.
+/// While commands are being applied, the snapshot gets a quarter of the spare time, in short
+/// slices. A loop without spare time cannot catch up after a delay, and all clients would wait.
 ///
-/// Even all time is too little where a few bytes of commands replace a megabyte. So that the log stays bounded, commands wait
-/// after a capture was overrun: see ``holdsCommands(at:isUrgent:)``.
+/// However, the log grows during a snapshot, and the state machine must retain the old version of
+/// whatever changes. So a snapshot that is about to fall behind gets a quarter of the total time.
+/// One that has fallen behind gets a long slice in every iteration.
+///
+/// Even the total time is not enough if a few bytes of commands replace a megabyte of state. To
+/// keep the log bounded, commands wait after a snapshot was overrun; see
+/// ``holdsCommands(at:isUrgent:)``.
 struct CapturePace {
-    /// What a capture does in a turn.
+    /// What a snapshot does in one event-loop iteration.
     enum Step: Equatable {
         case work(Interval)
         case rest(until: MonotonicTime)
@@ -21,39 +25,48 @@ struct CapturePace {
     private var writtenBytes = 0
     private var lastApplied: MonotonicTime?
     private var lastSlice = MonotonicTime.zero
-    /// How long the loop had been idle by then.
+    /// The event loop's total idle time at the end of the last slice.
     private var idleAtLastSlice = Interval(nanoseconds: 0)
-    /// How many more hurry from their beginning, as one was given up: short commands may have much kept.
+    /// The number of further snapshots that get long slices from their start, because one was
+    /// overrun.
+    ///
+    /// The bytes of commands do not predict an overrun, because short commands can make the machine
+    /// retain much data.
     private var hurriedCaptures = 0
-    /// How many were given up since the last one that was done.
+    /// The number of overruns since the last completed snapshot.
     private var overruns = 0
 
     private static let shortestSlice = Interval(nanoseconds: 250_000)
     private static let longestSlice = Interval(nanoseconds: 750_000)
     private static let hurriedSlice = Interval.milliseconds(2)
-    /// Under a flood of writes, the directory keeps growing until the snapshot is done.
+    /// The slice if value files cannot be deleted before the snapshot is done.
+    ///
+    /// It is long, because under a flood of writes the directory keeps growing until then.
     private static let freeingSlice: Interval = .milliseconds(10)
-    /// A loop does not sleep for less: it would spin, and never have been idle.
+    /// The shortest pause. With a shorter one, the loop would spin instead of sleeping, and record
+    /// no idle time.
     private static let shortestRest = Interval(nanoseconds: 100_000)
-    /// How many times as long as a slice the rest before it is.
+    /// The ratio of the pause before a slice to the slice itself.
     private static let restFactor: UInt64 = 3
-    /// How many times as long as a slice it waits for one where commands leave no time over.
+    /// The ratio of pause to slice if commands leave no spare time.
     private static let longestRestFactor: UInt64 = 24
-    /// For how long after a command more are expected.
+    /// For how long after a command the loop counts as busy with commands.
     private static let busyTime = Interval.milliseconds(100)
-    /// For how long commands wait for a capture whose disk takes nothing.
+    /// For how long after the last slice commands wait for a snapshot whose disk makes no progress.
     private static let diskPatience = Interval.milliseconds(500)
-    /// By how many bytes of commands a capture may be behind; it makes up for one with every two that it writes.
+    /// The bytes of commands that may be applied during a snapshot before it counts as behind.
+    ///
+    /// The allowance grows by one byte for every two bytes that the snapshot writes.
     private static let toleratedBytes = 24 << 20
 
-    /// Notes that commands of so many bytes were applied.
+    /// Records that `byteCount` bytes of commands were applied.
     mutating func applied(_ byteCount: Int, at now: MonotonicTime) {
         appliedBytes += byteCount
         lastApplied = now
     }
 
-    /// Notes a slice that has ended.
-    /// - Parameter idle: For how long in all the loop has had nothing to do.
+    /// Records the end of a slice.
+    /// - Parameter idle: The event loop's total idle time so far.
     mutating func wrote(
         _ byteCount: Int, isFirst: Bool, _ progress: CaptureProgress, at now: MonotonicTime,
         idle: Interval
@@ -79,24 +92,32 @@ struct CapturePace {
         isCapturing = wasCapturing
     }
 
-    /// Whether one that was overrun is to be tried again at once: until commands have waited for all of one.
+    /// Whether an overrun snapshot is retried at once.
+    ///
+    /// Retries end after the third overrun in a row, because commands already waited for all of
+    /// that attempt.
     var triesAgain: Bool { overruns <= 2 }
 
-    /// Until when at most nothing is applied beside the capture that is under way; nil if commands go on.
+    /// Returns the time until which applying pauses for the current snapshot, or nil if it
+    /// continues.
     ///
-    /// After one that was overrun they wait while it is urgent, after two for all of it. Never for a disk that hangs.
-    /// - Parameter isUrgent: Whether the machine is short of room for what it keeps.
+    /// After one overrun, commands wait while the snapshot is urgent. After two, they wait for the
+    /// whole snapshot. They stop waiting if the disk hangs.
+    /// - Parameter isUrgent: Whether the state machine is running out of space for the data that it
+    ///   retains.
     func holdsCommands(at now: MonotonicTime, isUrgent: Bool) -> MonotonicTime? {
         guard overruns >= (isUrgent ? 1 : 2) else { return nil }
         let end = lastSlice + Self.diskPatience
         return now < end ? end : nil
     }
 
-    /// What a capture that is under way does now.
+    /// Returns whether the current snapshot works or pauses now, and for how long.
     /// - Parameters:
-    ///   - idle: For how long in all the loop has had nothing to do.
-    ///   - isUrgent: Whether the machine is short of room for what it keeps, or the disk for the log.
-    ///   - freesFiles: Whether large value files wait for a snapshot to be deleted.
+    ///   - idle: The event loop's total idle time so far.
+    ///   - isUrgent: Whether the state machine is running out of space for the data that it
+    ///     retains, or the disk is running out of space for the log.
+    ///   - freesFiles: Whether there are large value files that can be deleted once the snapshot is
+    ///     done.
     func step(
         at now: MonotonicTime, idle: Interval, isUrgent: Bool, freesFiles: Bool = false
     ) -> Step {

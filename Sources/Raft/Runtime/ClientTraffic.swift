@@ -4,8 +4,9 @@ internal import Synchronization
 
 /// Counts the bytes that your server sends to its clients, over the network link that its nodes also use.
 ///
-/// A leader whose replies fill that link looks like one with a bad link, but its successor would be no faster. With this
-/// count, it stays as long as it commits entries. Give the nodes of one process the same object. This class is thread-safe.
+/// A leader whose replies saturate that link looks like a leader with a faulty link, but a
+/// successor would be no faster. With this count, the leader keeps its role as long as it commits
+/// entries. Give the nodes of one process the same object. This class is thread-safe.
 public final class ClientTraffic: Sendable {
     private let total: Atomic<UInt64> = Atomic(0)
 

@@ -27,7 +27,8 @@ final class CommandCall: PendingCall, @unchecked Sendable {
         super.init()
     }
 
-    /// Whether the command is so small and so well-formed that it cannot make a shared batch fail.
+    /// Whether the command is small and valid, so that it cannot cause a shared batch to be
+    /// rejected.
     var mayShareBatch: Bool {
         if case .token(let token) = identity, !token.isValid { return false }
         return command.failure == nil && command.bytes.count <= 4096
@@ -68,7 +69,7 @@ final class CommandCalls: @unchecked Sendable {
     private let mailbox: Mailbox<CommandCall> = Mailbox(capacityHint: 0)
     private var taken: [CommandCall] = []
 
-    /// The most bytes that a command needs besides its own.
+    /// The maximum size of a command's header and its stamp or token, in bytes.
     private static var overhead: Int { CommandHead.overhead + 32 + CommandToken.lengths.upperBound }
 
     /// Returns whether the event loop must be woken.

@@ -121,7 +121,8 @@ final class CommandHistory: Sendable {
             defer { state.waiters = [:] }
             return state.waiters
         }
-        // Outside the lock: a task that is being cancelled holds its own lock and wants this one.
+        // Resume outside the lock. A task that is being cancelled holds its own lock and waits for
+        // this one.
         for waiter in waiters.values { waiter.resume() }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A request of a backup or a shipment for a part of a file.
+/// A request to read part of a file, for a backup or for log shipping.
 struct SnapshotRead: Sendable {
     let job: LogReader.SnapshotJob
     let completion: @Sendable ([UInt8]?) -> Void
@@ -17,7 +17,8 @@ final class DiskWorkers {
     private var reader: ReaderLane?
     /// nil until the value files have a job.
     private var values: ValueLane?
-    /// Only the first is submitted, so that backups do not delay reads for other members.
+    /// The pending reads. Only the first is submitted, so that backups do not delay reads for other
+    /// members.
     private var snapshotReads: Queue<SnapshotRead> = Queue()
 
     init(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What callers ask of a node that has not known a leader yet: it waits until there is one.
+/// Holds the requests that arrive before a node is ready, which includes knowing a leader.
 struct EarlyRequests<Request: Sendable>: Sendable {
     private struct Waiting: Sendable {
         let request: Request
@@ -11,16 +11,18 @@ struct EarlyRequests<Request: Sendable>: Sendable {
 
     private var waiting: [Waiting] = []
     private var byteCount = 0
-    /// When the first of them has to be given up; nil if none waits.
+    /// The earliest deadline of a waiting request, or nil if none is waiting.
     private(set) var deadline: MonotonicTime?
-    /// True if a request was kept since the last ``takeAll()``, even if it waits no more.
+    /// True if a request was queued since the last ``takeAll()``, even if it has been removed
+    /// since.
     private(set) var hasKept: Bool = false
 
-    /// Keeps a request for as long as its caller waits.
+    /// Queues a request until its deadline.
     /// - Parameters:
-    ///   - deadline: Nil if the caller has not said.
-    ///   - limit: How many bytes may wait in all; a single request always may.
-    /// - Returns: False if they would be more.
+    ///   - deadline: Nil if the caller has set no timeout.
+    ///   - limit: The maximum total size of the waiting requests in bytes. A single request may
+    ///     exceed it.
+    /// - Returns: False if the request was not queued, because it would exceed the limit.
     mutating func keep(
         _ request: Request, of call: (any RevocableCall)? = nil, until deadline: MonotonicTime?,
         byteCount: Int, limit: Int
@@ -37,7 +39,7 @@ struct EarlyRequests<Request: Sendable>: Sendable {
         return true
     }
 
-    /// Forgets the request of a call that was taken back.
+    /// Removes the request of a cancelled call.
     mutating func withdraw(_ call: any RevocableCall) {
         guard let place = waiting.firstIndex(where: { $0.call == ObjectIdentifier(call) }) else {
             return
@@ -46,7 +48,7 @@ struct EarlyRequests<Request: Sendable>: Sendable {
         if waiting.isEmpty { deadline = nil }
     }
 
-    /// Takes the requests whose callers wait no longer.
+    /// Removes and returns the requests whose deadlines have passed.
     mutating func takeOverdue(at now: MonotonicTime) -> [Request] {
         guard let deadline, deadline <= now else { return [] }
         let overdue = waiting.filter { $0.deadline <= now }
@@ -56,7 +58,7 @@ struct EarlyRequests<Request: Sendable>: Sendable {
         return overdue.map(\.request)
     }
 
-    /// Takes all, in the order in which they came.
+    /// Removes and returns all requests, in arrival order.
     mutating func takeAll() -> [Request] {
         defer { self = EarlyRequests() }
         return waiting.map(\.request)

@@ -2,9 +2,10 @@
 
 internal import SwiftRaftPlatform
 
-/// The thread that writes and syncs: recovery, identity, log and vote, in the order asked for.
+/// The log thread, which runs recovery and writes and syncs the identity, the log and the vote.
 ///
-/// Everything that arrived during one sync is made durable by the next one together.
+/// Jobs run in submission order. All writes that arrive during one sync share the next sync (group
+/// commit).
 final class LogLane: Sendable {
     typealias Job = LogWriter.Job
     typealias Done = LogWriter.Done
@@ -13,13 +14,15 @@ final class LogLane: Sendable {
     private let worker: any BatchWorker<Job>
     /// Calls `worker`, without the unspecialized code of a protocol call.
     private let enqueue: @Sendable (Job) -> Bool
-    /// Belongs to the lane's thread; the lock around it is never contended.
+    /// Only one thread uses the writer at a time, so the lock is never contended.
     private let writer: Locked<LogWriter>
     private let times: Locked<DurationHistogram>
     private let crashFile: Locked<CrashFileOwner>
 
-    /// Starts the thread, unless there are `pools` to run on. The directory is locked and its identity loaded before anything else.
-    /// - Parameter report: Called on the lane's thread.
+    /// Starts the thread, unless there are `pools` to run on.
+    ///
+    /// The directory is locked and its identity is loaded before any other job runs.
+    /// - Parameter report: Called on the log thread.
     init(
         fileSystem: any FileSystem, configuration: NodeConfiguration,
         restore: Restoration, copyGuard: CopyGuard, pools: DiskPools?,
@@ -53,7 +56,8 @@ final class LogLane: Sendable {
             worker = pooled
             enqueue = { pooled.submit($0) }
         } else if fileSystem is InMemoryFileSystem {
-            // Such a write never waits, so it needs the thread only to stay behind other jobs.
+            // An in-memory write never blocks. So it runs on the caller's thread, unless it must
+            // follow queued jobs.
             let queuedCount: Locked<Int> = Locked(0)
             let own: Worker<Job> = Worker(name: "raft-log", capacity: 1 << 16) { batch in
                 body(&batch)
@@ -76,15 +80,16 @@ final class LogLane: Sendable {
         }
     }
 
-    /// How long it took to write and sync what was asked for together.
+    /// The time that each batch of jobs took to write and sync.
     var writeTimes: DurationHistogram { times.withLock { $0 } }
 
     /// Queues a job.
-    /// - Returns: False if the lane has so much to do that it takes no more.
+    /// - Returns: False if the queue is full.
     func submit(_ job: Job) -> Bool { enqueue(job) }
 
-    /// Does what is queued, marks the log's end, closes it and ends the thread.
-    /// - Parameter onStopped: Told the error that kept the lane from doing so, if any.
+    /// Finishes the queued jobs, writes the sync watermark, closes the log and ends the thread.
+    /// - Parameter onStopped: Called at the end, with the error that prevented a clean close, if
+    ///   any.
     func stop(onStopped: @escaping @Sendable (RaftError?) -> Void) {
         _ = worker.submit(.mark)
         let writer = writer

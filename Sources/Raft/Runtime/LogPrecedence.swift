@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Has a member write and acknowledge new entries before it applies older ones, unless a proposal or a read waits here.
+/// Makes a member write and acknowledge new entries before it applies older ones.
 ///
-/// A follower hears of a commit with the next entries. The leader waits for these; to apply first would take the
-/// processor from the thread that writes them, or hold up the acknowledgement. Who watches the state sees it later by
-/// that, a millisecond at most.
+/// A follower learns of a commit together with the next entries, and the leader is waiting for it
+/// to acknowledge those. Applying first would take the CPU from the log thread, or delay the
+/// acknowledgement. In return, watchers see the state up to a millisecond later. Applying is not
+/// delayed while a proposal or a read waits on this member.
 struct LogPrecedence {
-    /// Until when at most applying waits; nil if it does not.
+    /// The latest time until which applying is delayed, or nil if it is not delayed.
     private(set) var end: MonotonicTime?
-    /// Whether the last turn has left something to apply: then nothing comes before that.
+    /// Whether the last iteration left entries to apply. If so, applying is not delayed.
     var isApplyingBehind = false
     private var wasAsked = false
     private var hasAnswered = false
 
-    /// A disk that takes longer leaves time enough.
+    /// The longest delay. If the disk takes longer, there is enough time to apply during the write.
     private static let patience = Interval.milliseconds(1)
 
-    /// Notes that the log lane was given something to write.
+    /// Records that a write was submitted to the log thread.
     mutating func asked() { wasAsked = true }
 
-    /// Notes that it has done something.
+    /// Records that the log thread has completed a job.
     mutating func answered() { hasAnswered = true }
 
-    /// Sets ``end``, once in a turn.
+    /// Updates ``end``. Call it once per event-loop iteration.
     /// - Parameter isAwaited: Whether a caller waits for a command or a read.
     mutating func decide(isAwaited: Bool, at now: MonotonicTime) {
         defer { (wasAsked, hasAnswered) = (false, false) }

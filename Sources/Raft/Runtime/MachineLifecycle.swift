@@ -2,7 +2,8 @@
 
 /// Tracks whether a node's state machine is loaded, and what the node must do for it.
 ///
-/// The flags spare an iteration calls into the generic ``Applier``, which cost more than the rest of an idle iteration.
+/// The flags let an iteration avoid calls into the generic ``Applier``, which cost more than the
+/// rest of an idle iteration.
 struct MachineLifecycle {
     /// The applied index of the discarded state machine, until its replacement starts to load.
     private(set) var discardedIndex: LogIndex?

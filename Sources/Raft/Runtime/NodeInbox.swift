@@ -13,13 +13,15 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
     /// About how many bytes of frames wait in `arrivals`.
     private let arrivedBytes: Atomic<Int> = Atomic(0)
 
-    /// While this many bytes wait, further frames are dropped. Only a transport with its own thread gets so far ahead.
+    /// While this many bytes wait, further frames are dropped. Only a transport with its own thread
+    /// can queue so many.
     static var arrivalLimit: Int { 128 << 20 }
     // The batch of the current iteration. Only the event loop may use it.
     private(set) var takenRequests: [Request] = []
     private(set) var takenReports: [LaneReport] = []
     private(set) var takenArrivals: [TransportEvent] = []
-    /// False if ``takenRequests`` is empty. In generic code, a look at the array costs more than an idle iteration.
+    /// False if ``takenRequests`` is empty. In generic code, querying the array costs more than an
+    /// idle iteration.
     private(set) var hasRequests: Bool = false
 
     private let closed: Locked<Bool> = Locked(false)
@@ -58,7 +60,9 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
         hasRequests = takenRequests.count > 0
     }
 
-    /// Moves the requests out of the batch, in order. Commands that the batch still shared would have to be copied.
+    /// Moves the requests out of the batch, in order.
+    ///
+    /// If the batch kept a reference to a request, the request's commands would have to be copied.
     @inline(__always)
     func drainRequests(_ body: (consuming Request) -> Void) {
         if takenRequests.count > 1 { takenRequests.reverse() }

@@ -22,7 +22,8 @@ extension NodeLane where Machine: ~Copyable {
         ProcessMemory.giveBack()
     }
 
-    /// Begins to take part, or begins again after ``discardState()``.
+    /// Installs the restored state machine or creates a new one, at startup or after
+    /// ``discardState()``.
     func begin(_ origin: Origin, _ state: (any RestoredState)?) {
         lifecycle.beginLoading()
         if let blocking { return blocking.begin(at: origin, isRestored: state != nil, for: self) }
@@ -53,7 +54,7 @@ extension NodeLane where Machine: ~Copyable {
         history.restart(after: index, because: reason)
     }
 
-    /// Shows the state to somebody who watches it.
+    /// Calls a watcher with the current state.
     func look(_ body: RaftNode<Machine>.ReadBody) {
         body(applier.machine, ReadContext(appliedIndex: applier.index, now: applier.now))
     }

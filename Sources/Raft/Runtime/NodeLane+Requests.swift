@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-// What other threads hand in.
+// Handles the requests, disk reports and transport events that other threads have queued.
 extension NodeLane where Machine: ~Copyable {
     func takeInputs(at now: Moment) {
         for report in inbox.takenReports {
@@ -55,7 +55,8 @@ extension NodeLane where Machine: ~Copyable {
             if let sequence = call.number { member.replica?.withdraw(sequence) }
         case .withdrawRead(let call): withdrawRead(call)
         case .status(let body):
-            // What is told of the state has to be that of an index.
+            // A status must describe the state at one index, so it waits for a partly applied entry
+            // to finish.
             if isHalfway { observers.deferStatus(body) } else { body(status(at: now)) }
         case .watch(let watcher):
             observers.add(watcher)
@@ -85,7 +86,10 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Proposes the commands of `await propose` as one batch, if none of them will have to be withdrawn.
+    /// Proposes the commands of `await propose` as one batch, if they can be sent in this
+    /// iteration.
+    ///
+    /// Otherwise each command is proposed separately, so that its caller can still withdraw it.
     @inline(never)
     func proposeCalls(at now: Moment) {
         let (calls, byteCount): ([CommandCall], Int) = commands.removeTaken()
@@ -106,7 +110,8 @@ extension NodeLane where Machine: ~Copyable {
         if !sent.isEmpty { submit(batch, Patience(), { $0.deliver(to: sent) }, at: now) }
     }
 
-    /// Lets a request wait until the node has known a leader, if it needs one.
+    /// Queues a request that needs a leader until the node is ready, and handles any other request
+    /// at once.
     private func keep(_ request: Request, at now: Moment) {
         let (caller, byteCount): (Patience, Int)
         switch request {
@@ -124,7 +129,8 @@ extension NodeLane where Machine: ~Copyable {
         }
         let limit = member.configuration.options.outboxBytes
         var deadline: MonotonicTime? = caller.deadline
-        // A halt can last until an operator ends it.
+        // A halt can last until an operator ends it, so the request must not wait without a
+        // deadline.
         if deadline == nil, member.replica?.halt != nil {
             deadline = now.monotonic + member.configuration.options.proposalTimeout
         }
@@ -137,7 +143,7 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// About what a request without commands takes while it waits.
+    /// The approximate memory of a waiting request that has no commands, in bytes.
     private static var requestBytes: Int { 256 }
 
     private func submit(
@@ -167,7 +173,7 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Whether a proposal is to begin: its caller has not taken it back.
+    /// Marks a proposal's call as begun. Returns false if the caller has already cancelled it.
     private func begins(_ patience: Patience) -> Bool {
         patience.call?.begin(as: member.replica?.proposals.outbox.nextSequence ?? 0) ?? true
     }
@@ -194,7 +200,8 @@ extension NodeLane where Machine: ~Copyable {
             reader, for: caller, timeout: now.monotonic + member.configuration.options.readTimeout)
     }
 
-    /// Takes a read in between turns, unless it would get ahead of something.
+    /// Starts a read between two iterations. If it could overtake earlier work, it is queued
+    /// instead.
     func readAtOnce(_ consistency: ReadConsistency, _ reader: Reader) {
         guard !member.hasYetToServe, !member.hasActions, !early.hasKept, inbox.requests.isEmpty
         else {

@@ -2,9 +2,9 @@
 
 internal import SwiftRaftPlatform
 
-// What the member wants done, and how it gets done.
+// Performs the member's actions, applies entries, serves reads and takes snapshots.
 extension NodeLane where Machine: ~Copyable {
-    /// Carries out all that the member wants done.
+    /// Performs all of the member's pending actions and output.
     func carryOut(at now: Moment) {
         repeat {
             while let action = member.nextAction() { perform(action, at: now) }
@@ -82,12 +82,14 @@ extension NodeLane where Machine: ~Copyable {
     private func carryOut(_ output: ReplicaOutput) {
         if !output.containment.isEmpty { containment.perform(output.containment) }
         timer?.heartbeats.note(output)
-        // Frames first: the way to a follower's disk is longer than that to the own.
+        // Send before writing locally, because the path to a follower's disk is longer than to this
+        // member's.
         if !output.frames.isEmpty { transport.send(output.frames) }
         for job in output.logJobs {
             submit(.perform(job))
             precedence.asked()
-            // Not while catching up: a crash here belongs to no command, and would repeat at every start.
+            // Do not preload while catching up. A crash here cannot be attributed to a command, so
+            // it would recur at every start.
             if lifecycle.hasValueFiles, member.isReady { applier.preload(job.entries) }
         }
         for job in output.readerJobs { submit(job) }
@@ -110,7 +112,7 @@ extension NodeLane where Machine: ~Copyable {
         for (token, reason) in output.unreadable { readers.waiting.remove(token)?.failure(reason) }
     }
 
-    /// Has another member lead.
+    /// Starts a leadership transfer.
     func transfer(
         to successor: MemberID?, _ completion: @escaping TransferCompletion, at now: Moment
     ) {
@@ -122,7 +124,7 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Has the members changed.
+    /// Starts a membership change.
     func changeMembers(
         _ changes: [MembershipChange], after expected: LogIndex?,
         _ completion: @escaping MembershipCompletion, at now: Moment
@@ -135,7 +137,8 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Lets somebody read the state, or wait behind those who read it in parts.
+    /// Serves a read, or queues it if it is incremental and unfinished, or if another such read is
+    /// in progress.
     func answer(_ reader: Reader) {
         if isBlocking { return blocking?.add(reader) ?? () }
         if !readers.holdsState, reads(reader) { return }
@@ -143,13 +146,13 @@ extension NodeLane where Machine: ~Copyable {
         member.replica?.holdReads()
     }
 
-    /// - Returns: Whether it has seen enough.
+    /// Calls a reader with the current state, and returns whether the read is complete.
     private func reads(_ reader: Reader) -> Bool {
         reader.body(applier.machine, ReadContext(appliedIndex: applier.index, now: applier.now))
     }
 
-    /// Lets those who read the state in parts see more of it.
-    /// - Returns: Whether they need it as it is.
+    /// Continues the current incremental read, and then the reads that are queued behind it.
+    /// - Returns: True if a read is still unfinished, so that the state must not change.
     @inline(never)
     func goOnReading() -> Bool {
         while let reader = readers.current {
@@ -167,8 +170,8 @@ extension NodeLane where Machine: ~Copyable {
         return entries
     }
 
-    /// Applies committed entries, for as long as one turn should.
-    /// - Returns: Whether there were any.
+    /// Applies committed entries until this iteration's time budget is used up.
+    /// - Returns: Whether there were entries to apply.
     func applySlice(at now: Moment) -> Bool {
         guard !waitsForValues else { return false }
         if applying.isEmpty {
@@ -225,7 +228,8 @@ extension NodeLane where Machine: ~Copyable {
         return work
     }
 
-    /// What applying may add to a turn; not much, for heartbeats and other clients wait for its end.
+    /// The time budget for applying in one iteration. It is short, because heartbeats and other
+    /// clients wait meanwhile.
     private static var applyingNanoseconds: UInt64 { 2_000_000 }
 
     @inline(never)
@@ -264,8 +268,9 @@ extension NodeLane where Machine: ~Copyable {
         if observers.hasStatusRequests { answerStatusRequests(status(at: now)) }
     }
 
-    /// Has some more of a snapshot written, if one is due or being taken.
-    /// - Returns: When there is more to do; nil if something else has to happen first.
+    /// Writes the next part of a snapshot, if one is due or in progress.
+    /// - Returns: The time at which to continue, or nil if there is no work until another event
+    ///   occurs.
     func capture(at now: Moment) -> MonotonicTime? {
         if lifecycle.readsDisk, reportsStateFailure(at: now) { return nil }
         let need: SnapshotNeed = member.snapshotNeed()
@@ -318,7 +323,11 @@ extension NodeLane where Machine: ~Copyable {
         return part.progress == .done ? nil : now.monotonic
     }
 
-    /// Until when at most applying waits for the log or a capture; nil if it does not. Never within an entry: nobody could read.
+    /// Returns the latest time until which applying waits for the log or a snapshot, or nil if it
+    /// does not wait.
+    ///
+    /// It never waits for a snapshot in the middle of an entry, because no read can be served
+    /// there.
     func applyingWaits(at now: Moment) -> MonotonicTime? {
         if let end = precedence.end { return end }
         guard capturePace.isCapturing, lifecycle.isLoaded, !applier.isHalfway else { return nil }
@@ -328,7 +337,7 @@ extension NodeLane where Machine: ~Copyable {
 
     private var idleTime: Interval { Interval(nanoseconds: loop.idleNanoseconds) }
 
-    /// How long a part of a snapshot may be.
+    /// The size in bytes at which a part of a snapshot ends.
     private static var capturedBytes: Int { 256 << 10 }
 
     func answerStatusRequests(_ status: NodeStatus) {

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-// What a node says of itself.
+// The node's status.
 extension NodeLane where Machine: ~Copyable {
     func status(at now: Moment) -> NodeStatus {
         var (index, hash): (LogIndex, UInt64?) = (lifecycle.discardedIndex ?? .zero, nil)
@@ -20,7 +20,7 @@ extension NodeLane where Machine: ~Copyable {
         return status
     }
 
-    /// Notes how the node is doing, for those who ask when it has ended.
+    /// Saves the current status, to answer status requests after the node has stopped.
     func noteStatus(at now: Moment) {
         let last = status(at: now)
         lastStatus.withLock { $0 = last }

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-/// What a node's other lanes tell it.
+/// A result that one of a node's disk threads reports to its event loop.
 enum LaneReport: Sendable {
     case log(LogWriter.Done)
     indirect case reader(LogReader.Done)
@@ -10,10 +10,11 @@ enum LaneReport: Sendable {
     indirect case crashes(CrashHistory, CrashRecorder?)
 }
 
-/// What runs on a node's loop: the shell of a ``Member``, its state machine, and whoever waits for them.
+/// The part of a node that runs on its event loop: it drives the ``Member`` and the state machine,
+/// and answers callers.
 ///
-/// Confined to the loop's thread, but for ``request(_:)`` and what the other lanes and the transport
-/// hand in through mailboxes.
+/// It is confined to the event loop's thread. The exceptions are ``request(_:)`` and the mailboxes
+/// through which the disk threads and the transport deliver their events.
 final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked Sendable {
     typealias Completion = ProposalCallers<Machine.Output>.Completion
     typealias SessionCompletion = ProposalCallers<Machine.Output>.SessionCompletion
@@ -44,7 +45,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case skipCommand(CommandPosition, ContainmentDriver.Completion)
     }
 
-    /// How long a caller waits, unless it takes the call back before.
+    /// A caller's deadline, and the call through which it can cancel the request earlier.
     struct Patience: Sendable {
         var deadline: MonotonicTime?
         var call: (any RevocableCall)?
@@ -69,20 +70,20 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         @inline(__always) unsafeAddress { unsafe UnsafePointer(slot.address) }
         @inline(__always) unsafeMutableAddress { unsafe slot.address }
     }
-    /// Set from the start on for ``ApplyScheduling/blocking``.
+    /// Set by `start` for ``ApplyScheduling/blocking``, and otherwise nil.
     private(set) var blocking: BlockingDriver<Machine>?
     let isBlocking: Bool = Machine.applyScheduling == .blocking
-    /// Set from the start on for ``ApplyScheduling/timed``.
+    /// Set by `start` for ``ApplyScheduling/timed``, and otherwise nil.
     private(set) var timer: SliceTimer?
     let commands: CommandCalls = CommandCalls()
-    /// The requests for a snapshot that wait for the member's first one.
+    /// The shipping requests that wait for the member's first snapshot.
     var waitingShipments:
         [(request: ShippingRequest, completion: @Sendable (ShippingWork.Answer) -> Void)] = []
     var lifecycle: MachineLifecycle
     let containment: ContainmentDriver = ContainmentDriver()
     /// The recently executed commands. Consumers read it from any thread.
     let history: CommandHistory
-    /// Entries handed out to be applied; of the first a part may be.
+    /// The committed entries that wait to be applied. The first may be partly applied.
     var applying = Queue<LogEntry>()
     var capturePace = CapturePace()
     var precedence = LogPrecedence()
@@ -94,17 +95,17 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var transfers: CallTable<TransferCompletion> = CallTable()
     var memberships: CallTable<MembershipCompletion> = CallTable()
 
-    /// How long the node kept the loop busy, turn by turn.
+    /// The time that the node has spent in each event-loop iteration.
     private(set) var turnTimes = DurationHistogram()
     var proposalTimes = ProposalTimes()
-    /// The loop's turn in which the node was called last.
+    /// The number of the last event-loop iteration in which the node ran.
     private var lastTurn: UInt64 = 0
-    /// How the node was doing when it ended.
+    /// The status that is reported after the node has stopped.
     let lastStatus: Locked<NodeStatus>
     private var end: (@Sendable (RaftError?) -> Void)?
 
     struct Reader: Sendable {
-        /// Returns whether it has seen enough.
+        /// Reads the state, and returns whether the read is complete.
         let body: @Sendable (borrowing Machine, ReadContext) -> Bool
         let failure: @Sendable (ReadError) -> Void
     }
@@ -148,13 +149,13 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         member.advertisedAddress = addressed?.advertisedAddress
     }
 
-    /// Hands in a request; from any thread.
+    /// Queues a request for the event loop. Any thread may call it.
     func request(_ request: Request) {
         if inbox.requests.append(request) { wake() }
         if inbox.isClosed { refuseRequests() }
     }
 
-    /// Tells whoever asked too late; from any thread.
+    /// Fails the requests that arrived after the inbox was closed. Any thread may call it.
     func refuseRequests() {
         for request in inbox.takeLateRequests() { refuse(request, .stopped, .stopped) }
         commands.refuseAll()
@@ -168,7 +169,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             completion(.failed(0..<batch.count, .rejected(rejection)))
         case .operate(_, _, let completion): completion(.failure(.rejected(rejection)))
         case .read(_, _, let reader): reader.failure(error)
-        // All that had begun has been told.
+        // These requests have no caller to answer. Any call that had begun has already received its
+        // result.
         case .withdrawProposal, .withdrawRead, .snapshot, .scrub, .unwatch, .recordCommands, .step,
             .hold:
             break
@@ -186,13 +188,15 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         if inbox.reports.append(report) { wake() }
     }
 
-    /// Has the loop call the node, after something was handed in; from any thread.
+    /// Makes the event loop run the node after an input was queued. Any thread may call it.
     func wake() {
-        // Whoever shares the loop mostly comes before the node in a turn, and needs no other one.
+        // Code that shares the loop usually runs before the node in an iteration. The node then
+        // sees the input in the same iteration, and no wake-up is needed.
         if !loop.isCurrent || lastTurn == loop.turnCount { loop.wake() }
     }
 
-    /// Begins the node's life.
+    /// Adds the node to its event loop and starts the log thread. `end` is called when the node has
+    /// stopped.
     func start(_ end: @escaping @Sendable (RaftError?) -> Void) {
         self.end = end
         lastTurn = loop.turnCount
@@ -218,7 +222,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         carryOut(at: moment)
     }
 
-    /// Ends the node: what clients wait for may finish first.
+    /// Starts a graceful stop, in which pending client requests may still finish.
     func stop() {
         member.stop(at: moment)
         if disk.isStarted { carryOut(at: moment) }
@@ -226,14 +230,16 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     func turn(now: UInt64) -> Turn {
         lastTurn = loop.turnCount
-        // Calls are taken first and proposed last, so that none overtakes a request that its task made before.
+        // Calls are taken before the inbox and proposed after it, so that no call overtakes an
+        // earlier request of its task.
         let hasCalls: Bool = commands.take()
         inbox.takeBatch()
-        // The clocks are read when all is there that is answered by them: a lease that has ended since a read was asked
-        // for, because the process stood still, must not count.
+        // Read the clocks only after taking the inputs. Otherwise the process could stall between
+        // the two, and a read that arrived during the stall could be served under a lease that had
+        // already expired.
         let now = moment
         takeInputs(at: now)
-        // A state machine begins before anybody reads it.
+        // Perform the actions first, so that a state machine is loaded before any request reads it.
         if member.hasActions { carryOut(at: now) }
         if inbox.hasRequests || early.hasKept || member.hasYetToServe { takeRequests(at: now) }
         if hasCalls { proposeCalls(at: now) }
@@ -242,7 +248,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         if isBlocking { return finishBlockingTurn(at: now) }
         precedence.decide(
             isAwaited: !pending.isEmpty || !readers.waiting.isEmpty, at: now.monotonic)
-        // What was applied may have resolved commands and freed the way for others.
+        // Applying may complete commands and make room for waiting ones, so the iteration is ended
+        // again after it.
         if !(readers.holdsState && goOnReading()), applyingWaits(at: now) == nil,
             applySlice(at: now)
         {
@@ -288,7 +295,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     /// Whether the event loop has applied a part of an entry.
     var isHalfway: Bool { !isBlocking && lifecycle.isLoaded && applier.isHalfway }
 
-    // Generic code looks up all its types on entry. So what an idle iteration skips must be a function that is not inlined.
+    // A generic function looks up the metadata of all its types on entry. So work that an idle
+    // iteration skips must be in a separate function that is not inlined.
     @inline(never)
     private func freeDeferred() {
         lifecycle.mayHaveDeferredFrees = lifecycle.isLoaded && applier.clearLeftovers()
@@ -310,14 +318,18 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         end = nil
     }
 
-    /// The moment after a time from now on, however long that is; from any thread.
+    /// Returns the time that is `interval` from now, for an interval of any length. Any thread may
+    /// call it.
     func deadline(in interval: Interval) -> MonotonicTime { monotonicTime + interval }
 
     var monotonicTime: MonotonicTime {
         MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds())
     }
 
-    /// What the clocks show. Never what they showed when the loop's turn began: time would go back.
+    /// The current time, read afresh from both clocks.
+    ///
+    /// The time at which the loop's iteration began must not be used, because the member would see
+    /// time go back.
     var moment: Moment {
         Moment(
             monotonic: monotonicTime,

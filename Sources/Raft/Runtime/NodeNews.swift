@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-/// What a node tells whoever waits for it: that it serves, who leads, and how it ended.
+/// Publishes a node's readiness, role changes and final result to the tasks that wait for them.
 final class NodeNews: Sendable {
     private struct Listener: Sendable {
         let number: Int
@@ -26,7 +26,8 @@ final class NodeNews: Sendable {
             if case .roleChanged(let role) = event { state.role = role }
             return state.listeners
         }
-        // Not under the lock: a task that is being cancelled holds its own, and wants this one.
+        // Notify outside the lock. A task that is being cancelled holds its own lock and waits for
+        // this one.
         for listener in listeners { listener.hear(event) }
     }
 
@@ -36,14 +37,17 @@ final class NodeNews: Sendable {
             defer { state.listeners = [] }
             return state.listeners
         }
-        // Each then has itself removed, for which it needs the lock.
+        // Finish outside the lock, because each listener then takes the lock to remove itself.
         for listener in listeners { listener.finish() }
     }
 
-    /// How the node ended; nil if it has not.
+    /// The node's final result, or nil if it has not stopped.
     var end: Result<Void, RaftError>? { state.withLock { $0.end } }
 
-    /// What is picked out of what holds now and of all that follows; the newest, for whoever is slow.
+    /// Returns a stream of the values that `pick` selects from the current role and readiness, and
+    /// from later events.
+    ///
+    /// If the consumer falls behind, the stream keeps the newest values.
     func stream<Element: Sendable>(
         _ pick: @escaping @Sendable (NodeEvent) -> Element?
     ) -> AsyncStream<Element> {

@@ -7,7 +7,7 @@ internal import SwiftRaftPlatform
 /// This class is thread-safe as the protocol requires. Its only state is the path and the lock.
 public final class POSIXFileSystem: FileSystem {
     private let root: String
-    /// The one lock a member takes.
+    /// The descriptors that hold the member's lock: the lock file and, if possible, the directory.
     private let lockFiles: Locked<[FileDescriptor]> = Locked([])
 
     private let readCount = Locked(0)
@@ -142,7 +142,8 @@ public final class POSIXFileSystem: FileSystem {
     /// Locks the directory with `flock`. This is a member's first file operation.
     public func lock(_ path: String) throws(FileError) {
         guard !root.isEmpty else { throw FileError("lock", "an empty path", .notADirectory) }
-        // The lock file comes last, so that a run that was killed before it is repeated.
+        // The lock file is created after the directory is durable. If the process is killed in
+        // between, the next start repeats the sync.
         if !Files.exists(self.path(path)) {
             try attempt("create", "") { () throws(SystemError) in
                 try Files.makeDurableDirectory(root)

@@ -2,28 +2,30 @@
 
 internal import Synchronization
 
-/// What a node's loop knows of a call that its caller may take back.
+/// The event loop's view of a call that its caller may cancel.
 protocol RevocableCall: AnyObject, Sendable {
-    /// The loop takes the call up, to be known by a number.
-    /// - Returns: False if it was taken back before: there is nothing to do.
+    /// Marks the call as begun, and assigns its sequence number or read token.
+    /// - Returns: False if the call has already been cancelled, and must not be started.
     func begin(as number: UInt64) -> Bool
-    /// The number that the loop took it up by.
+    /// The number that was passed to `begin(as:)`, or nil if the call has not begun.
     var number: UInt64? { get }
 
     /// True once the caller no longer waits.
     var isFinished: Bool { get }
 }
 
-/// Decides who ends an async call: the event loop, or a cancellation. It is not generic, because that would cost more than the call.
+/// Decides whether the event loop or a cancellation completes an async call.
+///
+/// It is not generic, because that would cost more than the call itself.
 @usableFromInline
 class PendingCall: RevocableCall, @unchecked Sendable {
     private enum State: UInt8, AtomicRepresentable {
         case new
         /// The caller waits, and the event loop has not taken the call.
         case waiting
-        /// Only the event loop can withdraw it.
+        /// The event loop has taken the call, and only the event loop can withdraw it.
         case begun
-        /// Nobody can withdraw it.
+        /// The command is on its way to the leader, and can no longer be withdrawn.
         case sent
         case finished
     }
@@ -61,7 +63,8 @@ class PendingCall: RevocableCall, @unchecked Sendable {
     /// - Returns: False if the call was cancelled before.
     final func markSent() -> Bool { change(.waiting, to: .sent) }
 
-    /// Returns true, at most once, to whoever may resume the caller.
+    /// Finishes the call, and returns true at most once. Only the code that gets true may resume
+    /// the caller.
     @usableFromInline
     final func finish() -> Bool {
         state.exchange(.finished, ordering: .acquiringAndReleasing) != .finished

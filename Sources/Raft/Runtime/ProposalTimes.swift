@@ -1,22 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Measures how long commands take until their outputs are there: one at a time, for that tells enough and costs nothing.
+/// Measures the latency from a command's proposal to its output.
+///
+/// It samples one command at a time, which is accurate enough and nearly free.
 struct ProposalTimes {
     private(set) var histogram = DurationHistogram()
     private var sample: (sequence: UInt64, since: MonotonicTime)?
 
-    /// A command was proposed.
+    /// Starts to measure a proposed command, unless another one is being measured.
     mutating func began(_ sequence: UInt64, at now: MonotonicTime) {
         if sample == nil { sample = (sequence, now) }
     }
 
-    /// Commands up to this one have their outputs.
+    /// Records that all commands up to `sequence` have their outputs.
     mutating func ended(through sequence: UInt64, at now: MonotonicTime) {
         guard let sample, sample.sequence <= sequence else { return }
         histogram.add(now - sample.since)
         self.sample = nil
     }
 
-    /// Some commands get none: the one that is measured may be among them.
+    /// Discards the current sample. Call it when commands fail, because the sampled one may be
+    /// among them.
     mutating func forget() { sample = nil }
 }

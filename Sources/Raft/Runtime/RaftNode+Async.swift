@@ -2,11 +2,11 @@
 
 internal import SwiftRaftPlatform
 
-// The façade for callers that do not batch.
+// The async API, for callers that do not build batches.
 //
-// A call may have a timeout, and ends early when its task is cancelled; both do the same. A command that
-// no leader was given is taken back: it is rejected, and so certainly never executed. What a leader may
-// have is out of reach, and its outcome is unknown from then on. A read is simply forgotten.
+// A timeout and a task's cancellation end a call in the same way. A command that has not been sent
+// to a leader is withdrawn and rejected, so it is never executed. A command that a leader may have
+// received cannot be withdrawn, so its outcome is unknown. A read is simply dropped.
 extension RaftNode where Machine: ~Copyable {
     /// Proposes a command and waits for its output.
     ///
@@ -68,7 +68,8 @@ extension RaftNode where Machine: ~Copyable {
         try await propose(command, identity: .token(token), timeout)
     }
 
-    /// It is inlinable so that it is specialized in the state machine's module.
+    /// Implements the public overloads. It is inlinable so that it is specialized in the state
+    /// machine's module.
     @inlinable
     func propose(_ command: Machine.Command, identity: CommandCall.Identity?, _ timeout: Duration?)
         async throws(ProposalError) -> Applied<Machine.Output>

@@ -30,7 +30,8 @@ extension RaftNode where Machine: ~Copyable {
 
     /// Moves cluster time forward, for a state machine that has taken over timers from a group with a later time.
     ///
-    /// It has no effect unless this member leads, and it moves time by at most 25 days. So repeat it while cluster time is behind.
+    /// It has no effect unless this member leads, and it moves time by at most 25 days. So repeat
+    /// it while cluster time is behind.
     /// - Parameter time: The time to reach.
     /// - Warning: Timers, sessions and tokens that end within the skipped time end at once.
     public func advanceClock(to time: ClusterTime) {
@@ -44,7 +45,8 @@ extension RaftNode where Machine: ~Copyable {
 
     /// Keeps this member from activating a higher machine version than `limit` returns.
     ///
-    /// Use it if programs outside the group have to read the group's outputs. Call it on every member's event loop, before the node runs.
+    /// Use it if programs outside the group have to read the group's outputs. Call it on every
+    /// member's event loop, before the node runs.
     /// - Parameter limit: A leader calls it on the event loop while its program supports a newer version than the active one.
     public func limitMachineVersion(_ limit: @escaping @Sendable () -> MachineVersion) {
         lane.member.versionLimit = limit
@@ -52,15 +54,17 @@ extension RaftNode where Machine: ~Copyable {
 
     /// Declares that your service subtracts an offset from cluster time, because cluster time is ahead and cannot go back.
     ///
-    /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call this method on the event loop,
-    /// and again after the node has loaded a state.
+    /// ``NodeStatus/wallClockOffset`` and the clock alarm then refer to the corrected time. Call
+    /// this method on the event loop, and again after the node has loaded a state.
     /// - Parameter milliseconds: The offset. It is negative if your service adds to cluster time.
     public func setClockLead(milliseconds: Int64) {
         precondition(eventLoop.isCurrent, "setClockLead was called outside the node's event loop")
         lane.member.replica?.setClockLead(milliseconds: milliseconds)
     }
 
-    /// Limits the time at which the group resumes if all its members have restarted, for a service that knows it from another group.
+    /// Limits the cluster time at which the group resumes after all its members have restarted.
+    ///
+    /// Use it if your service knows the current time from another group.
     ///
     /// Without a limit, the group resumes at its wall clocks, and fast ones make its timers fire early. Set
     /// ``ReplicaOptions/clockStartTimeout``, and call this method on the event loop once the node has loaded its state.
@@ -78,15 +82,23 @@ extension RaftNode where Machine: ~Copyable {
         return lane.hasRetryRecords
     }
 
-    /// Overrides ``ReplicaOptions/correctsClock`` for a group that has begun to share its time with others. Call it on the event loop.
+    /// Overrides ``ReplicaOptions/correctsClock``, so that this member no longer corrects cluster
+    /// time automatically.
+    ///
+    /// Use it for a group that has begun to share its time with other groups. Call it on the event
+    /// loop.
     public func stopCorrectingClock() {
         precondition(
             eventLoop.isCurrent, "stopCorrectingClock was called outside the node's event loop")
         lane.member.replica?.timekeeper.mayCorrect = false
     }
 
-    /// Like ``status(_:)``, but does not wait for the end of an entry that a degraded member applies. Call it on the event loop.
-    /// - Parameter body: Called once on the event loop, possibly before this method returns. The status may have no state hash.
+    /// Reports the status like ``status(_:)``, but on a degraded member does not wait for a partly
+    /// applied entry.
+    ///
+    /// Call it on the event loop.
+    /// - Parameter body: Called once on the event loop, possibly before this method returns. The
+    ///   status may have no state hash.
     public func promptStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {
         precondition(eventLoop.isCurrent, "promptStatus was called outside the node's event loop")
         guard lane.isHalfway, lane.member.replica?.health.symptom != nil else {

@@ -12,7 +12,10 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Shows the commands of other members that are in the local log, but not known to be committed. Call it on the event loop.
+    /// Visits the commands of other members that are in the local log, but not known to be
+    /// committed.
+    ///
+    /// Call it on the event loop.
     ///
     /// A service can use them as a hint, to propose its reaction one round trip earlier. They may never be committed.
     /// Commands are left out if there are many, or after a change of leader.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// A node's life, for whoever runs one.
+// Running a node, and waiting for its readiness and its role changes.
 extension RaftNode where Machine: ~Copyable {
     /// Runs a node for the duration of a closure.
     ///
@@ -50,7 +50,7 @@ extension RaftNode where Machine: ~Copyable {
                 case .life(let error): why = error
                 case .work(let result): work = result
                 }
-                // Whichever is done first ends the other.
+                // When either the node or `body` finishes, cancel the other.
                 tasks.cancelAll()
             }
             return (why, work)
@@ -91,13 +91,14 @@ extension RaftNode where Machine: ~Copyable {
     }
 }
 
-/// One of the two things that go on while a node is used.
+/// The result of one of the two child tasks of `with`: running the node, or running the caller's
+/// closure.
 private enum Part<Success: Sendable>: Sendable {
     case life(RaftError?)
     case work(Result<Success, any Error>)
 }
 
-// For machines that need nothing from outside.
+// Overloads for state machines that have no environment.
 extension RaftNode where Machine: ~Copyable, Machine.Environment == Void {
     /// Creates a node, which does nothing until you call ``run()``.
     /// - Parameters:

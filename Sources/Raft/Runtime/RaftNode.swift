@@ -28,7 +28,10 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// A callback that receives a batch's results in one or more parts, each result exactly once.
     public typealias ProposalCompletion =
         @Sendable ([ProposalResult<Machine.Output>]) -> Void
-    /// A closure that reads the state: on the event loop, where it must return quickly, or on a blocking state machine's thread.
+    /// A closure that reads the state.
+    ///
+    /// It runs on the event loop, where it must return quickly, or on a blocking state machine's
+    /// thread.
     public typealias ReadBody = @Sendable (borrowing Machine, ReadContext) -> Void
 
     /// The id of this member.
@@ -180,7 +183,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         submit(checked: batch, timeout: timeout) { completion($0.results) }
     }
 
-    /// The same for commands, at least one, that were checked when they were written.
+    /// Proposes a non-empty batch whose commands were already validated when they were encoded.
     @usableFromInline
     package func submit(
         checked batch: ProposalBatch, timeout: Interval? = nil,
@@ -328,7 +331,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// ```
     ///
     /// The index increases by one with each call. A larger step means that the member installed a
-    /// snapshot from another member, or has crashed at an entry before. Those were not observed.
+    /// snapshot from another member, or hid an entry at which it had crashed before. The entries in
+    /// between are not observed.
     ///
     /// The watch lasts until the node stops. Use ``startWatching(_:)`` for one that you can cancel,
     /// and ``appliedCommands(timeout:)`` to receive the commands and their outputs.

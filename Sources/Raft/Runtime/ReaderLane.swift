@@ -2,16 +2,18 @@
 
 internal import SwiftRaftPlatform
 
-/// The thread that reads old entries back, makes spare segments and handles snapshots, beside everything that is urgent.
+/// The reader thread, which reads old entries, prepares spare segments and handles snapshots.
+///
+/// This slow work has its own thread so that it does not delay log writes.
 final class ReaderLane: Sendable {
     private let worker: any BatchWorker<LogReader.Job>
 
     /// Starts the thread, unless there are `pools` to run on.
-    /// - Parameter report: Called on the lane's thread.
+    /// - Parameter report: Called on the reader thread.
     init(
         _ reader: LogReader, pools: DiskPools?, report: @escaping @Sendable (LogReader.Done) -> Void
     ) {
-        // Belongs to the lane's thread; the lock around it is never contended.
+        // Only the reader thread uses it, so the lock is never contended.
         let reader = Locked(reader)
         let body: @Sendable (inout [LogReader.Job]) -> Void = { batch in
             for job in batch { if let done = reader.withLock({ $0.run(job) }) { report(done) } }
@@ -23,10 +25,10 @@ final class ReaderLane: Sendable {
         }
     }
 
-    /// Queues a job; false if the lane takes no more.
+    /// Queues a job, and returns false if the queue is full or the thread has stopped.
     func submit(_ job: LogReader.Job) -> Bool { worker.submit(job) }
 
-    /// Ends the thread; what is queued is dropped.
+    /// Ends the thread, and drops the queued jobs.
     func stop(onStopped: @escaping @Sendable () -> Void) {
         worker.stop(drain: false, onStopped: onStopped)
     }

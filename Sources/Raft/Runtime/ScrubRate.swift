@@ -6,16 +6,16 @@ internal import SwiftRaftPlatform
 ///
 /// Give the nodes on one disk the same object. This class is thread-safe.
 public final class ScrubRate: Sendable {
-    /// The rate in bytes per second. A value of less than 4 KiB counts as 4 KiB.
+    /// The rate in bytes per second. It is at least 1,024.
     public let bytesPerSecond: Int
-    /// When everything that has been read so far is paid for.
+    /// The time at which all reads so far would have finished at this rate.
     private let paidAt: Locked<MonotonicTime> = Locked(.zero)
 
     /// Creates a rate. A scrub that you request reads eight times as fast.
     /// - Parameter bytesPerSecond: The rate. Less than 1,024 counts as 1,024.
     public init(bytesPerSecond: Int) { self.bytesPerSecond = max(1024, bytesPerSecond) }
 
-    /// Pays for a read.
+    /// Counts a read against the rate.
     /// - Returns: When the next read may begin.
     func charge(_ bytes: Int, at now: MonotonicTime) -> MonotonicTime {
         let time: Interval = Interval(nanoseconds: UInt64(bytes * 1_000_000_000 / bytesPerSecond))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Holds those that look at a node between two entries: watchers after every entry, and status requests once.
+/// Holds the callbacks that run between two entries: watchers after every entry, and status
+/// requests once.
 struct StateObservers<Machine: StateMachine & ~Copyable> {
     struct Watcher: Sendable {
         /// Identifies a watcher that can be cancelled.

@@ -10,10 +10,11 @@ struct StateReaders<Reader> {
     private var queue: Queue<Reader> = Queue()
     /// True while the queue has a read. The state must not change meanwhile.
     ///
-    /// It is stored, because in generic code a look at the queue costs more than the rest of an idle iteration.
+    /// It is stored, because in generic code querying the queue costs more than the rest of an idle
+    /// iteration.
     private(set) var holdsState: Bool = false
 
-    /// The read whose turn it is.
+    /// The first read in the queue, which is the one being served.
     @inline(__always)
     var current: Reader? { queue.first }
 

@@ -12,7 +12,7 @@ public struct StoredState: Sendable {
         self.range = range
     }
 
-    /// Bytes in memory in place of those on a disk.
+    /// Creates a state from bytes in memory instead of a file.
     init(_ bytes: [UInt8]) { self.init(StoredFile(bytes), 0..<bytes.count) }
 
     /// The size of the state in bytes.
@@ -35,16 +35,18 @@ public struct StoredState: Sendable {
     /// A stream of the whole state. Check ``failure`` after reading from it.
     func stream() -> ByteStream { ByteStream(count: count) { read($0) } }
 
-    /// What comes behind the first bytes.
+    /// Returns the state without its first `count` bytes.
     func dropFirst(_ count: Int) -> StoredState {
         StoredState(file, range.lowerBound + count..<range.upperBound)
     }
 
-    /// Why some of it could not be read.
+    /// The error of the first failed read, if any.
     var failure: RaftError? { file.failure }
 }
 
-/// The file of a snapshot that is read in place; it stays open, though it may be thrown away, as long as somebody has this.
+/// A snapshot file that is read on demand.
+///
+/// The file stays open for as long as this object exists, even if it is deleted meanwhile.
 final class StoredFile: Sendable {
     private enum Source {
         case memory([UInt8])
@@ -53,7 +55,8 @@ final class StoredFile: Sendable {
     }
 
     private let source: Source
-    /// Locked while it is read, too: no two may use one handle at the same time.
+    /// The first read error. The lock is also held during a read, because two threads must not use
+    /// one handle at once.
     private let found = Locked<RaftError?>(nil)
 
     init(_ bytes: [UInt8]) { source = .memory(bytes) }
@@ -70,7 +73,7 @@ final class StoredFile: Sendable {
         if case .disk(let fileSystem, let file, _, _) = source { fileSystem.close(file) }
     }
 
-    /// Why some of it could not be read.
+    /// The error of the first failed read, if any.
     var failure: RaftError? { found.withLock { $0 } }
 
     func read(_ wanted: Range<Int>) -> [UInt8]? {

@@ -13,7 +13,8 @@ public final class BackupWriter: Sendable {
     private let path: String
     private let directory: String
     private let partialPath: String
-    /// Locked, which distinguishes a running writer from the file that a killed one left behind.
+    /// The partial file. Its lock distinguishes a running writer's file from one that a killed
+    /// writer left behind.
     private let file: FileDescriptor
     private let length = Locked(0)
 

@@ -13,9 +13,10 @@ public final class LogRetentionBudget: Sendable {
 
     private let users: Locked<(lastID: Int, all: [Int: Usage])> = Locked((0, [:]))
 
-    /// The dictionary of these is only looked up and summed.
+    /// One node's use of the disk. The dictionary of usages is only looked up and aggregated, so
+    /// its order does not matter.
     private struct Usage: Sendable {
-        /// The retained files, and the space that they must leave.
+        /// The size of the retained files. `reserveBytes` is the space that they must leave free.
         var byteCount: Int = 0
         var reserveBytes: Int = 0
         /// What a node needs for its next snapshot and its log.
@@ -54,7 +55,10 @@ public final class LogRetentionBudget: Sendable {
             }
         }
 
-        /// All nodes may take a snapshot at the same time, so each leaves room for the others.
+        /// Records the space that this node needs for its next snapshot and its log.
+        ///
+        /// All nodes may take a snapshot at the same time, so each leaves that space free for the
+        /// others.
         /// - Returns: The sum of the other nodes' claims.
         func claim(_ byteCount: Int) -> Int {
             budget.users.withLock { users in
@@ -63,7 +67,10 @@ public final class LogRetentionBudget: Sendable {
             }
         }
 
-        /// A node may use what the others leave, and always an equal part. So the largest users give way first.
+        /// Returns how many bytes this node may retain, and how many all nodes may retain together.
+        ///
+        /// A node may use whatever the others leave, and at least an equal share. So the largest
+        /// users shrink first.
         func limit(freeBytes: Int?) -> (own: Int, all: Int) {
             let all: [Int: Usage] = budget.users.withLock { $0.all }
             let others: [Int] = all.filter { $0.key != id && $0.value.byteCount > 0 }.map(

@@ -2,7 +2,9 @@
 
 internal import SwiftRaftPlatform
 
-/// Carries out a member's ``ContainmentOutput`` for a node. Confined to the event loop, except for what is locked.
+/// Performs a member's ``ContainmentOutput`` for a node.
+///
+/// It is confined to the event loop, except for its `Locked` properties.
 final class ContainmentDriver: @unchecked Sendable {
     typealias Completion = @Sendable (Result<Void, SkipError>) -> Void
 
@@ -18,7 +20,7 @@ final class ContainmentDriver: @unchecked Sendable {
     /// True once a halt has waited for an operator or a corrected program.
     let hasStalled: Locked<Bool> = Locked(false)
 
-    /// Has a caller wait for the result of the pending skip.
+    /// Registers a caller that waits for the result of the pending skip.
     func awaitSkip(_ completion: @escaping Completion) { callers.append(completion) }
 
     func perform(_ outputs: [ContainmentOutput]) {

@@ -4,9 +4,10 @@ internal import SwiftRaftPlatform
 
 /// Records which command a node is applying, so that its next start knows where it died.
 ///
-/// The position is in memory, and a signal handler writes it to the ``CrashFile``. `SIGKILL` runs no handler, so the
-/// memory is a mapping of that file until the node has caught up. It is not afterwards, because a store to a mapped file
-/// can wait for the disk. A command that kills the node does so again during the next catch-up.
+/// The position is kept in memory, and a signal handler writes it to the ``CrashFile``. `SIGKILL`
+/// runs no handler, so until the node has caught up, that memory is a mapping of the file. The
+/// mapping then ends, because a store to a mapped file can block on the disk. A command that gets
+/// the node killed later does so again during the next catch-up, and is recorded then.
 final class CrashRecorder: @unchecked Sendable {
     private let note: CrashNote
     /// True while the position survives `SIGKILL`.

@@ -29,7 +29,9 @@ extension RaftNode where Machine: ~Copyable {
         return lane.member.replica?.versions.active.machine
     }
 
-    /// Waits like ``ready()``, but not for an operator, who needs a running program to end a halt.
+    /// Waits like ``ready()``, but also returns if a halt needs an operator.
+    ///
+    /// The program must be running for the operator to end the halt.
     package func readyOrStalled() async throws {
         try await withThrowingTaskGroup { tasks in
             tasks.addTask { try await self.ready() }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Opens a ``DurableStateMachine``, runs its transactions, and keeps from it the commands that it has already committed.
+/// Opens a ``DurableStateMachine`` and runs its transactions.
+///
+/// During a replay, it does not pass on the commands that the state machine has already committed.
 final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var failure: RaftError?
     private(set) var replayEnd: LogIndex?
@@ -150,7 +152,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         }
     }
 
-    /// Outside a member, nobody else calls ``commit()``.
+    /// Commits a temporary store. It runs outside a member, so nothing else calls ``commit()``.
     func commitIfTemporary() { if isTemporary { commit() } }
 
     // MARK: Snapshots

@@ -2,7 +2,10 @@
 
 internal import SwiftRaftPlatform
 
-/// The directory of a ``DurableStateMachine``: in a member's data directory, or a temporary one that ends with this object.
+/// The directory of a ``DurableStateMachine``.
+///
+/// It is either in a member's data directory, or a temporary directory that is deleted with this
+/// object.
 final class MachineDirectory {
     let path: String
     private let dataDirectory: String?

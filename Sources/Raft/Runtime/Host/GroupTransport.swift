@@ -8,7 +8,7 @@ package import SwiftRaftPlatform
 /// connected when its host connects or when its first message arrives, and that it is disconnected
 /// when its host disconnects or when it stops. Thread-safe.
 package final class GroupTransport: Transport, TurnTaker {
-    /// Something that concerns the group, from or about another host.
+    /// An event for this group that comes from, or is about, another host.
     enum Input {
         case record(HostEnvelope.Record)
         case connected(Frame.Channel)

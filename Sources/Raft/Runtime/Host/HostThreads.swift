@@ -44,7 +44,8 @@ struct DiskPools: Sendable {
 
     /// Returns the background pool for a batch of log jobs that may load a snapshot.
     ///
-    /// Otherwise a few such batches would stall every log, and a leader with a stalled log resigns.
+    /// On the log pool, a few such batches would stall every group's log, and a leader with a
+    /// stalled log resigns.
     func offload(_ batch: [LogWriter.Job]) -> ThreadPool? {
         let isSlow = batch.contains { job in
             switch job {

@@ -9,7 +9,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     typealias Node = NodeLane<Machine>
 
     let thread: MachineThread<Machine>
-    /// As of the last job.
+    /// The state machine's summary at the end of the last job.
     private(set) var summary: MachineSummary = MachineSummary()
     private var isBusy: Bool = false
     /// Rises when a state is discarded, so that the result of its last job is ignored.
@@ -40,7 +40,10 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Wraps a read so that it does not start once it is cancelled or overdue. The replica checks that only until it releases the read.
+    /// Wraps a read so that it does not start once it is cancelled or overdue.
+    ///
+    /// The replica checks this only until it reports the read as readable. The read may then still
+    /// wait for the thread.
     static func limit(_ reader: Node.Reader, for caller: Node.Patience, timeout: MonotonicTime)
         -> Node.Reader
     {
@@ -115,11 +118,14 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// The member has caught up, and its durable state still has later entries. One of them was restored from a copy.
+    /// Handles a durable state that is ahead of the log although the member has caught up.
+    ///
+    /// This means that either the log or the state machine's files were restored from a copy.
     private func rejectState(of node: Node) {
         let finding: String =
             "the state machine's files reflect entry \(summary.visibleIndex), but the cluster has committed only \(summary.index)"
-        // A follower may only have heard from an outdated leader.
+        // A follower may only have heard from an outdated leader, so it rebuilds its state instead
+        // of stopping.
         guard node.member.replica?.core.role == .leader else {
             return node.member.couldNotApply(RaftError(.logDamaged, finding))
         }
@@ -158,7 +164,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             }
             return need.flatMap(thread.capture)
         } then: { [self] part in
-            // The disk may have failed the snapshot meanwhile.
+            // A disk error may have aborted the snapshot while the job ran.
             if let part, part.isFirst || node.member.replica?.snapshots.local.isInProgress == true {
                 node.member.replica?.addToSnapshot(part)
                 if part.progress == .overrun { node.observe(.snapshotGivenUp) }

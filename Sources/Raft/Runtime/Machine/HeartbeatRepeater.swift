@@ -5,7 +5,8 @@ internal import Synchronization
 
 /// Repeats a node's last heartbeats, or its last reply to one, while a slow command holds its event loop.
 ///
-/// That is safe because a network may duplicate any message. One thread serves all nodes of the process.
+/// This is safe because the network may duplicate any message anyway. One thread serves all nodes
+/// of the process.
 final class HeartbeatRepeater: Sendable {
     private struct State {
         var frames: [Frame] = []
@@ -15,12 +16,13 @@ final class HeartbeatRepeater: Sendable {
 
     private let transport: any Transport
     private let interval: UInt64
-    /// It is held during a repeat, so that the event loop and this thread never send at once.
+    /// The lock is held while frames are repeated, so that the event loop and the heartbeat thread
+    /// never send at once.
     private let state: Mutex<State> = Mutex(State())
 
     private static let all: Mutex<(nodes: [HeartbeatRepeater], hasThread: Bool)> = Mutex(
         ([], false))
-    /// After this time the member counts as hung, and another one may take over.
+    /// Repeats stop after this time. The member then counts as hung, and another one may take over.
     private static var maximumNanoseconds: UInt64 { 5_000_000_000 }
 
     init(_ transport: any Transport, interval: Interval) {
@@ -34,7 +36,7 @@ final class HeartbeatRepeater: Sendable {
 
     func stop() { Self.all.withLock { $0.nodes.removeAll { $0 === self } } }
 
-    /// Keeps the heartbeats and their replies among the frames that the node sends.
+    /// Remembers the latest heartbeat or heartbeat reply that the node has sent to each peer.
     func note(_ output: ReplicaOutput) {
         if !output.roleChanges.isEmpty { state.withLock { $0.frames = [] } }
         for frame in output.frames where frame.channel == .control {

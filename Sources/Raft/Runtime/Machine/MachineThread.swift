@@ -38,7 +38,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         let standby: (state: StandbyState, copy: CompletedCopy?)?
     }
 
-    /// Tells the member of a state that stays on this thread.
+    /// Stands in for a restored state in the report to the member. The state itself stays on this
+    /// thread.
     private final class Loaded: RestoredState {
         let deadline: ClusterTime?
         let skipped: [CommandPosition]
@@ -54,10 +55,11 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     private let worker: Worker<@Sendable () -> Void> = Worker(name: "raft-machine", capacity: .max)
     { jobs in for job in jobs { job() } }
     private let isStopping: Atomic<Bool> = Atomic(false)
-    /// Follows the replica's, to know after which entries that needs a checksum.
+    /// A copy of the replica's checksum schedule, which tells this thread after which entries to
+    /// compute a checksum.
     private var checksums: StateMarks?
     private var failure: RaftError?
-    /// As of the last change of the state.
+    /// The state's hash, as of its last change.
     private var stateHash: UInt64?
 
     /// After this time a batch ends with the current entry, so that its callers and the reads need not wait longer.
@@ -84,7 +86,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         worker.stop(drain: true, onStopped: onStopped)
     }
 
-    /// Makes the log thread wait while this one restores the state machine.
+    /// Returns a restoration that runs on this thread, while the log thread waits for it.
     func restoration(_ values: ValueDirectory) -> Restoration {
         Restoration(values: values) { [self] snapshot throws(RaftError) in
             let (saved, done): (SavedState, Gate) = (snapshot, Gate())
@@ -197,7 +199,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             for (entry, precautions) in batch.entries {
                 guard let step = try apply(entry, precautions, of: batch) else { return [] }
                 steps.append(step)
-                // The commit after a suspect entry must be blamed on the same entry again.
+                // End the batch after an entry at which a member has crashed. If the commit caused
+                // that crash, a repeat is then attributed to the same entry.
                 if precautions != nil || SystemClock.monotonicNanoseconds() >= end { break }
             }
             try commit(batch)

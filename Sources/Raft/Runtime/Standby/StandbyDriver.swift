@@ -3,7 +3,10 @@
 /// Derives a standby's next step from its state and its source.
 struct StandbyDriver {
     let source: any ShippingSource
-    /// The snapshot that this driver is copying. It does not continue the copy of another, whose source may have had other bytes.
+    /// The snapshot that this driver is copying.
+    ///
+    /// A driver never continues another driver's copy, because that driver's source may have had
+    /// different bytes.
     var snapshot: Shipment?
 
     private static var partBytes: Int { 1 << 20 }
@@ -52,7 +55,9 @@ extension RaftNode where Machine: ~Copyable {
     /// Makes the group a standby: it rejects commands, and ``follow(_:retryDelay:onError:)`` replaces its state.
     ///
     /// Call it on the leader, once. On a standby, it forgets the source, so that a new copy follows.
-    /// - Throws: ``ProposalError/Rejection/noLeader`` if this member does not lead, ``ProposalError/outcomeUnknown`` if it ceases to, or ``ReadError``.
+    /// - Throws: ``ProposalError/Rejection/noLeader`` if this member is not the leader,
+    ///   ``ProposalError/outcomeUnknown`` if it loses the leadership during the call, or
+    ///   ``ReadError``.
     public func becomeStandby() async throws {
         try await change { state in
             guard

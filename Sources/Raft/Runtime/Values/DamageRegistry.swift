@@ -12,7 +12,7 @@ final class DamageRegistry: Sendable {
         var requiredBy: LogIndex?
     }
 
-    /// What the event loop has not seen yet.
+    /// The reports that the event loop has not taken yet.
     struct News: Sendable {
         var findings: [Finding] = []
         /// Files that probably have more damaged values.
@@ -27,7 +27,8 @@ final class DamageRegistry: Sendable {
         var patchBytes: Int = 0
         /// The files in which a repaired value could not be written.
         var unwritableFiles: [UInt32] = []
-        /// The latest damaged values that a search did not find, each with the applied index at its start.
+        /// The latest damaged values that a search did not find in the state, each with the applied
+        /// index at the search's start.
         var obsolete: Queue<(address: ValueAddress, index: LogIndex)> = Queue()
     }
 
@@ -72,7 +73,9 @@ final class DamageRegistry: Sendable {
         }
     }
 
-    /// - Parameter snapshot: The index of a snapshot that names the value. An earlier search may have missed a renamed key.
+    /// Returns whether a search has found that the state no longer refers to a damaged value.
+    /// - Parameter snapshot: The index of a snapshot that refers to the value. A search that began
+    ///   before that index does not count, because it may have missed a renamed key.
     func isObsolete(_ address: ValueAddress, in snapshot: LogIndex = .zero) -> Bool {
         state.withLock { state in
             state.obsolete.elements.contains { $0.address == address && $0.index >= snapshot }

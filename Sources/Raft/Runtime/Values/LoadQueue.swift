@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The jobs that wait for a reader. Those that applying waits for go first.
+/// The value loads that wait for a reader thread. Urgent loads, which block applying, go first.
 ///
 /// Otherwise a member would apply more slowly the more its clients read, and would count as degraded.
 package struct LoadQueue: Sendable {
     private var urgent: Queue<ValueJob> = Queue()
     private var others: Queue<ValueJob> = Queue()
-    /// The number of urgent jobs since the last other one.
+    /// The number of urgent jobs since the last non-urgent one.
     private var streak: Int = 0
 
-    /// Every fourth job may be another one, so that clients' reads cannot starve.
+    /// Every fourth job may be a non-urgent one, so that clients' reads cannot starve.
     private static var longestStreak: Int { 3 }
 
     package init() {}

@@ -2,10 +2,11 @@
 
 internal import SwiftRaftPlatform
 
-/// An open snapshot file that refers to value files. They are not deleted while it is open.
+/// An open snapshot file that refers to value files. Those files are not deleted while it is open.
 ///
-/// It stands for a snapshot of format 2, its *content*, which is what other members and backups get. The member itself reads
-/// the *local* bytes, which have addresses in place of values. Little endian:
+/// It represents a snapshot of format 2, its *content*, which is what other members and backups
+/// get. The member itself reads the *local* bytes, which have addresses in place of values. The
+/// layout is little-endian:
 ///
 /// | bytes | |
 /// | --- | --- |
@@ -148,7 +149,8 @@ final class Manifest: Sendable {
     }
 
     /// Reads and verifies a range that lies within a view.
-    /// - Parameter verifiesAll: False if the caller has a checksum. A small part of a value is then read by itself.
+    /// - Parameter verifiesAll: False if the caller verifies a checksum of its own. A small part of
+    ///   a value is then read without reading and verifying the whole value.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func read(_ range: Range<Int>, of view: View, verifiesAll: Bool = true) throws(RaftError)
         -> [UInt8]
@@ -262,7 +264,8 @@ final class Manifest: Sendable {
 
     /// Checks that the value files exist and are long enough, and reads the values that are in suspect files.
     ///
-    /// A member that repairs single values only has such files scrubbed, unless too much is missing.
+    /// A member that can repair single values only requests a scrub of short or suspect files. It
+    /// still fails if too many bytes are missing.
     /// - Returns: The files with their real sizes.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func checkFiles() throws(RaftError) -> [File] {

@@ -2,7 +2,8 @@
 
 internal import SwiftRaftPlatform
 
-/// The value files in a member's data directory, and who still needs which. All of the member's threads share it.
+/// The value files in a member's data directory, and the references to each. All of the member's
+/// threads share it.
 ///
 /// ```
 /// values/0000000000000007.values    values, one after the other, without any framing
@@ -78,7 +79,7 @@ package final class ValueDirectory: Sendable {
         }
     }
 
-    // MARK: Who needs a file
+    // MARK: References to files
 
     /// Returns the number of a new file of the current state.
     func takeNumber() -> UInt32 {
@@ -108,14 +109,16 @@ package final class ValueDirectory: Sendable {
         }
     }
 
-    /// Removes the files that are neither named, nor used by the current state, nor by an open manifest.
+    /// Removes the files that are not in `named`, not used by the current state, and not pinned by
+    /// an open manifest.
     func removeAll(except named: Set<UInt32>) throws(FileError) {
         let garbage: [(number: UInt32, isMarker: Bool)] = (try list() ?? []).filter { number, _ in
             !named.contains(number)
                 && state.withLock { !$0.inUse.contains(number) && $0.pins[number] == nil }
         }
         guard !garbage.isEmpty else { return }
-        // A removed manifest must not come back after a power failure without its files.
+        // Sync the snapshot directory first. Otherwise a power failure could bring back a removed
+        // manifest without its files.
         try fileSystem.createDirectory(SnapshotStore.directory)
         try fileSystem.syncDirectory(SnapshotStore.directory)
         closeIdleHandles()
@@ -247,7 +250,8 @@ package final class ValueDirectory: Sendable {
         }
     }
 
-    /// The marker makes the next start verify the file, even if this process ends first.
+    /// Marks a file as suspect. The marker file makes the next start verify it, even if this
+    /// process ends first.
     private func suspect(_ number: UInt32) {
         let isNew: Bool = state.withLock { state in
             guard !state.suspects.contains(number) else { return false }

@@ -11,7 +11,8 @@ final class ValueLane: Sendable {
     /// For each reader, the number of jobs that it has not finished.
     private let backlogs: Locked<[Int]>
     /// True if recent reads took long enough to have come from the device, and not from the page cache.
-    /// That is assumed at first, because large jobs would keep every reader from an urgent one.
+    /// This is assumed at first, because large jobs on a slow disk could occupy every reader while
+    /// an urgent job waits.
     private let isDiskSlow: Locked<Bool> = Locked(true)
 
     private static let readerCount: Int = 8
