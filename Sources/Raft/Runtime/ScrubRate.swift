@@ -6,7 +6,9 @@ internal import SwiftRaftPlatform
 ///
 /// Give the nodes on one disk the same object. This class is thread-safe.
 public final class ScrubRate: Sendable {
-    /// The rate in bytes per second. It is at least 1,024.
+    /// The rate in bytes per second.
+    ///
+    /// Reading a stored value that is smaller than 4 KiB counts as reading 4 KiB.
     public let bytesPerSecond: Int
     /// The time at which all reads so far would have finished at this rate.
     private let paidAt: Locked<MonotonicTime> = Locked(.zero)
