@@ -56,7 +56,8 @@ package struct LogFragment: Sendable {
     }
 }
 
-/// Bounds the reads for other members' repairs, whose requests are repeated however slow the disk is.
+/// Limits the concurrent reads for other members' repairs, because peers repeat their requests even if the disk is
+/// slow.
 struct LendingLimit: Sendable {
     private(set) var count: Int = 0
 

@@ -9,7 +9,8 @@ struct LogRewriter {
     private var state: LogState
     private var end: LogMark
 
-    /// - Returns: The outcome, for the member's log. After a failure, the damaged log or the repaired one is there.
+    /// - Returns: A description of the outcome, for logging. A failure leaves either the damaged log or the repaired
+    ///   one.
     static func attempt(
         _ repair: LogRepair, of identity: Identity, salt: UInt64, in fileSystem: any FileSystem
     ) -> String {
@@ -85,7 +86,7 @@ struct LogRewriter {
     }
 
     private func write(_ bytes: [UInt8], at offset: Int, to file: FileHandle) throws(RaftError) {
-        // Other groups may share the disk.
+        // Leave some space free, because other groups may share the disk.
         if let space = fileSystem.space(),
             space.freeBytes < bytes.count + min(64 << 20, space.capacity / 32)
         {

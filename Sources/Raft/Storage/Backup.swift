@@ -35,18 +35,19 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
     package let origin: Origin
     package let snapshot: Snapshot
     let group: GroupID
-    /// Where in the file the state begins.
+    /// The byte offset at which the state begins, after the snapshot header.
     private let start: Int
 
-    /// The file in a member's directory.
+    /// The name of the backup file in a data directory.
     package static let path = "backup"
     private static let temporaryPath = "backup.tmp"
-    /// How much of it is in memory at a time; more than what stands before the clients' sessions.
+    /// The number of bytes that are read at a time. It exceeds the size of everything before the client sessions.
     fileprivate static let partBytes = 4 << 20
 
-    /// Reads a backup, all of it, to see that it is as it was written.
-    /// - Throws: `.logDamaged` if it is not, `.invalidConfiguration` if another version wrote it, `.inputOutput`.
-    /// - Complexity: O(length); in parts, so that its length is no matter for memory.
+    /// Reads a whole backup file and verifies its length and checksum.
+    /// - Throws: `.logDamaged` if the file is damaged, `.invalidConfiguration` if it has another format version,
+    ///   `.inputOutput`.
+    /// - Complexity: O(length). The file is read in parts, so memory use is bounded.
     package init(_ path: String, in fileSystem: any FileSystem) throws(RaftError) {
         let name = "\(fileSystem.location)/\(path)"
         let read = try attempt { () throws(FileError) in try Reading(path, in: fileSystem) }
@@ -82,13 +83,13 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
             last: origin.last, byteCount: read.length, checksum: read.checksum)
     }
 
-    /// What was seen of a file by reading all of it.
+    /// The result of one pass over a file: its length, first part, trailer and checksum.
     private struct Reading {
         let length: Int
         var beginning: [UInt8] = []
-        /// As long as a trailer, if the file is.
+        /// The trailer. It is incomplete only if the file is shorter than a trailer.
         var end: [UInt8] = []
-        /// That of all that stands before the one at the end.
+        /// The checksum of everything before the stored checksum, which is the last four bytes.
         var checksum: UInt32 = 0
 
         init(_ path: String, in fileSystem: any FileSystem) throws(FileError) {
@@ -106,11 +107,12 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-// In a member's directory.
+// The backup file in a data directory.
 extension Backup {
-    /// Puts a backup into a directory that no member has used. Doing so again with the same backup succeeds too.
-    /// - Returns: What is there now, whole and durable.
-    /// - Throws: `.directoryUnusable` if there is a member's data, and what ``init(_:in:)`` does; nothing is changed then.
+    /// Copies a backup into a data directory that no member has used. Repeating this with the same backup succeeds.
+    /// - Returns: The backup in the directory, which is verified and durable.
+    /// - Throws: `.directoryUnusable` if the directory holds a member's data or a different backup, and the errors of
+    ///   ``init(_:in:)``. Nothing is changed in these cases.
     package static func copy(
         _ path: String, of source: any FileSystem, into directory: any FileSystem
     ) throws(RaftError) -> Backup {
@@ -134,7 +136,7 @@ extension Backup {
                     "\(directory.location) already holds a different backup. Nothing was changed. "
                         + "Restore into a new or empty directory")
             }
-            // After a kill, its name may be visible and not yet durable.
+            // If an earlier restore was killed, the file's name may be visible but not yet durable.
             try attempt { () throws(FileError) in try directory.syncDirectory("") }
             return original
         }
@@ -152,8 +154,9 @@ extension Backup {
         }
     }
 
-    /// Writes a state as the backup of a locked directory.
-    /// - Parameter nextPart: Gives the next bytes of the sessions and the state machine; nil after the last.
+    /// Writes a snapshot as the backup file of a locked directory.
+    /// - Parameter nextPart: Returns the next bytes of the sessions and the state machine, or nil after the last
+    ///   part.
     static func write(
         _ origin: Origin, of identity: Identity, in directory: any FileSystem,
         nextPart: () throws(RaftError) -> [UInt8]?
@@ -178,7 +181,7 @@ extension Backup {
         }
     }
 
-    /// Has a temporary file filled, and makes it the directory's backup once it is durable and verified.
+    /// Lets `fill` write a temporary file, then syncs and verifies that file and renames it to the backup's path.
     private static func install(
         in directory: any FileSystem, _ fill: (FileHandle) throws(RaftError) -> Void
     ) throws(RaftError) -> Backup {
@@ -199,19 +202,19 @@ extension Backup {
         }
     }
 
-    /// Reads what a directory says its group is to be founded with; nil if that is nothing.
+    /// Reads the backup from which the directory's group is to be bootstrapped; nil if there is none.
     static func load(from fileSystem: any FileSystem) throws(RaftError) -> Backup? {
         let names = try reporting { () throws(FileError) in try fileSystem.list("") }
         return names.contains(path) ? try Backup(path, in: fileSystem) : nil
     }
 
-    /// What a group begins with that is founded with this state.
+    /// The initial snapshot metadata of a group that `members` bootstrap from this backup.
     func origin(for members: [Peer]) -> Origin {
         Origin(
             last: origin.last, time: origin.time, members: members, versions: origin.versions)
     }
 
-    /// Makes it the first snapshot of a member whose group is founded with it.
+    /// Converts the backup into the first snapshot of a member whose group is bootstrapped from it.
     func become(snapshotOf founding: Founding, in fileSystem: any FileSystem) throws(RaftError) {
         let end = snapshot.byteCount - Snapshot.trailerLength
         let rest = min(start + Self.partBytes, end)
@@ -244,7 +247,7 @@ extension Backup {
 }
 
 extension FileSystem {
-    /// Hands over a range of a file, one part after the other.
+    /// Reads a range of a file in parts, and passes them to `body` in order.
     fileprivate func readParts(
         of file: FileHandle, in range: Range<Int>,
         _ body: ([UInt8]) throws(FileError) -> Void
@@ -262,7 +265,7 @@ extension FileSystem {
     }
 }
 
-/// Runs file operations that need not have to do with a member's directory.
+/// Runs file operations and reports any failure as `.inputOutput`, because the files may be outside a data directory.
 private func attempt<Result>(
     _ body: () throws(FileError) -> Result
 ) throws(RaftError) -> Result {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What stands before the records of a batch.
+/// The header that precedes the records of a batch.
 ///
-/// A batch is what one job made durable: the records of its entries between this header and the next
-/// multiple of 512 bytes, where the next batch starts. Little endian, checksums salted by
+/// A batch holds what one job made durable. The records of its entries follow this header, and are padded to a
+/// multiple of 512 bytes, where the next batch starts. Fields are little endian, and checksums are salted with
 /// ``SegmentLife/seed``:
 ///
 /// | offset | bytes | |
@@ -13,11 +13,11 @@
 /// | 12 | 4 | CRC32C of the records |
 /// | 16 | 8 | salt of the segment |
 /// | 24 | 8 | where in the segment the batch starts |
-/// | 32 | 48 | what the log amounts to after the batch, see ``LogState`` |
-/// | 80 | 8 | entries from this index on are void before the records count; 0 for none |
-/// | 88 | 8 | the last completed sync: its segment |
-/// | 96 | 8 | … where the data ended |
-/// | 104 | 4 | … and the checksum of the last batch of it, see ``LogMark`` |
+/// | 32 | 48 | the state of the log after the batch, see ``LogState`` |
+/// | 80 | 8 | index from which the log is truncated before the records are appended; 0 for none |
+/// | 88 | 8 | sync watermark (the last completed sync): segment number |
+/// | 96 | 8 | sync watermark: offset at which the synced data ended |
+/// | 104 | 4 | sync watermark: checksum of the last synced batch, see ``LogMark`` |
 /// | 108 | 4 | checksum of the batch before this one; the seed for a segment's first |
 /// | 112 | 8 | length of the records in bytes |
 /// | 120 | 4 | number of records |
@@ -28,21 +28,21 @@ struct BatchHeader: Sendable {
     /// `RaftGrup`, in segments of format 1; the layout is the same.
     private static let legacyMagic: UInt64 = 0x7075_7247_7466_6152
 
-    /// What the log amounts to after the batch.
+    /// The state of the log after this batch.
     var state: LogState
-    /// Entries from here on are void before the records count.
+    /// The index from which existing entries are discarded before this batch's records are appended.
     var truncateFrom: LogIndex?
-    /// The last sync that had completed when the batch was written.
+    /// The sync watermark: the end of the last sync that had completed when this batch was written.
     var mark: LogMark
-    /// The checksum of the batch before.
+    /// The header checksum of the previous batch.
     var previousChecksum: UInt32
     /// How many bytes of records follow.
     var payloadLength: Int
     /// How many records follow.
     var recordCount: Int
-    /// Their checksum.
+    /// The checksum of the records.
     var payloadChecksum: UInt32
-    /// The header's own checksum, the batch's link in the chain; set by reading and writing.
+    /// The checksum of this header, which the next batch repeats to form a chain. Reading and writing both set it.
     private(set) var checksum: UInt32 = 0
 
     init(
@@ -95,7 +95,7 @@ struct BatchHeader: Sendable {
         writer.overwrite(checksum, at: start + 8)
     }
 
-    /// Reads a header; nil unless one was written here, at `offset` in this life of the segment.
+    /// Decodes a header; nil unless it is intact and was written at `offset` of the segment that `life` identifies.
     /// - Parameter range: Where the header's bytes are in `bytes`.
     init?(_ bytes: [UInt8], in range: Range<Int>, offset: Int, life: SegmentLife) {
         do throws(DecodingFailure) {

@@ -66,7 +66,7 @@ package enum CrashFile {
                 fileSystem.close(file)
             }
         }
-        // The next start must not take the previous run's end for this one's.
+        // Otherwise the next start would mistake the end of the previous run for the end of this one.
         try? fileSystem.remove(path)
         history.recordUnknownRuns()
         return (history, nil)

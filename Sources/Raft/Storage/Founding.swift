@@ -1,34 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a directory came to belong to a member: written once, when its group is founded or has taken it in, in the file
-/// `identity`, and checked ever after.
+/// The contents of the file `identity`: the member that owns a data directory, and its group's initial state.
 ///
-/// It stands there twice, each copy filled up to whole blocks of 4096 bytes: whoever finds one damaged
-/// writes both anew. Little endian:
+/// The file is written when the member bootstraps or joins its group, and is checked at every start. It holds two
+/// copies, each padded to whole blocks of 4096 bytes. If one is damaged, loading rewrites both. Little endian:
 ///
 /// | offset | bytes | |
 /// | --- | --- | --- |
 /// | 0 | 8 | `RaftIden` |
 /// | 8 | 4 | CRC32C of everything after it |
 /// | 12 | 4 | format version, 5 |
-/// | 16 | 4 | length of the copy, without what fills it up |
+/// | 16 | 4 | length of the copy, without padding |
 /// | 20 | 32 | cluster 16, group 8, member 8 |
 /// | 52 | 1 | established |
-/// | 53 | … | the origin: index 8, term 8, time 8, versions 8, the entry that brought the members 8, and the ``Configuration`` |
+/// | 53 | … | the origin: index 8, term 8, time 8, versions 8, configuration index 8, and the ``Configuration`` |
 ///
 /// Format 2, which ``Migration`` converts, is one copy without a length. After the version it has cluster 16, member 8,
 /// incarnation 8, established 1, machine version 4, the number of members 4, and for each its id 8 and its address.
 package struct Founding: Hashable, Sendable {
-    /// Whose directory it is.
+    /// The member that owns the directory.
     package let identity: Identity
-    /// What the group began with.
+    /// The snapshot metadata with which the group began.
     package let origin: Origin
-    /// Whether all members are known to have agreed, so that the founding is over.
+    /// True once the bootstrap is complete, because all initial members are known to have agreed.
     package var isEstablished: Bool
     /// True if it was read in format 2: the directory has to be migrated before it is used.
     package var isLegacy = false
 
-    /// Creates what is to be written down.
+    /// Creates the record in memory only.
     package init(_ identity: Identity, from origin: Origin, isEstablished: Bool = false) {
         self.identity = identity
         self.origin = origin
@@ -41,14 +40,14 @@ package struct Founding: Hashable, Sendable {
     private static let version: UInt32 = 5
     private static let legacyVersion: UInt32 = 2
     private static let blockLength = 4096
-    /// Far more than a cluster's addresses need, twice.
+    /// The limit on the file's size. It is far more than two copies of a cluster's addresses need.
     private static let maximumLength = 1 << 20
 
-    /// Reads what a directory says of its owner, and mends it if one of its copies is damaged.
-    /// - Parameter tell: Is told of such damage, in a sentence.
+    /// Reads the identity file, and rewrites it if one of its two copies is damaged.
+    /// - Parameter tell: Called with a one-sentence description of such damage.
     /// - Returns: Nil if the directory was never used.
-    /// - Throws: `.logDamaged` if neither copy is as it was written, or both are missing beside a log;
-    ///   `.invalidConfiguration` if another version wrote it; `.directoryUnusable`; `.inputOutput`.
+    /// - Throws: `.logDamaged` if both copies are damaged, or the file is missing although a log exists;
+    ///   `.invalidConfiguration` if it has another format version; `.directoryUnusable`; `.inputOutput`.
     package static func load(from fileSystem: any FileSystem, tell: (String) -> Void = { _ in })
         throws(RaftError) -> Founding?
     {
@@ -58,13 +57,13 @@ package struct Founding: Hashable, Sendable {
         }
         let founding = try decodeAny(bytes)
         if !founding.isLegacy, bytes != founding.encoded() {
-            // One copy is enough to begin with: a disk that takes no other now may do so next time.
+            // One intact copy is enough to start. If the rewrite fails, the next start tries again.
             let isMended = (try? founding.store(in: fileSystem)) != nil
             tell(
                 "one of the two copies in \(path) is damaged; "
                     + (isMended ? "the file was rewritten" : "the file could not be rewritten"))
         }
-        // After a kill the name may be there and yet not be on disk.
+        // If the last run was killed, the file's name may be visible but not yet durable.
         try reporting { () throws(FileError) in try fileSystem.syncDirectory("") }
         return founding
     }
@@ -76,8 +75,8 @@ package struct Founding: Hashable, Sendable {
         return nil
     }
 
-    /// Makes it durable, in place of an earlier one: all of it or nothing.
-    /// - Throws: `.inputOutput`; which of the two is then stored only ``load(from:tell:)`` can tell.
+    /// Replaces the identity file atomically, and makes it durable.
+    /// - Throws: `.inputOutput`. Only ``load(from:tell:)`` can then tell whether the old or the new file is stored.
     package func store(in fileSystem: any FileSystem) throws(RaftError) {
         let bytes = encoded()
         try reporting { () throws(FileError) in
@@ -90,7 +89,7 @@ package struct Founding: Hashable, Sendable {
         }
     }
 
-    /// The bytes of the file, with zeros for blocks that cannot be read; nil if there is none.
+    /// The bytes of the file, with zeros in place of one unreadable block; nil if the file is missing.
     private static func contents(in fileSystem: any FileSystem) throws(RaftError) -> [UInt8]? {
         do throws(FileError) {
             let file = try fileSystem.open(path, .read)
@@ -117,7 +116,8 @@ package struct Founding: Hashable, Sendable {
         }
     }
 
-    /// A log without an identity holds votes of somebody: to start afresh would be to forget them.
+    /// Throws if there is a log without an identity file. Starting as a new member would forget the votes in that
+    /// log.
     private static func requireUnused(_ fileSystem: any FileSystem) throws(RaftError) {
         guard let first = try Storage.existingSegmentNumbers(in: fileSystem).first else { return }
         let hasBackup = (try? fileSystem.list("").contains(Backup.path)) ?? false
@@ -147,7 +147,7 @@ package struct Founding: Hashable, Sendable {
         return copy + copy
     }
 
-    /// Reads the first copy that is whole.
+    /// Decodes the first intact copy.
     private static func decodeAny(_ bytes: [UInt8]) throws(RaftError) -> Founding {
         var damage: RaftError?
         for offset in stride(from: 0, to: max(bytes.count, 1), by: blockLength) {
@@ -170,7 +170,7 @@ package struct Founding: Hashable, Sendable {
             }
             let checksum = try reader.read(UInt32.self)
             version = try reader.read()
-            // Up to version 3 the file was one copy, and nothing else.
+            // Up to version 3, the file held a single copy without a length field or padding.
             let length = version > 3 ? Int(try reader.read(UInt32.self)) : bytes.count
             guard (reader.position...max(reader.position, bytes.count)).contains(length),
                 CRC32C.checksum(bytes, in: 12..<length) == checksum

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Who a member is, and of which group of which cluster: what all its files are marked with.
+/// The cluster, group and id of a member. Its files record them, so that another member's files are recognized.
 package struct Identity: Hashable, Sendable {
     /// The cluster the member belongs to.
     package let cluster: ClusterID
-    /// The group whose log it keeps.
+    /// The group whose log the member stores.
     package let group: GroupID
     /// The member.
     package let member: MemberID
@@ -18,7 +18,7 @@ package struct Identity: Hashable, Sendable {
 }
 
 extension Identity: CustomStringConvertible {
-    /// As a part of a sentence.
+    /// A phrase such as "member 2 of cluster …", for use in messages.
     package var description: String {
         "member \(member) of cluster \(cluster)"
             + (group == .first ? "" : ", group \(group.rawValue)")

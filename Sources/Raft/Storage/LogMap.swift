@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where in the files the log's entries are: one place in every 64 KiB, the rest is found by reading on.
+/// A sparse index from log entries to positions in the segment files, with about one placement per 64 KiB.
 ///
-/// Kept beside the log's other state and fed with the placements that each completion brings; the
-/// lane that reads needs nothing but the jobs made here.
+/// An entry between two placements is found by reading on from the earlier one. The map is kept with the log's other
+/// in-memory state, and receives the placements of each completed write. The reader thread needs only the jobs that
+/// the map creates.
 package struct LogMap: Sendable, Equatable {
-    /// Rising in position, and in index too; only a truncation without entries may share its index with
-    /// the batch that later has the entry.
+    /// The placements, in strictly ascending order of position and of index. The one exception is a truncation
+    /// without entries, which may share its index with the later batch that holds that entry.
     private(set) var placements: [LogPlacement] = []
 
     /// Creates the map of an empty log.
     package init() {}
 
-    /// Where the batch with an entry starts.
+    /// The start of a batch at or before the one that holds an entry.
     package func position(of index: LogIndex) -> LogPosition? {
         placements.last { $0.index <= index }?.position
     }
@@ -20,9 +21,9 @@ package struct LogMap: Sendable, Equatable {
     /// Creates a map from the placements of another.
     init(_ placements: [LogPlacement]) { self.placements = placements }
 
-    /// Takes in where a batch stands.
+    /// Adds the placement of a batch.
     ///
-    /// Placements come in the order of the batches; one that truncates removes what it voids.
+    /// Placements must be added in batch order. One that truncates removes the placements of the discarded entries.
     package mutating func note(_ placement: LogPlacement) {
         if placement.truncates {
             while let last = placements.last, last.index >= placement.index {
@@ -37,19 +38,19 @@ package struct LogMap: Sendable, Equatable {
         placements.append(placement)
     }
 
-    /// Where to begin reading to find an entry; nil if nothing is known that far back.
+    /// The position at which to start reading to find an entry; nil if the entry precedes the first placement.
     /// - Complexity: O(log(number of placements)).
     package func position(for index: LogIndex) -> LogPosition? {
         slot(for: index).map { placements[$0].position }
     }
 
-    /// A request for entries from `from` on, as many of those up to `through` as one job can find.
+    /// Creates a job that reads entries from `from` up to `through`, or as far as one job can.
     ///
-    /// It stops short of the next entry that replaced others, because those others stand before it in
-    /// the files: the rest takes another job. All of the entries must be durable. Whoever gets the
-    /// answer compares the entries' terms with the log's: it may have been truncated since.
-    /// - Parameter maximumBytes: Bytes of entries after which reading stops; one is always read.
-    /// - Returns: Nil if nothing is known that far back.
+    /// The job ends before the next entry that replaced others, because the replaced entries precede it in the files.
+    /// The rest needs another job. All requested entries must be durable. The log may be truncated while the job
+    /// runs, so the receiver must compare the terms of the result with the log's.
+    /// - Parameter maximumBytes: The number of bytes of entries after which reading stops. One entry is always read.
+    /// - Returns: Nil if `from` precedes the first placement.
     package func readJob(
         from: LogIndex, through: LogIndex, maximumBytes: Int
     ) -> LogReadJob? {
@@ -67,14 +68,14 @@ package struct LogMap: Sendable, Equatable {
             maximumBytes: maximumBytes)
     }
 
-    /// Forgets what stands at or after a place.
+    /// Removes the placements at or after a position.
     mutating func remove(from position: LogPosition) {
         while let last = placements.last, last.position >= position { placements.removeLast() }
     }
 
-    /// The first segment that is needed by whoever knows all entries up to `index`, if there are others before it.
-    /// - Returns: The segment, and the last entry before it. No entry up to there was replaced later: a start has to
-    ///   find what is truncated.
+    /// The first segment that is still needed if a snapshot covers `index`; nil if no segment can be deleted.
+    /// - Returns: The segment, and the last entry before it. No later batch truncates that entry or an earlier one,
+    ///   because recovery can replay a truncation only if it has read the truncated entries.
     func firstNeeded(after index: LogIndex) -> (segment: UInt64, last: LogIndex)? {
         var lowestTruncation: LogIndex?
         for place in placements.indices.reversed() where place > 0 {
@@ -91,7 +92,7 @@ package struct LogMap: Sendable, Equatable {
         return nil
     }
 
-    /// Forgets segments before one.
+    /// Removes the placements in all segments before `segment`.
     mutating func remove(before segment: UInt64) {
         placements.removeAll { $0.position.segment < segment }
     }
@@ -108,10 +109,12 @@ package struct LogMap: Sendable, Equatable {
     }
 }
 
-/// Decides which batches get a place in the map: a segment's first, one in so many bytes, and each that
+/// Decides which batches get a placement in the map.
+///
+/// These are the first batch with entries in each segment, one batch per `interval` bytes, and every batch that
 /// truncates.
 struct PlacementRule: Sendable {
-    /// Bytes of batches for one placement.
+    /// The number of bytes of batches between two placements.
     let interval: Int
     private var segment: UInt64 = 0
     private var bytesSinceLast = 0
@@ -121,8 +124,8 @@ struct PlacementRule: Sendable {
     /// The placement of a batch, if it gets one.
     /// - Parameters:
     ///   - first: The batch's first entry.
-    ///   - truncateFrom: The first entry it voids.
-    ///   - length: Its length in bytes.
+    ///   - truncateFrom: The first entry that the batch discards.
+    ///   - length: The batch's length in bytes.
     mutating func place(
         first: LogIndex?, truncateFrom: LogIndex?, at position: LogPosition, length: Int
     ) -> LogPlacement? {

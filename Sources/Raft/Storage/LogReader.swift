@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a member's reader lane does with what is asked of it: old entries are read back, spare segments made and
-/// snapshots written, sent and received, beside everything that is urgent.
+/// Runs the background disk work of a member's reader thread.
 ///
-/// No thread of its own, as ``LogWriter``. Nothing that fails here ends the member, but what it needs to read.
+/// It reads old entries, prepares spare segments, and writes, sends and receives snapshots, so that none of this
+/// blocks the log thread.
+///
+/// Like ``LogWriter``, it has no thread of its own. Only a failure to read entries that the member needs is fatal.
 package struct LogReader: Sendable {
-    /// Something to do.
+    /// A request to the reader thread.
     package enum Job: Sendable {
         case read(ReplicaLogRead)
-        /// Make these bytes of a spare segment, if so many are left beside all of it.
+        /// Prepare this range of a spare segment, provided that a whole spare leaves `reserve` bytes free.
         case prepareSegment(Range<Int>, reserve: Int, isForBulk: Bool)
-        /// Remove segments before this one: nobody needs what they hold.
+        /// Delete the segments before this one, whose entries are no longer needed.
         case removeSegments(before: UInt64)
         /// Keep those of the compacted segments that a ``LogHold`` needs. Their removal follows.
         case retainSegments([RetainedSegment])
         indirect case reviewRetention(RetentionReview)
         /// Free the space of the retained files, for a member that has no replica.
         case removeRetained
-        /// Say when all is done that was asked for before.
+        /// Report when all earlier jobs are done.
         case comeToRest
-        /// Work out what tells the state after an entry from others.
+        /// Compute the checksum of the state after this entry.
         case digest(LogIndex, @Sendable () -> UInt64)
         case snapshot(SnapshotJob)
         /// Keep the bytes of a command for a bug report.
@@ -29,73 +31,73 @@ package struct LogReader: Sendable {
         indirect case lendEntries(LogFragment, through: LogIndex, to: MemberID)
     }
 
-    /// Something to do with a snapshot.
+    /// A request that concerns a snapshot.
     package enum SnapshotJob: Sendable {
         case write(SnapshotStep)
-        /// Read a part of one for a member.
+        /// Read a part of a snapshot, to send it to a member.
         case read(Snapshot, from: Int, count: Int, for: MemberID)
-        /// No member is being sent this one any more: let go of its value files.
+        /// This snapshot is no longer being sent to any member, so release its value files.
         case close(LogIndex)
-        /// Read a part of one for a client that takes a backup.
+        /// Read a part of a snapshot for a client that takes a backup.
         case lend(LogIndex, from: Int, count: Int)
-        /// Write a part of one that another member sends.
+        /// Write a part of a snapshot that another member sends.
         case receive([UInt8], at: Int)
-        /// Let the one that was received count.
+        /// Verify the received snapshot, and store it as one of this member's snapshots.
         case adopt(Snapshot)
-        /// Check that the file of one is still what was written.
+        /// Verify the file of this snapshot.
         case verify(Snapshot)
-        /// Keep none that comes before this, if it is what was written.
+        /// Verify this snapshot, and delete all older ones if it is intact.
         case keepOnly(Snapshot)
         case find(FallbackSearch)
         indirect case difference(DifferenceJob)
         indirect case shipping(ShippingJob)
     }
 
-    /// What makes a snapshot, one after the other.
+    /// The steps of writing a snapshot, which run in order.
     package enum SnapshotStep: Sendable {
-        /// In place of one that was not finished.
+        /// Begin a snapshot, and abandon any unfinished one.
         case begin(Origin, preamble: Int?)
         case beginManifest(Origin)
-        /// The next part, which is made only then.
+        /// Append the next part. The closure encodes it on the reader thread.
         case append(@Sendable () throws(EncodingFailure) -> [UInt8])
         case appendToManifest(@Sendable () throws(EncodingFailure) -> [UInt8], marks: [UInt8])
         case finish
         case abandon
     }
 
-    /// What was done.
+    /// The result of a job.
     package enum Done: Sendable {
         case read(ReplicaLogRead, [LogEntry])
         case preparedPartOfSegment
-        /// So many bytes are free now, if anybody can tell.
+        /// The spare is complete. `free` is the remaining disk space in bytes, or nil if that is unknown.
         case preparedSegment(free: Int?)
-        /// Not fatal: without a spare the log makes its next segment itself.
+        /// Not fatal: without a spare, the log thread creates the next segment itself.
         case failedToPrepareSegment(FileError)
         case removedSegments
         indirect case retentionReviewed(RetentionReport)
         case cameToRest
         case digested(StateMark)
         case snapshotAppended
-        /// With the state in it, if the machine is to read that there.
+        /// The snapshot is durable. The `StoredState` is set if the state machine reads its state from the file.
         case snapshotFinished(Snapshot, StoredState?)
-        /// Not fatal: the log has all that it would have stood for.
+        /// Not fatal: the log still has all entries that the snapshot would have covered.
         case snapshotFailed(FileError)
         /// The snapshot was abandoned because of the state machine, not the disk.
         case stateNotEncoded(EncodingFailure)
-        /// Nothing if the snapshot is not there any more.
+        /// The bytes are empty if the snapshot no longer exists or cannot be read.
         case snapshotRead(Snapshot, from: Int, [UInt8], for: MemberID)
-        /// Nil if the snapshot is not there any more.
+        /// A part for a backup; nil if the snapshot no longer exists or cannot be read.
         case snapshotLent([UInt8]?)
-        /// In place of its last part: what was lent of it is not what was written.
+        /// Reported instead of a backup's part, usually the last one: the bytes read do not match their checksum.
         case snapshotDamaged(LogIndex, RaftError)
-        /// So many bytes of it are there.
+        /// The number of bytes of the incoming snapshot that have been written.
         case snapshotReceived(Int)
         case snapshotNotReceived(FileError)
-        /// With what was wrong with it, if it does not count.
+        /// The error is set if the received snapshot was not stored.
         case snapshotAdopted(Snapshot, RaftError?)
         /// A snapshot failed its verification.
         case snapshotCorrupt(Snapshot, RaftError)
-        /// With what is wrong with it, if others are kept.
+        /// The error is set if the snapshot could not be verified, or the older ones could not be deleted.
         case keptOnly(Snapshot, RaftError?)
         /// The older snapshots stay, because a value of this one needs a repair.
         case keptOlder(than: Snapshot)
@@ -120,7 +122,7 @@ package struct LogReader: Sendable {
     /// How often in a row the read of a backup has been postponed.
     private var postponedCount: Int = 0
 
-    /// Touches nothing yet.
+    /// Creates a reader without accessing any file.
     package init(
         fileSystem: any FileSystem, identity: Identity, options: WriteAheadLog.Options,
         values: ValueDirectory? = nil, retention: LogRetentionBudget = LogRetentionBudget()
@@ -135,8 +137,8 @@ package struct LogReader: Sendable {
         retained = RetainedLog(in: fileSystem, of: identity, directory, retention)
     }
 
-    /// Does a job.
-    /// - Returns: Nil if there is nothing to say about it.
+    /// Runs a job.
+    /// - Returns: Nil if there is no result to report.
     package mutating func run(_ job: Job) -> Done? {
         switch job {
         case .read(let read):
@@ -157,7 +159,7 @@ package struct LogReader: Sendable {
                 return .failedToPrepareSegment(error)
             }
         case .removeSegments(let first):
-            // What is left over is removed at the next start.
+            // Segments that cannot be deleted now are deleted after the next start.
             try? removeSegments(before: first)
             return .removedSegments
         case .retainSegments(let segments):
@@ -216,7 +218,7 @@ package struct LogReader: Sendable {
             do throws(RaftError) {
                 return .snapshotLent(try snapshots.lend(index, from: offset, count: count))
             } catch {
-                // For about three seconds.
+                // Keep retrying for about three seconds.
                 if snapshots.awaitsRepair, attempts < 150 {
                     postponedCount = attempts + 1
                     return .postponed(job)

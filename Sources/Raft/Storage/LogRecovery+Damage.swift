@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What is left of a log with damage in it.
+// Recovery of the readable part of a damaged log.
 extension LogRecovery {
-    /// Reads a log that ``scan(_:)`` has refused, as one that begins behind the last damage.
+    /// Scans a log that ``scan(_:)`` has rejected, and treats it as a log that begins after the last damage.
     ///
-    /// Every batch and every segment says what the log amounts to there: term, vote and last entry. So as long as
-    /// something sound follows the damage, it is certain what the member has promised ("Protocol-Aware Recovery",
-    /// FAST '18, §3.4), and only entries are missing; a state may stand for them.
-    /// - Throws: `.logDamaged` if that is not certain any more.
+    /// Every batch header and segment header records the term, the vote and the last entry. So if an intact header
+    /// follows the damage, the member knows for certain how it voted and what it acknowledged ("Protocol-Aware
+    /// Recovery", FAST '18, §3.4). Only entries are missing, and a snapshot can replace them.
+    /// - Throws: `.logDamaged` if the term, the vote or the end of the log is uncertain.
     mutating func scanAroundDamage(_ all: [UInt64]) throws(RaftError) -> End {
         damage = []
         var numbers = all[...]
@@ -22,7 +22,7 @@ extension LogRecovery {
         }
     }
 
-    /// Makes sure that another member can supply what is missing.
+    /// Throws the last damage if needed entries are missing and there is no other member to supply them.
     func requireOthers() throws(RaftError) {
         // An earlier finding may be harmless, such as a gap among segments that compaction was deleting.
         guard replay.terms.base.index > origin.last.index, let last = damage?.last else { return }
@@ -35,7 +35,7 @@ extension LogRecovery {
         restart(with: state)
     }
 
-    /// Begins the log again, and keeps the entries so far as a fragment.
+    /// Restarts the replay from `state`, and keeps the entries that were read so far as a fragment.
     mutating func restart(with state: LogState) {
         if replay.terms.lastIndex > replay.terms.base.index {
             fragments.append(LogFragment(terms: replay.terms, map: replay.map))

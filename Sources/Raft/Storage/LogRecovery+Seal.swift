@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension LogRecovery {
-    /// The segment that recovery made, and the log up to it.
+    /// The new segment that recovery has created.
     struct Sealed {
         let segment: Segment
         let fileSystem: any FileSystem
 
-        /// Gives back the space that nothing refers to any more, at the end of the segment before.
+        /// Frees the unused end of the previous segment.
         ///
-        /// What is cut off has been copied or was never part of the log; the new segment's header,
-        /// durable by now, says so.
+        /// The truncated bytes were either copied into the new segment or never part of the log. The new segment's
+        /// header, which is already durable, records where the previous segment ends.
         func removeVoid(after end: End) throws(FileError) {
             let position = end.durable.mark.position
             guard position.segment > 0 else { return }
@@ -20,7 +20,7 @@ extension LogRecovery {
         }
     }
 
-    /// Makes a fresh segment that begins with a copy of whatever is not proven durable.
+    /// Creates a new segment that begins with a copy of the batches after the sync watermark.
     mutating func seal(
         _ end: End, as number: UInt64, salt: UInt64
     ) throws(RaftError) -> Sealed {
@@ -41,7 +41,7 @@ extension LogRecovery {
         return Sealed(segment: segment, fileSystem: fileSystem)
     }
 
-    /// The batches after the last durable place, as they stand in a fresh segment.
+    /// Encodes the batches after the sync watermark for the new segment.
     private mutating func copyBatches(
         from end: End, into life: SegmentLife
     ) throws(RaftError) -> (bytes: [UInt8], sealed: LogMark) {
@@ -83,7 +83,7 @@ extension LogRecovery {
 }
 
 extension BatchHeader {
-    /// Appends a batch with the same state, and these records, at another place in the log's files.
+    /// Appends a copy of this batch with the given records, encoded for another position in the log's files.
     /// - Returns: The checksum of the copy.
     func write(
         copying records: ByteReader, to writer: inout ByteWriter, after last: LogMark,

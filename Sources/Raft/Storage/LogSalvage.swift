@@ -2,8 +2,9 @@
 
 /// Finds the entries that can still be read in a log that may be damaged. Changes no file.
 ///
-/// It collects every valid batch header, in all segments, and then replays entries from a snapshot up to the first one
-/// that is missing or damaged. Damage that holds no needed entry, such as a segment header, costs nothing.
+/// It collects every valid batch header in all segments. Then it replays the entries after a snapshot, up to the
+/// first one that is missing or damaged. Damage outside the needed entries, such as in a segment header, loses
+/// nothing.
 struct LogSalvage {
     /// The entries of one batch that no later batch has truncated.
     private struct Run {
@@ -44,7 +45,7 @@ struct LogSalvage {
             let found = stored == nil ? try reconstructedHeader(number) : stored
             guard let header = found else { continue }
             if let stored {
-                // The member began a new log here, after a snapshot that the old one did not lead to.
+                // The member began a new log here, after a snapshot that did not match the old log.
                 if stored.previous == .none, !runs.isEmpty { isTailCurrent = false }
                 note(stored.base, expecting: state.sequence, keeping: stored.base.lastIndex)
             }
@@ -54,13 +55,13 @@ struct LogSalvage {
         }
     }
 
-    /// Hands over, in order, the entries that follow `start` without a gap.
+    /// Passes the entries that follow `start` without a gap to `body`, in order.
     /// - Returns: The last of them; `start` if there is none.
     func replay(
         after start: LogEnd, _ body: (LogEntry) throws(RaftError) -> Void
     ) throws(RaftError) -> LogEnd {
         var last = start
-        // True within a log that has another entry at `start`, and so was superseded by the snapshot.
+        // True while reading a log that has a different entry at `start`. The snapshot has superseded that log.
         var isSuperseded = false
         var reader: SegmentReader?
         defer { reader?.close() }
@@ -111,7 +112,7 @@ struct LogSalvage {
         var offset = SegmentHeader.blockLength
         var sequence: UInt64 = 0
         while offset < min(limit ?? .max, reader.size) {
-            // A write that found no space may have left batches with earlier sequences behind the end.
+            // A write that ran out of space may have left batches with lower sequence numbers after the end.
             guard let batch = try reader.batchHeader(at: offset), batch.state.sequence > sequence,
                 (0..<1 << 48).contains(batch.payloadLength)
             else {
@@ -133,9 +134,9 @@ struct LogSalvage {
         }
     }
 
-    /// Takes in the state that a header reports.
+    /// Updates the runs with the log state that a header reports.
     /// - Parameters:
-    ///   - sequence: Its sequence if no batch before it was skipped.
+    ///   - sequence: The sequence number that the state has if no batch before it was skipped.
     ///   - kept: Entries after this index were truncated.
     private mutating func note(
         _ next: LogState, expecting sequence: UInt64, keeping kept: LogIndex

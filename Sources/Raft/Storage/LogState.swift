@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// An end of the log's data and proof of what stood before it.
+/// The position at which a batch ends, with the checksum that identifies the data before it.
 ///
-/// As a mark in a batch or a segment header it says: up to here a sync had completed when this was
-/// written, so whatever is wrong before it is damage and not a torn write.
+/// In a batch header or segment header it is the sync watermark: a sync had completed up to this position when the
+/// header was written. So invalid data before the position is damage, not a torn write.
 struct LogMark: Hashable, Sendable {
     /// Where a batch ends, rounded up to the next block.
     let position: LogPosition
     /// That batch's checksum; before the first batch, the segment's seed.
     ///
-    /// Each covers the one before it, so that it vouches for all of the segment up to here.
+    /// Each batch's checksum covers that of the previous batch, so it identifies the whole segment up to here.
     let checksum: UInt32
 
     init(_ position: LogPosition, checksum: UInt32) {
@@ -17,28 +17,28 @@ struct LogMark: Hashable, Sendable {
         self.checksum = checksum
     }
 
-    /// No end: there is no log yet.
+    /// The mark that stands for "no earlier log".
     static let none = LogMark(LogPosition(segment: 0, offset: 0), checksum: 0)
 }
 
-/// What the log amounts to after a batch, all that a member must be able to prove of itself.
+/// The state of the log after a batch: everything that a member must know for certain after a restart.
 ///
 /// In a header: sequence, term, vote (0 for none), last index, last term, commit, 8 bytes each.
 struct LogState: Hashable, Sendable {
-    /// Counts batches, over all segments.
+    /// The batch's sequence number, which continues across segments.
     var sequence: UInt64 = 0
     /// Term and vote.
     var hardState = HardState()
     /// The last entry; zero if there is none.
     var lastIndex = LogIndex.zero
-    /// Its term.
+    /// The term of the last entry.
     var lastTerm = Term.zero
     /// How far the log was known to be committed.
     var commit = LogIndex.zero
 }
 
 extension LogState {
-    /// What a log amounts to that has nothing but the origin it begins with.
+    /// The state of an empty log that starts at `origin`.
     init(_ origin: Origin) {
         hardState = HardState(term: origin.last.term)
         lastIndex = origin.last.index

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a member's log lane does with what is asked of it: recovery, identity, log and vote, in order.
+/// Runs the jobs of a member's log thread in order: recovery, and writes of the identity, the log and the vote.
 ///
-/// No thread of its own, so that the same code runs on one in production and in virtual time in a
-/// simulation. After a failure it does nothing more. What there is no room for waits until there may be some, and so
-/// does all that comes after it.
+/// It has no thread of its own, so the same code runs on a real thread in production and in virtual time in a
+/// simulation. After a failure it ignores all jobs. A job that runs out of disk space waits until space may be
+/// available, and so do all jobs after it.
 package struct LogWriter: Sendable {
     private let fileSystem: any FileSystem
     private let member: MemberID
@@ -15,23 +15,23 @@ package struct LogWriter: Sendable {
     private var knownMembers: KnownMembers?
     /// The start that the directory records.
     private var start: StartID?
-    /// What ended the work.
+    /// The error that has stopped the writer.
     package private(set) var failure: RaftError?
-    /// The segment in which a spare could not be made, so that it is not retried at once.
+    /// The segment during which preparing a spare failed. There is no further attempt until the next segment.
     private var spareFailedIn: UInt64 = 0
-    /// How many bytes of the next spare were ordered.
+    /// The number of bytes of the next spare that have been requested.
     private var spareBytes = 0
-    /// Spares are made one at a time: two at once would write into the same file.
+    /// True while a part of a spare is being prepared. Two concurrent requests would write to the same file.
     private var isSpareUnderWay = false
     private var ownsDirectory = false
-    /// What was wrong with the identity, until that is told with what recovery finds.
+    /// A description of damage to the identity file, kept until it is reported with the result of the recovery.
     private var identityDamage: String?
-    /// What there is no room for, and what came after it.
+    /// The job that ran out of disk space, followed by all later jobs.
     private var waiting: [Job] = []
 
-    /// Touches nothing yet.
+    /// Creates a writer without accessing any file.
     /// - Parameters:
-    ///   - restore: Makes a state machine of what a snapshot holds.
+    ///   - restore: Builds a state machine from a snapshot.
     ///   - copyGuard: Checks the directory when it is loaded; nil if no member is going to run on it.
     package init(
         fileSystem: any FileSystem, member: MemberID, group: GroupID = .first,
@@ -44,14 +44,14 @@ package struct LogWriter: Sendable {
         self.group = group
     }
 
-    /// Closes the log and gives the directory back.
+    /// Closes the log and unlocks the directory.
     package mutating func close() {
         log?.close()
         log = nil
         if ownsDirectory { Storage.unlock(fileSystem) }
     }
 
-    /// Does jobs in their order; those that follow one another in the log share a sync.
+    /// Runs jobs in order. Consecutive log writes share one sync.
     package mutating func run(_ batch: [Job], _ report: (Done) -> Void) {
         guard failure == nil else { return }
         do throws(RaftError) {
@@ -60,7 +60,7 @@ package struct LogWriter: Sendable {
             } else if mayHaveRoom(after: batch) {
                 let jobs = waiting
                 waiting = []
-                // One by one, as there may be room for some of them.
+                // Run the jobs one by one, because there may be space for only some of them.
                 try runAll(jobs, together: false, report)
                 if waiting.isEmpty { report(.foundRoom) }
             }
@@ -73,8 +73,8 @@ package struct LogWriter: Sendable {
         }
     }
 
-    /// Has what comes wait behind what there is no room for.
-    /// - Returns: Whether there may be room now.
+    /// Queues new jobs behind those that are waiting for disk space.
+    /// - Returns: Whether space may be available now, so that the waiting jobs should be retried.
     private mutating func mayHaveRoom(after batch: [Job]) -> Bool {
         var mayHaveRoom = false
         for job in batch {
@@ -84,7 +84,7 @@ package struct LogWriter: Sendable {
                 note(outcome)
                 if outcome == .ready { mayHaveRoom = true }
             case .recover:
-                // The log is left behind, and nobody has been promised what waits.
+                // Recovery reopens the log. The waiting writes were never acknowledged, so they can be dropped.
                 waiting = [job]
                 mayHaveRoom = true
             case .load, .store, .perform, .mark, .check, .recordPromise: waiting.append(job)
@@ -103,19 +103,19 @@ package struct LogWriter: Sendable {
         spareBytes = 0
     }
 
-    /// Takes what is to be made of a spare now, if anything.
+    /// Returns the next range of the spare segment to prepare, if one is due, and records it as requested.
     private mutating func orderSpare() -> Range<Int>? {
         guard !isSpareUnderWay, var due = log?.spareBytesDue,
             spareFailedIn != log?.segment.life.number
         else { return nil }
-        // Where room is short, a part of one is of no use: it becomes whole, or goes.
+        // On a full disk, a partial spare only wastes space. Request the rest, so that it is completed or deleted.
         if !waiting.isEmpty, spareBytes > 0 { due = log?.options.segmentBytes ?? 0 }
         guard due > spareBytes else { return nil }
         defer { (isSpareUnderWay, spareBytes) = (true, due) }
         return spareBytes..<due
     }
 
-    /// - Parameter together: Whether jobs that follow one another in the log share a sync.
+    /// - Parameter together: Whether consecutive log writes share one sync.
     private mutating func runAll(
         _ batch: [Job], together: Bool = true, _ report: (Done) -> Void
     ) throws(RaftError) {
@@ -211,7 +211,8 @@ package struct LogWriter: Sendable {
             (log, found) = try recoverLog(request, from: saved?.origin)
         } catch {
             if error.code == .noSpace {
-                // For the next try. The newest snapshot has just been read, but not its value files.
+                // Free space for the next attempt. The newest snapshot has just been verified, but not its value
+                // files.
                 SnapshotStore.removeUnfinished(in: fileSystem)
                 RetentionFiles.removeData(in: fileSystem)
                 let check: ReplacementCheck? = restore.values.map {
@@ -228,10 +229,10 @@ package struct LogWriter: Sendable {
             if error.code == .inputOutput, !damage.isEmpty { cover(.diskErrorBesideDamage) }
             // The next start may succeed, so the operator must not be told to replace the member.
             if error.code == .noSpace || error.code == .inputOutput { throw error }
-            // What the log lacks would have stood in the snapshot.
+            // If a snapshot is damaged, report that as the cause: it covered the entries that the log lacks.
             throw damage.first?.error ?? error
         }
-        // A group that was founded with a backup has no log of what stood in it.
+        // If the group was bootstrapped from a backup, the log cannot rebuild the state without a snapshot.
         let isStateLost = saved == nil && founding.origin.last != .zero
         var recovered = found
         (recovered.isStateLost, recovered.promise) = (isStateLost, promise)
@@ -251,7 +252,7 @@ package struct LogWriter: Sendable {
         } else {
             let stored = known.stored(since: members)
             recovered.repairSources = stored ?? members.configuration.members
-            // Without the stored list, the entries that are gone may have added members.
+            // Without the stored member list, other members may exist: the lost entries may have added them.
             if recovered.repairSources.count == 1, isStateLost || stored != nil {
                 let reason =
                     isStateLost
@@ -271,7 +272,7 @@ package struct LogWriter: Sendable {
         if let saved, recovered.isWhole {
             recovered.state = (saved.snapshot, try saved.restored.get())
         }
-        // What the group was founded with has done its part.
+        // The backup from which the group was bootstrapped is no longer needed.
         if recovered.isWhole, founding.origin.last != .zero {
             try? fileSystem.remove(Backup.path)
         }
@@ -289,13 +290,13 @@ package struct LogWriter: Sendable {
         do throws(RaftError) { return try recover(aroundDamage: false) } catch {
             switch error.code {
             case .logDamaged:
-                // What keeps the member from starting may be another damage than the first.
+                // Report this scan's error, because the damage that prevents the start may not be the first one.
                 do throws(RaftError) { return try recover(aroundDamage: true) } catch {
                     guard error.code == .logDamaged,
                         let note = HeaderCorrection.attempt(
                             in: fileSystem, of: request.founding.identity)
                     else { throw error }
-                    // A disk that loses the correction must not cause a loop.
+                    // Correct the header only once, so that a disk that loses the correction cannot cause a loop.
                     var result: (log: WriteAheadLog, recovered: RecoveredLog) =
                         if let whole = try? recover(aroundDamage: false) { whole } else {
                             try recover(aroundDamage: true)
@@ -304,11 +305,12 @@ package struct LogWriter: Sendable {
                     return result
                 }
             case .inputOutput:
-                // A disk may be out of order for a moment only.
+                // The disk error may be transient, so try once more.
                 if let recovered = try? recover(aroundDamage: false) { return recovered }
                 let unreadable = error
                 do throws(RaftError) { return try recover(aroundDamage: true) } catch {
-                    // If it is the repair that fails, the next start may succeed.
+                    // Damage found here results from the read error. Report that error, because the next start may
+                    // succeed.
                     throw error.code == .logDamaged ? unreadable : error
                 }
             case .invalidConfiguration, .directoryLocked, .directoryUnusable, .noSpace,
@@ -319,7 +321,7 @@ package struct LogWriter: Sendable {
         }
     }
 
-    /// Runs what writes into a directory that was usable when the member started.
+    /// Runs file operations after the start. Any error except lack of space becomes a fatal `.inputOutput`.
     private func attempt<Result>(
         _ body: () throws(FileError) -> Result
     ) throws(RaftError) -> Result {

@@ -2,35 +2,35 @@
 
 // The requests to the log thread, and its results.
 extension LogWriter {
-    /// Something to do.
+    /// A request to the log thread.
     package enum Job: Sendable {
-        /// Lock the directory and see whose it is.
+        /// Lock the directory and read its identity file.
         case load
-        /// Read the newest snapshot and the log; also when another snapshot has come in place of the state.
+        /// Load the newest snapshot and recover the log. This also runs after a received snapshot has been stored.
         indirect case recover(RecoveryRequest)
         indirect case store(RecoveryRequest)
         case perform(LogJob)
-        /// Note how far the log is durable.
+        /// Write the sync watermark to the log.
         case mark
-        /// Something has come of what was ordered of a spare segment.
+        /// The reader thread has finished a request to prepare a spare segment.
         case spare(SpareOutcome)
-        /// There may be room by now for what waits.
+        /// Retry the jobs that wait for disk space.
         case tryAgain
         indirect case check(FileCheck)
         /// Write the ``PromiseFile``.
         case recordPromise(Interval)
     }
 
-    /// What has come of an order for a spare segment.
+    /// The outcome of a request to prepare a part of a spare segment.
     package enum SpareOutcome: Sendable {
         case grown
         case ready
         case failed
     }
 
-    /// What was done. The large cases are boxed, because every write copies this value several times.
+    /// The result of a job. The large cases are boxed, because every write copies this value several times.
     package enum Done: Sendable {
-        /// Whose the directory is, and if its group is still to be founded, with what.
+        /// The directory's identity file, and the backup to bootstrap from if the bootstrap is not complete.
         indirect case loaded(Founding?, Backup?)
         /// The members that the directory last knew. It precedes ``loaded(_:_:)`` if they have ever changed.
         case knows([Peer])
@@ -39,22 +39,22 @@ extension LogWriter {
         case stored
         case recordedPromise(hasSucceeded: Bool)
         case performed(LogJobsDone)
-        /// These bytes of a spare segment should be made.
+        /// This range of a spare segment should be prepared.
         case needsSpare(Range<Int>, isForBulk: Bool)
-        /// There is no room for what is to be written.
+        /// A write has run out of disk space, and is waiting.
         case needsRoom
-        /// What there was no room for is written.
+        /// All writes that waited for disk space have completed.
         case foundRoom
         case failed(RaftError)
     }
 
-    /// A directory's owner, and what new segments of its log are to be like.
+    /// A directory's owner, and the settings for new segments of its log.
     package struct RecoveryRequest: Sendable {
         package let founding: Founding
-        /// What tells the next segments from all others.
+        /// A unique number from which the salts of new segments are derived.
         package let salt: UInt64
         package let options: WriteAheadLog.Options
-        /// Snapshots of later states are put aside; nil if all can be trusted.
+        /// Snapshots after this index are renamed to `*.damaged`; nil if all can be trusted.
         package let lastTrusted: LogIndex?
         /// The log to write in place of the damaged one.
         var repair: LogRepair?
@@ -72,7 +72,7 @@ extension LogWriter {
 }
 
 extension LogWriter.Job {
-    /// Whether it can be done later: a group is not founded where there is no room.
+    /// Whether the job waits if the disk is full. The others do not: a bootstrap, for example, fails on a full disk.
     var mayWait: Bool {
         switch self {
         case .recover, .perform, .mark: true

@@ -124,7 +124,7 @@ extension LogEntry {
         do throws(DecodingFailure) {
             switch kind {
             case .termStart, .tick, .configuration: return self
-            // The framework had no version of its own.
+            // The legacy format stored only the machine version, and no version of the library.
             case .versions: Versions(machine: try MachineVersion(from: &reader)).write(to: &body)
             case .commands:
                 for _ in 0..<commandCount {

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where a group begins for a member, and what holds there: all that its log takes for granted.
+/// Snapshot metadata: the point at which a member's log starts, and the replicated metadata at that point.
 ///
-/// A group is founded with an origin before the first entry. A state that stands for the entries up to some
-/// later one has an origin of its own; whoever has that state needs no earlier entry.
+/// A group is bootstrapped with an origin that precedes its first entry. Each snapshot has its own origin, and a
+/// member that has the snapshot needs none of the entries that it covers.
 package struct Origin: Hashable, Sendable {
-    /// The last entry that the origin stands for; index zero if it stands for none.
+    /// The last entry that the origin covers; index zero if it covers none.
     package let last: LogEnd
-    /// The cluster time there.
+    /// The cluster time as of that entry.
     package let time: ClusterTime
-    /// The members there, and the entry that brought them.
+    /// The configuration as of that entry, and the index of the entry that introduced it.
     package let step: ConfigurationHistory.Step
-    /// The versions in force there.
+    /// The active versions as of that entry.
     package let versions: Versions
 
     /// Creates an origin.
@@ -25,7 +25,7 @@ package struct Origin: Hashable, Sendable {
         self.versions = versions
     }
 
-    /// Creates that of a group which all of these members found.
+    /// Creates the origin of a group that `members` bootstrap.
     package init(
         last: LogEnd = .zero, time: ClusterTime = .zero, members: [Peer],
         versions: Versions = Versions()
@@ -35,9 +35,9 @@ package struct Origin: Hashable, Sendable {
             configuredAt: .zero, versions: versions)
     }
 
-    /// Who takes part there.
+    /// The configuration as of the last covered entry.
     package var configuration: Configuration { step.configuration }
-    /// The members there, and where their transports listen.
+    /// The members of that configuration, with their transport addresses.
     package var members: [Peer] { configuration.members }
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The checksums of a file, page by page: whoever reads a little need not read all to know that it is what was written.
+/// The checksums of a file's pages, with which a partial read can be verified without reading the whole file.
 struct PageChecksums: Sendable {
     private var full: [UInt32] = []
-    /// That of the last page as far as it goes.
+    /// The checksum of the last, incomplete page.
     private var last: UInt32 = 0
-    /// That of all.
+    /// The checksum of all bytes.
     private(set) var whole: UInt32 = 0
-    /// How many bytes there are.
+    /// The number of bytes that have been added.
     private(set) var count = 0
 
     /// True if the bytes begin like a ``Manifest``.
@@ -15,7 +15,7 @@ struct PageChecksums: Sendable {
 
     private static let pageLength = 4096
 
-    /// Takes the next bytes in.
+    /// Adds the next bytes of the file.
     mutating func add(_ bytes: [UInt8]) {
         if count == 0 { isManifest = bytes.starts(with: ManifestEncoder.header) }
         whole = CRC32C.checksum(bytes, in: 0..<bytes.count, continuing: whole)
@@ -31,14 +31,14 @@ struct PageChecksums: Sendable {
         }
     }
 
-    /// The pages that some bytes lie in.
+    /// Widens a range to page boundaries, but not beyond the last byte.
     func range(around wanted: Range<Int>) -> Range<Int> {
         let start = wanted.lowerBound / Self.pageLength * Self.pageLength
         let end = (wanted.upperBound + Self.pageLength - 1) / Self.pageLength * Self.pageLength
         return start..<min(end, count)
     }
 
-    /// Whether whole pages are what they were.
+    /// Whether `bytes`, which were read from the page-aligned `range`, match their checksums.
     func match(_ bytes: [UInt8], in range: Range<Int>) -> Bool {
         guard bytes.count == range.count else { return false }
         return stride(from: 0, to: bytes.count, by: Self.pageLength).allSatisfy { start in

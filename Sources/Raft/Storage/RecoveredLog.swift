@@ -1,39 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a member's log amounts to when it starts; all of it is durable.
+/// The state of a member's log after recovery. All of it is durable.
 package struct RecoveredLog: Sendable {
-    /// What the member begins with; the log has all that follows.
+    /// The metadata of the snapshot that the member starts from. The log holds the entries after it.
     package let origin: Origin
     /// Term and vote.
     package let hardState: HardState
     /// The terms of all entries.
     package let terms: TermIndex
-    /// Who was a member when, as far as the log follows the origin.
+    /// The history of configurations from the origin on.
     package let configurations: ConfigurationHistory
-    /// How far the log was known to be committed; perhaps it was committed further.
+    /// The commit index that the log recorded. The true commit index may be higher.
     package let commit: LogIndex
-    /// Which of the member's lives begins: greater than that of every earlier one.
+    /// The number of the incarnation that begins. It is greater than that of every earlier incarnation.
     package let boot: UInt64
     /// The cluster time of the last entry.
     package let time: ClusterTime
-    /// How many bytes of entries after the origin are in the files, those among them that were truncated later too.
+    /// The size of the entries after the origin in the files, including entries that were later truncated.
     package let byteCount: Int
-    /// The newest entries, as many as fit the window; the last of them is the log's last.
+    /// The newest entries that fit the window, ending with the last entry of the log.
     package let tail: [LogEntry]
-    /// Where all entries are.
+    /// The positions of the entries in the segment files.
     package let map: LogMap
-    /// The first of the files that counts.
+    /// The first segment that belongs to the log.
     package let firstSegment: UInt64
-    /// The state that the member begins with, and the snapshot that it is from; nil if it has none.
+    /// The snapshot that the member starts from, and the state restored from it; nil if there is none.
     package var state: (snapshot: Snapshot, restored: any RestoredState)?
-    /// What was damaged and does not keep the member from starting, and what became of it.
+    /// Descriptions of damage that does not prevent the start, and of how it was handled.
     package var damage: [String] = []
     /// The decisions to skip a command, including those before the origin.
     var decisions: SkipDecisions = SkipDecisions()
 
     /// The readable parts of the log before its last damaged place.
     var fragments: [LogFragment] = []
-    /// Whether nothing is left of the state that the log follows.
+    /// True if the log starts after a snapshot or backup that no longer exists in usable form.
     var isStateLost = false
     /// The members that can supply a snapshot; empty if the log ``isWhole``.
     var repairSources: [Peer] = []
@@ -44,20 +44,20 @@ package struct RecoveredLog: Sendable {
     /// The length in the ``PromiseFile``.
     var promise: Interval = .seconds(0)
 
-    /// Whether the log goes on where the state ends that the member begins with.
+    /// Whether the log continues the state that the member starts from, without a gap.
     ///
-    /// If not, it is known how the log ends and what the member has voted, but not what the state is.
+    /// If not, the member knows its vote and the end of its log, but cannot rebuild its state.
     package var isWhole: Bool { !isStateLost && origin.last.index >= terms.base.index }
 
-    /// The last entry; where the log begins if there is none.
+    /// The index of the last entry, or the log's base index if the log is empty.
     package var lastIndex: LogIndex { terms.lastIndex }
     /// The term of the last entry; zero if there is none.
     package var lastTerm: Term { terms.lastTerm }
 }
 
-/// Carries out the batches of a log again, one after the other.
+/// Replays the batches of a log in order, to rebuild its in-memory state.
 struct LogReplay {
-    /// What the log amounts to so far.
+    /// The state of the log after the batches so far.
     private(set) var state: LogState
     private(set) var terms: TermIndex
     private(set) var configurations: ConfigurationHistory
@@ -70,8 +70,8 @@ struct LogReplay {
     private let origin: LogIndex
     private let group: GroupID
 
-    /// Begins with what a log amounts to before the first batch that is there.
-    /// - Parameter origin: Up to there a state stands for the entries.
+    /// Starts from `base`, the state of the log before the first available batch.
+    /// - Parameter origin: The metadata of the snapshot, which covers the entries up to its last index.
     init(
         after base: LogState, origin: Origin, of group: GroupID, options: WriteAheadLog.Options
     ) {
@@ -84,9 +84,9 @@ struct LogReplay {
         self.group = group
     }
 
-    /// Carries out one batch.
-    /// - Throws: If its records do not decode or do not give what its header says: it was written
-    ///   wrong, or this is not the place it was written for.
+    /// Replays one batch.
+    /// - Throws: If the records cannot be decoded, or do not lead to the state in the header. The batch was then
+    ///   written incorrectly, or belongs at another position.
     mutating func apply(
         _ header: BatchHeader, records: ByteReader, at position: LogPosition
     ) throws(DecodingFailure) {
@@ -119,10 +119,10 @@ struct LogReplay {
         note(header, at: position)
     }
 
-    /// Takes in that batches from `position` on have moved; ``note(_:at:)`` follows for each.
+    /// Removes the placements from `position` on, because those batches move. Call ``note(_:at:)`` for each copy.
     mutating func forgetPlacements(from position: LogPosition) { map.remove(from: position) }
 
-    /// Takes in where a batch stands.
+    /// Records the position of a batch.
     mutating func note(_ header: BatchHeader, at position: LogPosition) {
         let count = header.recordCount
         let placement = rule.place(
@@ -175,7 +175,7 @@ struct EntryWindow {
             bytes -= storage[start].bytes.count
             start += 1
         }
-        // Dropped entries are freed when they are as many as the kept ones: O(1) an entry in all.
+        // Free the dropped entries only when they outnumber the kept ones, which costs amortized O(1) per entry.
         guard start > storage.count - start else { return }
         storage.removeFirst(start)
         start = 0

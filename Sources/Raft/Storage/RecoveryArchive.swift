@@ -19,7 +19,7 @@ package struct RecoveryArchive {
         guard isRecovered() else { return nil }
         let cluster = try Backup(Backup.path, in: fileSystem).cluster
         return try reporting { () throws(FileError) -> String? in
-            // Otherwise the backup was restored here.
+            // Without an archive directory, the backup comes from a restore and not from a recovery.
             guard try fileSystem.list("").contains(Self.name(cluster, 1)) else { return nil }
             return try move(of: cluster)
         }
@@ -43,7 +43,7 @@ package struct RecoveryArchive {
             + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
             names.contains)
-        // On its own, a companion was made by a later start.
+        // If neither the identity nor data is left, any companion files were created by a later start.
         let isDone = data.isEmpty && !names.contains(Founding.path)
         let moving = isDone ? [] : companions.filter(names.contains) + data
         var number = 1

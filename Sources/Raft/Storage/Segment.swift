@@ -6,7 +6,7 @@ struct Segment: Sendable {
     let file: FileHandle
     /// The size of the file in bytes.
     let capacity: Int
-    /// Where the next batch goes, after what.
+    /// The position for the next batch, and the checksum of the batch before it.
     var end: LogMark
     /// The bytes before this offset have been removed from the page cache.
     var evictedBytes: Int = 0
@@ -24,13 +24,13 @@ struct Segment: Sendable {
         evictedBytes = offset
     }
 
-    /// Creates a segment that is durable when this returns: its zeros, its header, what batches it
-    /// begins with, and only then its name.
+    /// Creates a durable segment. It writes and syncs the zeros, the header and the initial batches, and then renames
+    /// the file.
     ///
-    /// So no crash leaves a segment file without a valid header, and what its header says is sealed
-    /// was never anything but durable.
+    /// So a crash cannot leave a segment without a valid header, and the batches up to `header.sealed` can never be
+    /// torn.
     /// - Parameters:
-    ///   - batches: What stands after the header, up to `header.sealed`.
+    ///   - batches: The encoded batches that follow the header, up to `header.sealed`.
     ///   - useSpare: Whether a spare of at least the capacity has been prepared.
     static func create(
         in fileSystem: any FileSystem, header: SegmentHeader, batches: [UInt8] = [],
@@ -49,13 +49,14 @@ struct Segment: Sendable {
             try fileSystem.rename(path, to: Storage.segmentPath(header.life.number))
         } catch {
             fileSystem.close(file)
-            // A part of it must not take what room is left.
+            // A partial segment must not use up the remaining disk space.
             if !useSpare { try? fileSystem.remove(path) }
             throw error
         }
         do throws(FileError) { try fileSystem.syncDirectory(Storage.logDirectory) } catch {
             fileSystem.close(file)
-            // Whatever the reason: if the name is there, nothing may be written before it any more.
+            // Report an I/O error even if the cause was lack of space, so that the log is fenced. The new segment may
+            // now exist, so nothing more may be written to the previous one.
             throw FileError(error.operation, error.path, .inputOutput)
         }
         return Segment(
@@ -64,13 +65,16 @@ struct Segment: Sendable {
 }
 
 extension WriteAheadLog {
-    /// Makes a spare segment or some more of it, so that the log need not wait for zeros when the current one is full.
+    /// Prepares all or part of a spare segment, so that the log need not write zeros when the current segment is
+    /// full.
     ///
-    /// Meant for another thread than the log's; call it when ``spareBytesDue`` says so, one at a time, and
-    /// tell the log by ``spareIsReady()`` when it is whole. After an error the log makes do without; try again later.
+    /// Call this on a thread other than the log thread, one call at a time, when
+    /// ``spareBytesDue`` has grown. Call ``spareIsReady()`` when the spare is complete. After an error the log works
+    /// without a spare, and you can try again later.
     /// - Parameters:
-    ///   - part: Which bytes; those before them were made by earlier calls. Nil for all.
-    ///   - reserve: How many bytes are to be left for others beside all of it, as far as anybody can tell.
+    ///   - part: The range to prepare, or nil for the whole segment. Earlier calls have prepared the bytes before it.
+    ///   - reserve: The number of bytes that a whole spare must leave free. It is ignored if the free space is
+    ///     unknown.
     ///   - writesZeros: If false, the space is only reserved where that is possible: see ``hasBulkWrites``.
     package static func prepareSegment(
         _ part: Range<Int>? = nil, in fileSystem: any FileSystem, options: Options,
@@ -95,7 +99,7 @@ extension WriteAheadLog {
             }
             try fileSystem.sync(file)
         } catch {
-            // A part of it must not take what room is left.
+            // A partial spare must not use up the remaining disk space.
             try? fileSystem.remove(path)
             throw error
         }
@@ -110,12 +114,13 @@ extension WriteAheadLog {
             && (isSpareUrgent || segment.end.position.offset >= segment.capacity / 4)
     }
 
-    /// How much of a spare should be there by now: it grows while the middle half of the current segment is written.
+    /// How many bytes of the spare should be prepared by now. This grows while the middle half of the segment is
+    /// written.
     ///
-    /// Made in one go it would take all of the disk for a while, and on all members in the same moment.
+    /// Preparing the spare all at once would saturate the disk for a while, and on all members at the same time.
     package var spareBytesDue: Int {
         guard needsSpare else { return 0 }
-        // A few more of that size would be there first.
+        // A few more writes as large as the last one would fill the segment before a gradual spare is ready.
         guard !isSpareUrgent, lastWriteBytes < segment.capacity / 8 else {
             return options.segmentBytes
         }
@@ -125,19 +130,19 @@ extension WriteAheadLog {
         return min(options.segmentBytes, (1 + 2 * way * steps / segment.capacity) * step)
     }
 
-    /// Tells the log that ``prepareSegment(_:in:options:reserve:)`` has made all of a spare.
+    /// Tells the log that ``prepareSegment(_:in:options:reserve:)`` has completed a spare.
     package mutating func spareIsReady() { (hasSpare, isSpareUrgent) = (true, false) }
 
     /// Ends the current segment and begins one that can hold `bytes` of batches.
     ///
-    /// Only ever between syncs: what the new header names as the end of the current segment is durable
-    /// before the header exists.
+    /// Call this only when everything written has been synced. The end of the current segment, which the new header
+    /// records, must be durable before that header exists.
     mutating func roll(toHold bytes: Int) throws(FileError) {
         precondition(
             lastSync == segment.end, "rolling at \(segment.end), synced only to \(lastSync)")
         let needed = SegmentHeader.blockLength + bytes
         let useSpare = hasSpare && needed <= options.segmentBytes
-        // Without a spare, everybody waits for the zeros.
+        // Without a spare, all writes wait until the new segment is filled with zeros, so keep it small.
         let capacity = useSpare ? options.segmentBytes : min(options.segmentBytes, 4 << 20)
         let number = segment.life.number + 1
         let life = Self.life(of: number, identity: identity, salt: salt)
@@ -154,14 +159,14 @@ extension WriteAheadLog {
         isSegmentSpent = false
         defer { fileSystem.close(ended.file) }
         do throws(FileError) {
-            // Shorter than it was made, it says that another one followed, should that be missing.
+            // A segment shorter than its capacity proves that a successor existed, so recovery notices a lost one.
             try fileSystem.truncate(ended.file, to: ended.end.position.offset)
         } catch {
             guard error.reason == .noSpace else { throw error }
         }
     }
 
-    /// The life of a segment; its salt is a function of the log's and the number.
+    /// Identifies a new segment. Its salt is derived from the log's salt and the segment number.
     static func life(of number: UInt64, identity: Identity, salt: UInt64) -> SegmentLife {
         var random = SplitMix64(seed: salt).split("segment", number)
         return SegmentLife(identity: identity, number: number, salt: random.next())

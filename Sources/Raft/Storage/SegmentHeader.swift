@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The first block of a segment: whose it is, which life of which segment, and what came before.
+/// The first block of a segment: its owner, its number and salt, and the end of the previous segment.
 ///
-/// It is durable, like the file's name, before any batch is written after it: a header that does not
-/// match its checksum is damage, always. Little endian:
+/// The header and the file's name are durable before any batch is appended. So a header that fails its checksum is
+/// always damage, never a torn write. Little endian:
 ///
 /// | offset | bytes | |
 /// | --- | --- | --- |
@@ -12,14 +12,14 @@
 /// | 12 | 4 | format version, 2 |
 /// | 16 | 32 | cluster 16, group 8, member 8 |
 /// | 48 | 8 | number of the segment |
-/// | 56 | 8 | salt of this life of it |
+/// | 56 | 8 | salt, unique to this use of the file |
 /// | 64 | 8 | size of the file in bytes, zero-filled and durable before its first batch |
 /// | 72 | 8 | number of the previous segment; 0 for none |
 /// | 80 | 8 | where the previous segment's batches end |
 /// | 88 | 4 | checksum of the last of them, see ``LogMark`` |
-/// | 92 | 4 | checksum of the last batch that was durable before the file had its name |
+/// | 92 | 4 | checksum of the last batch that was synced before the file got its final name |
 /// | 96 | 8 | where that batch ends |
-/// | 104 | 48 | what the log amounts to before the segment, see ``LogState`` |
+/// | 104 | 48 | the state of the log before the segment, see ``LogState`` |
 /// | 152 | 360 | zero |
 ///
 /// Format 1, which ``Migration`` converts, has cluster 16, member 8, incarnation 8 at offset 16.
@@ -35,11 +35,11 @@ struct SegmentHeader: Hashable, Sendable {
     let life: SegmentLife
     /// The size of the file in bytes.
     let capacity: Int
-    /// Where the batches of the previous segment end; nothing after it counts.
+    /// The end of the previous segment's batches. Any bytes after it in that segment are ignored.
     let previous: LogMark
-    /// Up to here the segment was durable before it had its name.
+    /// The end of the batches that were synced before the file got its final name.
     let sealed: LogMark
-    /// What the log amounts to before the segment.
+    /// The state of the log before this segment.
     let base: LogState
 
     init(
@@ -54,7 +54,7 @@ struct SegmentHeader: Hashable, Sendable {
         self.base = base
     }
 
-    /// The block.
+    /// The encoded header.
     var block: [UInt8] {
         var writer = ByteWriter(capacity: Self.blockLength)
         writer.write(Self.magic)
@@ -79,8 +79,8 @@ struct SegmentHeader: Hashable, Sendable {
     /// Reads and checks a block.
     /// - Parameters:
     ///   - block: The first bytes of the file; fewer than a block if the file is shorter.
-    ///   - number: The segment that the file's name says it is.
-    ///   - identity: Whose segment it has to be.
+    ///   - number: The segment number in the file's name.
+    ///   - identity: The member that must own the segment.
     ///   - acceptsLegacy: Whether it may have format 1.
     init(
         _ block: [UInt8], number: UInt64, identity: Identity,
@@ -108,7 +108,7 @@ struct SegmentHeader: Hashable, Sendable {
                     throw DecodingFailure("segment \(number), not \(life.number)", at: 48)
                 }
             } else {
-                // Fields of another version mean nothing here; the error below is thrown.
+                // The fields of an unknown version cannot be decoded. Use placeholders, and throw below.
                 self.init(
                     identity: identity, life: SegmentLife(identity: identity, number: 0, salt: 0),
                     capacity: 0, previous: .none, sealed: .none, base: LogState())
@@ -149,14 +149,14 @@ struct SegmentHeader: Hashable, Sendable {
     }
 }
 
-/// One use of one segment file; what its checksums are salted with.
+/// Identifies one use of one segment file, and provides the seed of its checksums.
 ///
-/// Bytes that a file or a disk block holds from an earlier use were summed up with another salt, and
-/// never pass for bytes of this one.
+/// Bytes that remain in a file or disk block from an earlier use have checksums with another seed, so they are never
+/// mistaken for data of this segment.
 struct SegmentLife: Hashable, Sendable {
     let number: UInt64
     let salt: UInt64
-    /// What every checksum in the segment continues.
+    /// The initial value of every batch checksum in the segment.
     let seed: UInt32
     /// True for a segment of format 1, which is only ever read.
     let isLegacy: Bool
@@ -179,7 +179,7 @@ struct SegmentLife: Hashable, Sendable {
         seed = CRC32C.checksum(writer.bytes, in: 0..<writer.bytes.count)
     }
 
-    /// The place before the first batch.
+    /// The mark before the first batch.
     var start: LogMark {
         LogMark(
             LogPosition(segment: number, offset: SegmentHeader.blockLength), checksum: seed)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads the batches of one segment, through a handle and a buffer of its own.
+/// Reads the batches of one segment, with its own file handle and buffer.
 struct SegmentReader {
-    /// One batch that is as it was written.
+    /// A batch whose checksums have been verified.
     struct Batch {
         let header: BatchHeader
         /// Where in the segment it starts.
@@ -21,7 +21,7 @@ struct SegmentReader {
     var chunkLength = 1 << 20
     /// The last block that could not be read; nil if there was none.
     private(set) var lastUnreadable: Range<Int>?
-    /// Whether what cannot be read passes for zeros.
+    /// Whether unreadable blocks are treated as zeros, instead of causing an error.
     private let isSalvaging: Bool
     private let fileSystem: any FileSystem
     private let file: FileHandle
@@ -31,7 +31,7 @@ struct SegmentReader {
 
     /// Opens a segment and checks its header; nil if there is no such segment.
     /// - Parameters:
-    ///   - isSalvaging: Whether what cannot be read is to pass for damaged.
+    ///   - isSalvaging: Whether a read error is treated as damage.
     ///   - acceptsLegacy: Whether the segment may have format 1.
     ///   - known: A header to use instead of the stored one.
     ///   - otherPath: The file, if it does not have the usual name.
@@ -93,9 +93,9 @@ struct SegmentReader {
     /// Closes the file; the reader must not be used again.
     func close() { fileSystem.close(file) }
 
-    /// Reads the batch that starts at `offset`; nil if none stands there, whole and of this life.
+    /// Reads the batch at `offset`; nil unless it is intact and was written for this segment and offset.
     ///
-    /// Whether it belongs after the batch before it is the caller's question.
+    /// The caller must check that the batch continues the previous one.
     mutating func batch(at offset: Int) throws(RaftError) -> Batch? {
         guard let header = try batchHeader(at: offset) else { return nil }
         let length = header.payloadLength
@@ -109,7 +109,7 @@ struct SegmentReader {
         return Batch(header: header, offset: offset, payload: payload)
     }
 
-    /// Reads the header of a batch, whatever may have become of its records.
+    /// Reads the header of a batch without verifying its records.
     mutating func batchHeader(at offset: Int) throws(RaftError) -> BatchHeader? {
         guard offset + BatchHeader.length <= size else { return nil }
         let start = try load(offset..<offset + BatchHeader.length)
@@ -128,7 +128,7 @@ struct SegmentReader {
         return ByteReader(buffer, in: start..<start + count)
     }
 
-    /// The life that the first valid batch header shows, for a segment whose own header is damaged.
+    /// Takes the salt from the first valid batch header, for a segment whose own header is damaged.
     mutating func lifeFromBatches() throws(RaftError) -> SegmentLife? {
         let block = SegmentHeader.blockLength
         for offset in stride(from: block, through: size - BatchHeader.length, by: block) {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Walks over the batches of a segment and tells a torn tail from damage.
+/// Iterates over the batches of a segment, and distinguishes a torn tail from damage.
 ///
-/// The first place `P` where no batch stands that continues the one before is the end of a segment
-/// that has no successor, unless something says that data beyond `P` was once durable: the mark of
-/// any later batch, or the segment's own header. In a segment with a successor, whose header says
-/// where this one ends, it is damage. ("Protocol-Aware Recovery", FAST '18, §3.3.)
+/// Let `P` be the first position without a batch that continues the previous one. In the last segment, `P` is the end
+/// of the log, unless a later batch's sync watermark or the segment's own header shows that data beyond `P` was
+/// durable. In any other segment, the successor's header records the end, and a `P` before that end is damage.
+/// ("Protocol-Aware Recovery", FAST '18, §3.3.)
 struct SegmentScan {
     /// Where the next batch would start.
     private(set) var offset: Int
-    /// Ends of batches from the last durable one on.
+    /// The end of the last batch that is known to be durable, followed by the ends of all later batches.
     private var checkpoints: [LogRecovery.Checkpoint]
     private let header: SegmentHeader
     /// Where the segment ends, according to its successor.
@@ -25,12 +25,12 @@ struct SegmentScan {
         isSealReached = header.sealed == start
     }
 
-    /// The last place that is proven to be durable.
+    /// The last position that is known to be durable.
     var durable: LogRecovery.Checkpoint { checkpoints[0] }
 
     private var last: LogRecovery.Checkpoint { checkpoints[checkpoints.count - 1] }
 
-    /// Reads the next batch; nil at the end, whatever kind of end it is.
+    /// Reads the next batch; nil at the end of the segment, at a torn write, or at damage.
     mutating func next(_ reader: inout SegmentReader) throws(RaftError) -> SegmentReader.Batch? {
         if let limit, offset >= limit.position.offset { return nil }
         guard let batch = try reader.batch(at: offset),
@@ -50,8 +50,8 @@ struct SegmentScan {
         return batch
     }
 
-    /// Decides what kind of end the scan has come to.
-    /// - Throws: `.logDamaged` if it is not one that an interrupted write can leave.
+    /// Checks that the scan has stopped at a valid end of the segment.
+    /// - Throws: `.logDamaged` if an interrupted write cannot explain where the scan has stopped.
     mutating func requireSound(_ reader: inout SegmentReader) throws(RaftError) {
         guard isSealReached else {
             throw .damage(
@@ -66,13 +66,14 @@ struct SegmentScan {
                 "the valid batches do not reach byte \(limit.position.offset), where the next segment "
                     + "says this one ends")
         }
-        // What a successor names as the end was durable before the successor was.
+        // The whole segment was durable before its successor was created.
         checkpoints.removeFirst(checkpoints.count - 1)
     }
 
-    /// Goes on after damage, behind the next batch whose header is as it was written: whatever stood before, that
-    /// says what the log amounted to then.
-    /// - Returns: What it says; nil if there is none.
+    /// Skips damage, and resumes the scan after the next batch whose header is intact.
+    ///
+    /// That header records the state of the log, regardless of what was lost before it.
+    /// - Returns: The state in that header; nil if there is no such batch.
     mutating func skipDamage(_ reader: inout SegmentReader) throws(RaftError) -> LogState? {
         let limit = limit?.position.offset ?? reader.size
         var candidate = offset

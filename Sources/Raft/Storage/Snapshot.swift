@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A state on disk that stands for the log up to an entry.
+/// A snapshot on disk, which replaces the log up to an entry.
 ///
-/// A file whose bytes are a function of the group and of the log alone, so that members that wrote one at the same
-/// index have the same. Little endian:
+/// The file's bytes depend only on the group and its log, so all members write the same file for the same index.
+/// Little endian:
 ///
 /// | offset | bytes | |
 /// | --- | --- | --- |
@@ -12,16 +12,16 @@
 /// | 12 | 24 | cluster 16, group 8 |
 /// | 36 | … | the ``Origin`` of what follows |
 /// | … | … | sessions and state machine |
-/// | end − 12 | 8 | how many bytes come before |
-/// | end − 4 | 4 | CRC32C of all before |
+/// | end − 12 | 8 | number of preceding bytes |
+/// | end − 4 | 4 | CRC32C of all preceding bytes |
 ///
 /// A member with value files stores a ``Manifest`` that stands for these bytes.
 package struct Snapshot: Hashable, Sendable {
-    /// The last entry that it stands for.
+    /// The last entry that the snapshot covers.
     package let last: LogEnd
     /// The length of the file.
     package let byteCount: Int
-    /// That at the end of the file.
+    /// The checksum that is stored at the end of the file.
     package let checksum: UInt32
     /// The size of the manifest, if this member stores the snapshot as one. It is neither compared nor sent.
     package var manifestBytes: Int?
@@ -42,10 +42,10 @@ package struct Snapshot: Hashable, Sendable {
 
     static let magic: UInt64 = 0x7061_6E53_7466_6152
     static let version: UInt32 = 2
-    /// What stands behind the state.
+    /// The size of the length and the checksum that follow the state.
     static let trailerLength = 12
 
-    /// What a snapshot's file begins with.
+    /// Encodes the header of a snapshot file.
     static func head(_ origin: Origin, of identity: Identity) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(magic)
@@ -71,7 +71,7 @@ extension Snapshot {
             checksum: try reader.read())
     }
 
-    /// Reads a number of bytes that a file can have.
+    /// Reads a file length, and rejects an impossibly large one.
     static func length(from reader: inout ByteReader) throws(DecodingFailure) -> Int {
         let length = try reader.read(UInt64.self)
         guard length < 1 << 48 else {
@@ -81,14 +81,14 @@ extension Snapshot {
     }
 }
 
-/// What a snapshot's file begins with: whose state it holds, and where that stands.
+/// The header of a snapshot file: the format version, the cluster, the group and the snapshot metadata.
 struct SnapshotHead {
     let version: UInt32
     private(set) var cluster = ClusterID(high: 0, low: 0)
     private(set) var group = GroupID.first
     private(set) var origin = Origin(members: [])
 
-    /// Reads it. Of another version than this program's nothing is known but its number: see ``check(_:)``.
+    /// Decodes a header. For another format version it reads only the version number, so call ``check(_:)`` next.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         guard try reader.read(UInt64.self) == Snapshot.magic else {
             throw DecodingFailure("the magic number of a snapshot", at: 0)
@@ -100,8 +100,8 @@ struct SnapshotHead {
         origin = try Origin(from: &reader)
     }
 
-    /// Tells what this program can't read.
-    /// - Parameter path: For messages to people.
+    /// Throws if the file is a manifest, or has a format version that this release cannot read.
+    /// - Parameter path: The name to use in error messages.
     func check(_ path: String) throws(RaftError) {
         guard version != Manifest.version else {
             throw RaftError(
@@ -114,7 +114,7 @@ struct SnapshotHead {
         }
     }
 
-    /// Tells what this program can't read, or another group has written.
+    /// Throws if this release cannot read the file, or the file belongs to another cluster or group.
     func check(_ path: String, of identity: Identity) throws(RaftError) {
         try check(path)
         guard cluster == identity.cluster, group == identity.group else {
@@ -137,7 +137,7 @@ package struct SavedState: Sendable {
     /// If the file is a manifest, the local view of the same bytes, and the value files that it names.
     private(set) var local: (body: StoredState, files: [Manifest.File])?
 
-    /// Why some of it could not be read.
+    /// The error of a failed read from the file, if there was one.
     var failure: RaftError? { body.failure ?? local?.body.failure }
 
     /// Decodes the header of a snapshot file whose checksum has been verified.
@@ -155,7 +155,7 @@ package struct SavedState: Sendable {
         snapshot = Snapshot(last: origin.last, byteCount: pages.count + 4, checksum: pages.whole)
     }
 
-    /// The same for a manifest, whose value files are checked too.
+    /// Decodes the header of a manifest, and checks its value files.
     init(_ manifest: Manifest, at path: String, of identity: Identity) throws(RaftError) {
         cluster = identity.cluster
         let localFile: StoredFile = StoredFile(manifest, .local)
@@ -188,11 +188,11 @@ package struct SavedState: Sendable {
     private static let mostHeadBytes = 1 << 20
 }
 
-/// A state machine built from a snapshot, on its way to whoever will run it.
+/// A state machine that was restored from a snapshot, and has yet to be handed to the code that runs it.
 ///
-/// Opaque here, as what concerns files is not generic.
+/// The type is erased, because the storage code is not generic over the state machine.
 package protocol RestoredState: AnyObject, Sendable {
-    /// When the machine wants to be woken.
+    /// The cluster time at which the state machine next needs to be woken.
     var deadline: ClusterTime? { get }
     /// See ``ReplicatedMetadata/skipped``.
     var skipped: [CommandPosition] { get }

@@ -40,7 +40,8 @@ struct SnapshotLoader {
                 // Restoring reads the file a second time, which can fail too.
                 if let failure = saved.failure { throw failure }
                 if case .failure(let error) = restored, error.code == .noSpace {
-                    // For the next attempt. This snapshot has just been verified.
+                    // Free space for the next attempt. This snapshot has just been verified, so the older ones can
+                    // go.
                     RetentionFiles.removeData(in: fileSystem)
                     try? SnapshotStore.removeAll(before: index, in: fileSystem)
                     throw error
@@ -54,7 +55,7 @@ struct SnapshotLoader {
                 if case .success = restored, !values.damage.isEnabled { values.clearSuspects() }
                 newest = Loaded(snapshot: saved.snapshot, origin: saved.origin, restored: restored)
             } catch {
-                // Another program's, or another cluster's, is no reason to take the one before.
+                // Only damage justifies falling back to an older snapshot. An unknown format or cluster is fatal.
                 guard error.code == .logDamaged || error.code == .inputOutput else { throw error }
                 damage.append((index, error))
             }

@@ -2,13 +2,13 @@
 
 /// The snapshot files that clients are downloading. Their checksums are verified along the way.
 struct SnapshotLoans: Sendable {
-    /// One that a client takes away, bit by bit.
+    /// A snapshot file that a client is downloading in parts.
     private struct Lent {
         let index: LogIndex
         let file: FileHandle
-        /// Whether some was taken since the last snapshot was finished.
+        /// Whether a part has been read since the last snapshot was finished.
         var isInUse = true
-        /// So many bytes from its beginning on were taken, and this is their checksum.
+        /// The number of bytes from the start of the file that have been read, and that `checksum` covers.
         var checked = 0
         var checksum: UInt32 = 0
         var isDamaged = false
@@ -23,10 +23,12 @@ struct SnapshotLoans: Sendable {
 
     private static let mostLent = 4
 
-    /// Reads a part of a snapshot for somebody who may take long over it: until a snapshot is finished and no part was
-    /// read since the one before, the file stays, though it may have been thrown away.
-    /// - Throws: `.logDamaged` in place of the last part, if those before it were taken in order and are not what was
-    ///   written; `.inputOutput`.
+    /// Reads a part of a snapshot for a client, whose download may take long.
+    ///
+    /// The file stays open, and so readable, even if it is deleted meanwhile. It is closed when a snapshot is
+    /// finished and no part has been read since the previous snapshot.
+    /// - Throws: `.logDamaged` instead of returning the last part, if the parts were read in order and fail the
+    ///   file's checksum; `.inputOutput`.
     mutating func lend(
         _ index: LogIndex, from offset: Int, count: Int
     ) throws(RaftError) -> [UInt8] {
@@ -80,7 +82,7 @@ struct SnapshotLoans: Sendable {
 
     /// Closes the files that are damaged, or have not been read since the last call.
     mutating func closeUnused() {
-        // One that is damaged may just have been written anew.
+        // Always close a damaged file, because a new snapshot may just have replaced it.
         for place in lent.indices where lent[place].isDamaged { lent[place].isInUse = false }
         for unused in lent where !unused.isInUse { fileSystem.close(unused.file) }
         lent.removeAll { !$0.isInUse }

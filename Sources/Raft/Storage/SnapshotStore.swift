@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The snapshots in a member's directory: written, received, sent and thrown away here.
+/// Writes, receives, reads and deletes the snapshots in a data directory.
 ///
 /// ```
-/// snapshots/0000000000001234.state    stands for the entries up to 1234
-/// snapshots/0000000000001234.damaged  is not what was written, and counts for nothing
+/// snapshots/0000000000001234.state    covers the entries up to 1234
+/// snapshots/0000000000001234.damaged  is damaged, and is ignored
 /// snapshots/next                      one that is being written
 /// snapshots/incoming                  one that is being received
 /// ```
-/// The newest two are kept: should one be damaged, the log has all that follows the other. Where there is no room for
-/// that, the newest alone, once it has been read back. A `.state` file may be a ``Manifest``.
+/// The newest two are kept, with the log after the older one, in case the newer one is damaged. If disk space is
+/// short, only the newest is kept, once it has been verified. A `.state` file may be a ``Manifest``.
 struct SnapshotStore: Sendable {
     static let directory = "snapshots"
     private static let nextPath = "snapshots/next"
@@ -31,7 +31,7 @@ struct SnapshotStore: Sendable {
         var length = 0
         var synced = 0
         var checksum: UInt32 = 0
-        /// If the state is to be read where it lies: where it begins, and what is needed to check it.
+        /// The offset of the state machine's bytes, if it will read them from the file. `pages` verifies those reads.
         var stateStart: Int?
         var pages = PageChecksums()
         var uncached: (any UncachedWriter)?
@@ -57,17 +57,17 @@ struct SnapshotStore: Sendable {
         Storage.path(index.rawValue, in: directory, ending: ".state")
     }
 
-    /// Up to which entries there are snapshots, the newest first.
+    /// The last indexes of the stored snapshots, newest first.
     static func indexes(in fileSystem: any FileSystem) throws(FileError) -> [LogIndex] {
         try indexes(in: fileSystem, named: path)
     }
 
-    /// The file of a snapshot that has been put aside.
+    /// The file of a snapshot that has been put aside as unusable.
     static func damagedPath(_ index: LogIndex) -> String {
         Storage.path(index.rawValue, in: directory, ending: ".damaged")
     }
 
-    /// The indexes of the files whose paths have a form, the newest first.
+    /// The indexes of the files that are named as `path` names them, newest first.
     static func indexes(
         in fileSystem: any FileSystem, named path: (LogIndex) -> String
     ) throws(FileError) -> [LogIndex] {
@@ -85,7 +85,7 @@ struct SnapshotStore: Sendable {
         return indexes.sorted(by: >)
     }
 
-    /// Renames unusable snapshots, so that they do not count as the newest two. They replace those that were put aside earlier.
+    /// Renames unusable snapshots to `*.damaged`, so that they are not among the two kept. Deletes older such files.
     static func putAside(
         _ unusable: [LogIndex], in fileSystem: any FileSystem
     ) throws(FileError) {
@@ -149,10 +149,10 @@ struct SnapshotStore: Sendable {
     }
 }
 
-// One of one's own.
+// Writing this member's own snapshots.
 extension SnapshotStore {
-    /// Begins a snapshot, in place of one that was not finished.
-    /// - Parameter preamble: How many bytes come before the machine's, if these are to be read where they lie.
+    /// Begins a snapshot, and abandons any unfinished one.
+    /// - Parameter preamble: The number of bytes before the state machine's, if it will read its state from the file.
     mutating func begin(_ origin: Origin, preamble: Int? = nil) throws(FileError) {
         abandon()
         try fileSystem.createDirectory(Self.directory)
@@ -167,7 +167,7 @@ extension SnapshotStore {
         try append(head)
     }
 
-    /// Begins a manifest, in place of a snapshot that was not finished.
+    /// Begins a manifest, and abandons any unfinished snapshot.
     mutating func beginManifest(_ origin: Origin) throws(FileError) {
         abandon()
         try fileSystem.createDirectory(Self.directory)
@@ -184,7 +184,7 @@ extension SnapshotStore {
 
     /// Writes the next part of the state.
     mutating func append(_ bytes: [UInt8]) throws(FileError) {
-        // In place: a copy of what is being written would have all checksums copied with each part.
+        // Mutate in place. Changing the local copy below would copy all page checksums for each part.
         if writing?.stateStart != nil { writing?.pages.add(bytes) }
         guard var writing else { return }
         if let uncached = writing.uncached {
@@ -202,8 +202,8 @@ extension SnapshotStore {
         self.writing = writing
     }
 
-    /// Makes the snapshot durable, and only then one that counts.
-    /// - Returns: Nil if none was begun; with the machine's state if that is to be read where it lies.
+    /// Syncs the snapshot, and only then gives it its final name.
+    /// - Returns: The snapshot, and its stored state if the state machine reads from the file; nil if none was begun.
     mutating func finish() throws(FileError) -> (Snapshot, StoredState?)? {
         let index: (bytes: [UInt8], checksum: UInt32)? = encoder?.finish()
         if let index { try append(index.bytes) }
@@ -235,7 +235,7 @@ extension SnapshotStore {
         collector.run()
         guard let start = body.stateStart else { return (snapshot, nil) }
         let path = Self.path(body.last.index)
-        // Where it can't be opened, the machine goes on with what it has.
+        // If the file cannot be opened, the state machine continues with the state that it has.
         let file = try? fileSystem.open(path, .read)
         return (
             snapshot,
@@ -245,7 +245,7 @@ extension SnapshotStore {
         )
     }
 
-    /// Gives up what was begun, and the room it takes.
+    /// Discards the unfinished snapshot and deletes its file.
     mutating func abandon() {
         encoder = nil
         guard let writing else { return }
@@ -254,7 +254,7 @@ extension SnapshotStore {
         try? fileSystem.remove(Self.nextPath)
     }
 
-    /// Gives a whole snapshot its name, and throws away those that are not needed any more.
+    /// Renames a complete snapshot to its final name, and retires all but the newest two.
     private func keep(_ path: String, as index: LogIndex) throws(FileError) {
         try fileSystem.rename(path, to: Self.path(index))
         try fileSystem.syncDirectory(Self.directory)
@@ -264,8 +264,8 @@ extension SnapshotStore {
         }
     }
 
-    /// Checks that the file of a snapshot is still what was written.
-    /// - Throws: `.logDamaged` if it is not, `.inputOutput`.
+    /// Verifies the file of a snapshot.
+    /// - Throws: `.logDamaged` if the file is damaged, `.inputOutput`.
     func verify(_ snapshot: Snapshot) throws(RaftError) {
         let path = Self.path(snapshot.last.index)
         let found = try Self.open(path, in: fileSystem, identity: identity, values: values)
@@ -274,9 +274,9 @@ extension SnapshotStore {
         }
     }
 
-    /// Throws away what comes before the newest, once that is known to be whole.
+    /// Verifies the newest snapshot, and then deletes all older ones.
     /// - Returns: False if nothing was deleted, because one of its values needs a repair.
-    /// - Throws: `.logDamaged` if its file is not whole, `.inputOutput`.
+    /// - Throws: `.logDamaged` if its file is damaged, `.inputOutput`.
     @discardableResult
     func keepOnly(_ newest: Snapshot, isHeld: Bool = false) throws(RaftError) -> Bool {
         if newest.manifestBytes == nil {
@@ -306,7 +306,7 @@ extension SnapshotStore {
         }
     }
 
-    /// Throws away what comes before a snapshot that has proved whole.
+    /// Retires all snapshots before `newest`, which the caller has verified.
     static func removeAll(
         before newest: LogIndex, isHeld: Bool = false, in fileSystem: any FileSystem
     ) throws(FileError) {
@@ -315,13 +315,13 @@ extension SnapshotStore {
         }
     }
 
-    /// Throws away what an earlier life has not finished.
+    /// Deletes the partial snapshots that an earlier incarnation has left.
     static func removeUnfinished(in fileSystem: any FileSystem) {
         for path in [nextPath, incomingPath] { try? fileSystem.remove(path) }
     }
 }
 
-// On its way to a client or another member.
+// Transfers to clients, and to and from other members.
 extension SnapshotStore {
     /// Reads a part of a snapshot for a client: see ``SnapshotLoans/lend(_:from:count:)``.
     mutating func lend(
@@ -375,14 +375,14 @@ extension SnapshotStore {
             : try fileSystem.open(Self.incomingPath, .update)
         defer { fileSystem.close(file) }
         do throws(FileError) { try fileSystem.write(file, at: offset, bytes) } catch {
-            // It begins anew: what is there must not take what room is left.
+            // The transfer will start over, so the partial file must not use up the remaining disk space.
             try? fileSystem.remove(Self.incomingPath)
             throw error
         }
     }
 
-    /// Lets a snapshot count that has arrived as a whole.
-    /// - Throws: `.logDamaged` if it is not what was sent.
+    /// Verifies a completely received snapshot, and stores it as one of this member's snapshots.
+    /// - Throws: `.logDamaged` if the file is not the snapshot that was sent.
     func adopt(_ snapshot: Snapshot) throws(RaftError) {
         let state = try Self.open(Self.incomingPath, in: fileSystem, identity: identity)
         guard state.snapshot == snapshot else {

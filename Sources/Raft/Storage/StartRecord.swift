@@ -48,7 +48,7 @@ struct StartRecord {
     }
 
     /// Records a start again if its file has been deleted.
-    /// - Returns: Whether it had.
+    /// - Returns: Whether the file had been deleted.
     func restore(_ start: StartID) throws(FileError) -> Bool {
         guard names.isEmpty else { return false }
         try create(start.description)

@@ -1,35 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A member's directory: what stands in it, and who may use it.
+/// The layout and the lock of a member's data directory.
 ///
 /// ```
 /// LOCK                        held by the process that uses the directory
-/// identity                    who the member is and how its group began, see ``Founding``
-/// members                     whom to ask when the log is damaged, see ``KnownMembers``
+/// identity                    the member's identity and its group's initial state, see ``Founding``
+/// members                     the peers to ask when the log is damaged, see ``KnownMembers``
 /// wal/0000000000000001.log    the log's segments, see ``WriteAheadLog``
 /// wal/holds, wal/….kept       see ``RetentionFiles``
 /// snapshots/…                 see ``SnapshotStore``
 /// values/…                    see ``ValueDirectory``
-/// crashes                     where the member has died, see ``CrashFile``
+/// crashes                     the commands at which the member has crashed, see ``CrashFile``
 /// crashed-commands/…          see ``SavedCommands``
-/// backup                      what its group will be founded with, see ``Backup``
+/// backup                      the state from which the group will be bootstrapped, see ``Backup``
 /// ```
 package enum Storage {
     static let lockPath = "LOCK"
     static let logDirectory = "wal"
-    /// A segment made ahead of need, see ``WriteAheadLog/prepareSegment(_:in:options:reserve:)``.
+    /// A segment that is prepared in advance, see ``WriteAheadLog/prepareSegment(_:in:options:reserve:)``.
     static let sparePath = "wal/spare"
-    /// A segment that is being made.
+    /// A segment that is being created.
     static let nextPath = "wal/next"
-    /// How much of a long file is written before it is synced. A sync of the log waits behind all that the disk was
-    /// given before: behind a whole segment, for half a second.
+    /// The number of bytes of a large file that are written between syncs.
+    ///
+    /// A log sync waits for all writes that are queued on the disk. Behind a whole segment, that takes half a second.
     static let bytesPerSync = 512 << 10
 
-    /// What files are filled with. Linux caches a file in pieces as large as they were written, and each later write and sync
-    /// goes through a whole one.
+    /// The buffer with which files are zero-filled.
+    ///
+    /// It is small, because Linux caches a file in units as large as the writes that created them, and each later
+    /// write and sync processes a whole unit.
     static let zeros: [UInt8] = [UInt8](repeating: 0, count: 64 << 10)
 
-    /// Takes the directory for this process, until it ends.
+    /// Locks the directory until it is unlocked or the process exits.
     /// - Throws: `.directoryLocked` if another process has it, `.directoryUnusable` or `.inputOutput`
     ///   if the lock cannot be taken at all.
     package static func lock(_ fileSystem: any FileSystem) throws(RaftError) {
@@ -44,14 +47,14 @@ package enum Storage {
         }
     }
 
-    /// Gives the directory back before the process ends.
+    /// Unlocks the directory.
     package static func unlock(_ fileSystem: any FileSystem) { fileSystem.unlock(lockPath) }
 
-    /// Writes down who a member is and how its group began.
+    /// Writes the identity file, with the member's identity and its group's initial state.
     ///
-    /// Before an established founding the log is made, so that one without a log is one that has lost it, and is
-    /// refused by ``WriteAheadLog/recover(in:founding:salt:options:)``. So is the first snapshot of a group that begins
-    /// with a backup.
+    /// If the bootstrap is complete, the log is created first. So an established member without a log must have lost
+    /// it, and ``WriteAheadLog/recover(in:founding:salt:options:)`` rejects it. If the group is bootstrapped from a
+    /// backup, its first snapshot is also written before the identity file.
     package static func store(
         _ founding: Founding, salt: UInt64, options: WriteAheadLog.Options,
         in fileSystem: any FileSystem
@@ -70,7 +73,7 @@ package enum Storage {
         try founding.store(in: fileSystem)
     }
 
-    /// Makes the log of a member that begins.
+    /// Creates the empty log of a new member.
     static func makeLog(
         of founding: Founding, salt: UInt64 = 1,
         options: WriteAheadLog.Options = WriteAheadLog.Options(), in fileSystem: any FileSystem
@@ -87,7 +90,7 @@ package enum Storage {
         path(number, in: logDirectory, ending: ".log")
     }
 
-    /// The file of something that has a number, in sixteen digits at least.
+    /// The path of a numbered file. The number is padded with zeros to sixteen digits.
     static func path(_ number: UInt64, in directory: String, ending: String) -> String {
         let digits = String(number).utf8
         var bytes: [UInt8] = []
@@ -100,7 +103,7 @@ package enum Storage {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The numbers of the segments in the directory, rising; other files are none of our business.
+    /// The numbers of the segments in the directory, in ascending order. Other files are ignored.
     static func segmentNumbers(in fileSystem: any FileSystem) throws(FileError) -> [UInt64] {
         var numbers: [UInt64] = []
         for name in try fileSystem.list(logDirectory) where name.hasSuffix(".log") {
@@ -122,7 +125,7 @@ package enum Storage {
 }
 
 extension RaftError {
-    /// A failed file operation that keeps a member from starting or going on.
+    /// Converts a file error that prevents a member from starting or continuing.
     init(_ error: FileError) {
         let remedy: String
         switch error.reason {
@@ -142,12 +145,12 @@ extension RaftError {
         self.init(.directoryUnusable, "cannot use the data directory (\(error)). \(remedy)")
     }
 
-    /// Stored bytes that are not what was once durable there.
+    /// An error for stored bytes that have changed since they were made durable.
     static func damage(_ path: String, at offset: Int, _ what: String) -> RaftError {
         RaftError(.logDamaged, "\(path) is damaged at byte \(offset): \(what)")
     }
 
-    /// The same, with what follows where it is damage that nothing makes up for.
+    /// This error, with advice for the operator added if it reports damage that prevents the start.
     var keepingFromStart: RaftError {
         guard code == .logDamaged else { return self }
         return RaftError(
@@ -158,7 +161,7 @@ extension RaftError {
         )
     }
 
-    /// Stored bytes that only another version of this program can read.
+    /// An error for a file whose format version this release cannot read.
     static func unknownFormat(_ path: String, _ found: UInt32, known: UInt32) -> RaftError {
         RaftError(
             .invalidConfiguration,
@@ -167,7 +170,7 @@ extension RaftError {
     }
 }
 
-/// Runs file operations where a failure ends a start.
+/// Runs file operations, and converts a `FileError` into a `RaftError`.
 func reporting<Result>(
     _ body: () throws(FileError) -> Result
 ) throws(RaftError) -> Result {
@@ -175,7 +178,7 @@ func reporting<Result>(
 }
 
 extension FileSystem {
-    /// Creates an empty file, in place of one that an earlier life may have left unfinished.
+    /// Creates an empty file, and first removes any file that an earlier incarnation has left at that path.
     package func replace(_ path: String) throws(FileError) -> FileHandle {
         do throws(FileError) {
             return try open(path, .create)
@@ -187,7 +190,8 @@ extension FileSystem {
     }
 
     /// Writes zeros, so that later writes change no metadata and their sync costs one flush.
-    /// - Parameter isBesideLog: Whether the log is written meanwhile, and must get its turns at the disk.
+    /// - Parameter isBesideLog: Whether the log is being written meanwhile. If so, periodic syncs keep the disk's
+    ///   queue short.
     func fill(_ file: FileHandle, _ part: Range<Int>, isBesideLog: Bool = false) throws(FileError) {
         let zeros: [UInt8] = Storage.zeros
         var done = 0

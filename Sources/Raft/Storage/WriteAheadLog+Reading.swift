@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension WriteAheadLog {
-    /// Reads entries back, through handles of its own: other threads may append meanwhile.
+    /// Reads entries from the segment files. It opens its own handles, so another thread may append meanwhile.
     /// - Parameters:
-    ///   - job: What to read, as ``LogMap`` gives it; all of it durable when the job was made. If it was
-    ///     truncated since, what is returned is what stood there before or stands there now.
-    ///   - identity: Whose log it is.
+    ///   - job: What to read, as created by ``LogMap``. All its entries were durable at that time. If the log has
+    ///     been truncated since, the result has either the old entries or their replacements.
+    ///   - identity: The member that owns the log.
     /// - Returns: Entries without gaps from ``LogReadJob/from`` on: at least that one, then as many as
     ///   fit ``LogReadJob/maximumBytes``, none after ``LogReadJob/through``.
-    /// - Throws: `.logDamaged` if what is read is not what was written, `.inputOutput`.
+    /// - Throws: `.logDamaged` if the data is damaged, `.inputOutput`.
     package static func read(
         _ job: LogReadJob, in fileSystem: any FileSystem, identity: Identity
     ) throws(RaftError) -> [LogEntry] {
         var reading = LogReading(job: job, group: identity.group)
         var position = job.position
         while !reading.isComplete {
-            // The successor says where a segment ends: after a restart more may stand there than counts.
+            // The next segment's header records where this one ends. After a restart, obsolete batches may follow
+            // that end.
             let next = try header(
                 of: position.segment + 1, in: fileSystem, identity: identity)
             var reader = try SegmentReader.open(
@@ -61,7 +62,7 @@ extension WriteAheadLog {
     }
 }
 
-/// Gathers the entries that a read asks for from the batches that pass by.
+/// Collects the entries that a read job requests from consecutive batches.
 private struct LogReading {
     let job: LogReadJob
     let group: GroupID
@@ -74,7 +75,7 @@ private struct LogReading {
         self.group = group
     }
 
-    /// The entry to come next.
+    /// The index of the next entry to collect.
     var next: LogIndex { job.from + entries.count }
 
     var isComplete: Bool { isFull || next > job.through }
@@ -101,7 +102,7 @@ private struct LogReading {
         _ found: SegmentReader.Batch, from reader: SegmentReader
     ) throws(RaftError) {
         if let from = found.header.truncateFrom { truncate(from: from) }
-        // Batches before the first wanted entry need not be taken apart.
+        // Batches that end before the next wanted entry need not be decoded.
         guard found.header.state.lastIndex >= next else { return }
         do throws(DecodingFailure) {
             var records = reader.records(of: found)

@@ -3,20 +3,19 @@
 extension WriteAheadLog {
     /// Reads a member's log, decides where it ends, and makes all of it durable.
     ///
-    /// What follows the last mark may be in the page cache and not on disk: it is copied into a fresh
-    /// segment, which is synced before this returns. Nothing in the directory is changed before the
-    /// whole log has been found sound. An interruption at any point leaves a log that recovers to the
-    /// same entries.
+    /// Batches after the last sync watermark may be only in the page cache. They are copied into a new segment, which
+    /// is synced before this method returns. Nothing in the directory is changed until the whole log has been
+    /// verified. An interruption at any point leaves a log that recovers to the same entries.
     /// - Parameters:
-    ///   - founding: Whose log it is; an established one must have a log already.
-    ///   - origin: What the member begins with, if not with what its group was founded with. A log that does not
-    ///     lead there is one that it has left behind: it begins anew.
-    ///   - salt: A number never used before in this directory; a random one will do.
-    ///   - isAroundDamage: Whether a damaged log is to begin behind the damage, if it is still certain how it ends:
-    ///     see ``LogRecovery/scanAroundDamage(_:)``.
-    /// - Throws: `.logDamaged` if bytes that were once durable are not what they were, `.foreignCluster`
-    ///   if a segment is another member's, `.invalidConfiguration` if another version wrote one,
-    ///   `.inputOutput`.
+    ///   - founding: The log's owner. An established member must already have a log.
+    ///   - origin: The metadata of the snapshot that the member starts from; nil for the group's initial state. If
+    ///     the log does not reach the snapshot's last entry or conflicts with it, a new log begins after the
+    ///     snapshot.
+    ///   - salt: A number that was never used before in this directory, such as a random one.
+    ///   - isAroundDamage: Whether a damaged log may begin after the damage, provided that its end is certain. See
+    ///     ``LogRecovery/scanAroundDamage(_:)``.
+    /// - Throws: `.logDamaged` if durable bytes have changed, `.foreignCluster` if a segment is another member's,
+    ///   `.invalidConfiguration` if a segment has another format version, `.inputOutput`.
     /// - Complexity: O(length of the log).
     package static func recover(
         in fileSystem: any FileSystem, founding: Founding, from origin: Origin? = nil,
@@ -25,7 +24,7 @@ extension WriteAheadLog {
         let numbers = try reporting { () throws(FileError) in
             try fileSystem.createDirectory(Storage.logDirectory)
             try fileSystem.syncDirectory("")
-            // Names too may be seen before they are durable; from here on they are.
+            // A segment's name may be visible but not yet durable, so sync the directory before listing it.
             try fileSystem.syncDirectory(Storage.logDirectory)
             return try Storage.segmentNumbers(in: fileSystem)
         }
@@ -51,15 +50,15 @@ extension WriteAheadLog {
 
 /// One run of recovery.
 struct LogRecovery {
-    /// Where the log ends, and how far back from there it is not proven durable.
+    /// The end of the log, and the position up to which it is known to be durable.
     struct End {
-        /// The last place that a completed sync vouches for.
+        /// The sync watermark: the last position that a completed sync is known to cover.
         var durable: Checkpoint
-        /// Where the last batch ends that counts; in the same segment.
+        /// The offset at which the last valid batch ends, in the same segment as `durable`.
         var offset = 0
     }
 
-    /// A place between two batches.
+    /// A boundary between two batches, with the state of the log at that point.
     struct Checkpoint {
         let mark: LogMark
         let state: LogState
@@ -70,11 +69,11 @@ struct LogRecovery {
     let origin: Origin
     let options: WriteAheadLog.Options
     var replay: LogReplay
-    /// The first segment that counts.
+    /// The first segment that belongs to the log.
     private(set) var firstSegment: UInt64 = 1
     /// The segment that is being read.
     private(set) var current: UInt64 = 0
-    /// The damage that the log begins behind; nil if none is tolerated.
+    /// The damage that the scan has skipped; nil if no damage is tolerated.
     var damage: [RaftError]?
     /// What was readable before that damage.
     var fragments: [LogFragment] = []
@@ -95,7 +94,7 @@ struct LogRecovery {
         )
     }
 
-    /// Reads all segments that count, in order.
+    /// Reads all segments that belong to the log, in order.
     mutating func scan(_ all: [UInt64]) throws(RaftError) -> End {
         let numbers = damage == nil ? Array(try segmentsThatCount(all)) : all
         firstSegment = numbers.first ?? 1
@@ -122,7 +121,7 @@ struct LogRecovery {
                 throw error
             }
         }
-        // What it says of later entries counts, even if nothing is left of those in between.
+        // Damage has left a gap after the snapshot. Keep the entries after the gap, instead of starting a new log.
         if damage != nil, replay.terms.base.index > origin.last.index { return end }
         guard replay.terms.term(at: origin.last.index) == .term(origin.last.term) else {
             return beginAnew(after: numbers)
@@ -130,8 +129,9 @@ struct LogRecovery {
         return end
     }
 
-    /// What a state stands for makes those segments needless that came before; some of them may be there still,
-    /// and not one after the other.
+    /// The newest run of consecutive segments, back to the first one of the current log.
+    ///
+    /// A snapshot makes older segments obsolete. Some of them may still exist, with gaps between them.
     private func segmentsThatCount(_ numbers: [UInt64]) throws(RaftError) -> ArraySlice<UInt64> {
         guard origin.last != .zero else { return numbers[...] }
         var first = numbers.count
@@ -145,8 +145,10 @@ struct LogRecovery {
         return numbers[first...]
     }
 
-    /// Leaves a log behind that does not lead to the member's state: it has got that from another member, or had
-    /// it written before its own disk had the last of those entries. Of the log term and vote count.
+    /// Discards a log that does not match the snapshot, and keeps only its term and vote.
+    ///
+    /// This happens if the snapshot came from another member, or was written before its last entries reached this
+    /// member's disk.
     private mutating func beginAnew(after numbers: [UInt64]) -> End {
         var state = LogState(origin)
         state.sequence = replay.state.sequence
@@ -159,9 +161,10 @@ struct LogRecovery {
         return End(durable: Checkpoint(mark: .none, state: state))
     }
 
-    /// Segments that came before the first are not needed any more, if the origin stands for what was in them.
+    /// Starts the replay at the first segment. Earlier segments may be missing only if the snapshot covers their
+    /// entries.
     ///
-    /// Whoever removes them has to keep all from which on entries up to the first's base were truncated later.
+    /// Compaction must not make a segment the first one if a later batch truncates entries up to its base.
     private mutating func begin(with first: SegmentHeader) throws(RaftError) -> End {
         guard first.base.lastIndex <= origin.last.index || damage != nil else {
             throw .damage(
@@ -186,7 +189,7 @@ struct LogRecovery {
             acceptingLegacy: acceptsLegacy)
     }
 
-    /// Reads one segment: all that its successor says it has, or, if it is the last, all that is there.
+    /// Reads one segment up to the end that its successor records. The last segment is read to its last valid batch.
     private mutating func scan(
         _ reader: inout SegmentReader, before next: SegmentHeader?, after previous: End
     ) throws(RaftError) -> End {
@@ -201,8 +204,8 @@ struct LogRecovery {
             guard damage != nil else { throw found }
             restart(with: header.base)
         }
-        // Segments get their full size before their first batch and lose it only when a later segment
-        // says where they end: a short one has lost what may have stood there.
+        // A segment has its full size before its first batch, and shrinks only after a successor has recorded its
+        // end. So a segment that is too short may have lost batches.
         try reader.requireSize(next?.previous.position.offset ?? header.capacity)
         var scan = SegmentScan(header: header, limit: next?.previous, state: header.base)
         while true {
@@ -231,7 +234,7 @@ struct LogRecovery {
     ) throws(RaftError) {
         let number = reader.header.life.number
         if damage != nil, let from = batch.header.truncateFrom, from <= replay.terms.base.index {
-            // It replaces entries of which nothing is left.
+            // The batch truncates entries that were lost to damage, so it cannot be replayed.
             return restart(with: batch.header.state)
         }
         do throws(DecodingFailure) {
@@ -239,14 +242,14 @@ struct LogRecovery {
                 batch.header, records: reader.records(of: batch),
                 at: LogPosition(segment: number, offset: batch.offset))
         } catch {
-            // The batch is as it was written, so this is no torn write, wherever it stands.
+            // The batch's checksums are valid, so this is not a torn write, even at the end of the log.
             throw .damage(
                 reader.path, at: batch.offset,
                 "a batch has a valid checksum but invalid contents: expected \(error.expected)")
         }
     }
 
-    /// What the member starts from.
+    /// The result of the recovery.
     func recovered(boot: UInt64) throws(RaftError) -> RecoveredLog {
         let tail = replay.window.entries
         var time = tail.last?.time ?? origin.time

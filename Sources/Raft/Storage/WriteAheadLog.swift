@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A member's durable memory: its term, its vote and its log, in one sequence of files.
+/// Stores a member's term, vote and log entries durably, in one sequence of segment files.
 ///
-/// A log is written by one thread at a time, from the end that ``recover(in:founding:salt:options:)``
-/// found on. Each job becomes one batch of records (see ``BatchHeader``); all batches of one call share
-/// one sync. Each batch repeats up to where the last completed sync had come, so that recovery can
-/// tell a write that a power cut tore from bytes that were lost after they had been durable.
+/// One thread at a time writes the log, from the end that
+/// ``recover(in:founding:salt:options:)`` has found. Each job becomes one batch of records (see ``BatchHeader``), and
+/// all batches of one call share one sync. Each batch records the sync watermark, which is the end of the last
+/// completed sync. With it, recovery can distinguish a torn write from damage to data that was durable.
 ///
-/// After an error nothing is known about what is on disk: the log is fenced, every later call throws
-/// the same error, and only recovery by another start can tell what survived (`fsync` errors are
-/// reported once and leave pages marked clean: "Can Applications Recover from fsync Failures?", ATC '20).
-/// But for one: if there is no room, the log is as it was before the call, which may be made again.
+/// After an error, the contents of the disk are unknown, because `fsync` reports an error only once and leaves the
+/// pages marked clean ("Can Applications Recover from fsync Failures?", ATC '20). So the log is fenced: every later
+/// call throws the same error, and only recovery at the next start can tell what survived.
+///
+/// Lack of space is the exception. It leaves the log as it was before the call, and the call may be repeated.
 package struct WriteAheadLog: Sendable {
     /// Sizes; the defaults suit a member that serves clients.
     package struct Options: Sendable {
-        /// The size of a segment, in bytes; one that has to hold a longer batch of jobs gets more.
+        /// The size of a segment in bytes. A segment is made larger if a single write needs more.
         package var segmentBytes = 64 << 20
-        /// The size of the segment that each start makes: small, because a start waits for its zeros.
+        /// The size of the segment that each start creates. It is small, because the start waits until it is
+        /// zero-filled.
         package var firstSegmentBytes = 4 << 20
         /// How many bytes of the newest entries recovery returns.
         package var windowBytes = 16 << 20
-        /// Bytes of batches for one place in the ``LogMap``.
+        /// The number of bytes of batches between two placements in the ``LogMap``.
         package var placementInterval = 64 << 10
-        /// Bytes that are gathered for one write.
+        /// The number of bytes that are buffered for one write.
         package var writeBytes = 1 << 20
         /// Creates the defaults.
         package init() {}
@@ -33,22 +35,23 @@ package struct WriteAheadLog: Sendable {
     let salt: UInt64
     let options: Options
     var segment: Segment
-    /// What the log amounts to after the last batch.
+    /// The state of the log after the last batch.
     var state: LogState
-    /// The end of what is durable.
+    /// The end of the last completed sync.
     var lastSync: LogMark
-    /// Whether ``lastSync`` stands in the files.
+    /// Whether ``lastSync`` is recorded in the files as the sync watermark.
     var isMarked = true
     var hasSpare = false
     /// True after a start with little free space. The attempt to make a spare shows whether the disk is full.
     var isSpareUrgent: Bool = false
-    /// How many bytes the last sync of jobs has brought.
+    /// The number of bytes that the last call to `perform` has written.
     private(set) var lastWriteBytes = 0
     /// A moving average of that, in which one very large write counts little.
     private(set) var averageWriteBytes: Int = 0
-    /// Whether nothing is known of what stands in the segment after ``lastSync``: that is written anew into another.
+    /// True after a failed sync. The segment's contents after ``lastSync`` are unknown, so the retry uses a new
+    /// segment.
     var isSegmentSpent = false
-    /// Why the log is fenced, if it is.
+    /// The error that has fenced the log, if any.
     package private(set) var failure: FileError?
     private var terms: TermIndex
     private var rule: PlacementRule
@@ -78,11 +81,11 @@ package struct WriteAheadLog: Sendable {
     }
 
     /// Makes jobs durable, all of them with one sync, in their order.
-    /// - Parameter jobs: At least one. They continue the log: entries without gaps, terms that do not
-    ///   fall, one vote a term, nothing truncated that is known to be committed, rising sequences.
-    ///   Anything else is a bug of the caller that would lose data, and traps.
-    /// - Throws: What failed; the log is then fenced, and how many of the jobs are durable is unknown. `noSpace`
-    ///   if there is no room for them: the same jobs, or the first of them, may be tried again.
+    /// - Parameter jobs: At least one job. The jobs must continue the log: entries have no gaps, terms never
+    ///   decrease, each term has at most one vote, no committed entry is truncated, and sequence numbers increase. A
+    ///   violation is a bug in the caller that would lose data, so it traps.
+    /// - Throws: `noSpace` if the disk is full. The same jobs, or a prefix of them, may then be retried. After any
+    ///   other error the log is fenced, and it is unknown how many of the jobs are durable.
     /// - Complexity: O(bytes) and one or few writes; no allocation per record.
     package mutating func perform(_ jobs: [LogJob]) throws(FileError) -> LogJobsDone {
         precondition(!jobs.isEmpty, "no job to perform")
@@ -110,10 +113,10 @@ package struct WriteAheadLog: Sendable {
         return LogJobsDone(through: jobs[jobs.count - 1].sequence, placements: placements)
     }
 
-    /// Notes in the files how far they are durable, if the last sync is not noted yet.
+    /// Writes the sync watermark in an empty batch, unless the last sync is already recorded.
     ///
-    /// For a log that has fallen idle (50 ms), and before it is closed: without it, damage to what the
-    /// last sync wrote could pass for a torn write.
+    /// Call this when the log has been idle for 50 ms, and before closing it. Otherwise damage to the data of the
+    /// last sync could be mistaken for a torn write.
     /// - Throws: As ``perform(_:)`` does.
     package mutating func mark() throws(FileError) {
         if let failure { throw failure }
@@ -121,7 +124,7 @@ package struct WriteAheadLog: Sendable {
         let start = state
         do throws(FileError) {
             try makeRoom(for: BatchHeader.batchLength(payload: 0))
-            // A new segment's header is a mark already.
+            // If a new segment was started, its header already records the watermark.
             guard !isMarked else { return }
             try appendBatch(truncateFrom: nil, entries: [])
             try flush()
@@ -140,7 +143,7 @@ package struct WriteAheadLog: Sendable {
         lastSync = segment.end
     }
 
-    /// Fences the log after an error, unless it is only that there is no room.
+    /// Fences the log after an error. If the error is lack of space, it only discards the unsynced batches.
     private mutating func giveUp(_ error: FileError) -> FileError {
         if error.reason == .noSpace {
             (pieces, pieceBytes) = ([], 0)
@@ -152,7 +155,7 @@ package struct WriteAheadLog: Sendable {
         return error
     }
 
-    /// Closes the log's file; nothing may follow, and nothing is made durable.
+    /// Closes the log's file without syncing it. The log must not be used afterwards.
     package mutating func close() {
         guard !isClosed else { return }
         isClosed = true
@@ -204,7 +207,7 @@ package struct WriteAheadLog: Sendable {
         header.write(to: &scratch, offset: offset, life: segment.life)
         for entry in entries {
             if entry.bytes.count >= options.writeBytes {
-                // By itself, because a file system may copy pieces.
+                // Write a very long entry separately, because a file system may copy the pieces of a gathered write.
                 try write()
                 try write(entry.bytes)
             } else if entry.isLong {
@@ -239,7 +242,7 @@ package struct WriteAheadLog: Sendable {
         } else if !scratch.bytes.isEmpty {
             try write(scratch.bytes)
         }
-        // Many entries in one job must not keep their memory for ever.
+        // Release the buffer if a job with many entries has made it very large.
         if scratch.bytes.capacity > 4 * options.writeBytes { scratch = ByteWriter() }
         scratch.bytes.removeAll(keepingCapacity: true)
     }
