@@ -80,13 +80,13 @@ struct Scrub: Sendable {
         if !isBusy { deadline = .zero }
     }
 
-    /// Has the values in some files verified soon.
+    /// Schedules a pass that verifies the values in these files.
     mutating func verify(files: [UInt32]) {
         suspectFiles += files.filter { !suspectFiles.contains($0) }
         if !isBusy, pass?.isUrgent != true { deadline = .zero }
     }
 
-    /// Call it when the member begins to serve with a new state. The report of a job in progress has been dropped.
+    /// Resumes the scrub when the member begins to serve with a new state. The report of any earlier job was dropped.
     mutating func resume(at now: MonotonicTime) {
         pass?.stage = .starting
         isBusy = false
@@ -109,7 +109,7 @@ struct Scrub: Sendable {
     /// - Parameter isHeld: Whether repairs have to catch up first.
     mutating func next(_ files: Files, isHeld: Bool, at now: Moment) -> Step? {
         guard let due = deadline, now.monotonic >= due else { return nil }
-        // Unless a job begins, the pass looks again soon.
+        // Check again soon, unless a job begins below.
         deadline = now.monotonic + .milliseconds(20)
         if lastTime == nil { return run(.recall(now.wall)) }
         choosePass(at: now.monotonic)
@@ -123,7 +123,7 @@ struct Scrub: Sendable {
         // The pass leaves damaged segments out, so a snapshot has to cover their entries.
         case .starting
         where (hasValueFiles || hasDamagedLog(from: firstSegment)) && !files.isSnapshotCurrent:
-            // No snapshot can begin while an entry waits for a value.
+            // The wait needs a timeout, because no snapshot can begin while an entry waits for a value.
             pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
             return .takeSnapshot
         case .awaitingSnapshot(let end) where files.isTakingSnapshot && now.monotonic < end:

@@ -17,7 +17,7 @@ package enum ScrubJob: Sendable {
 /// The result of a ``ScrubJob``.
 package struct ScrubReport: Sendable {
     enum Subject: Sendable {
-        /// The stored time, and whether a scrub has finished then.
+        /// The stored time, and whether it is the time of a finished scrub.
         case recalled(ClusterTime, hasFinished: Bool)
         /// The bytes of values and snapshots that are done, and their total.
         case snapshots(done: Int, total: Int, isFinished: Bool)

@@ -2,7 +2,8 @@
 
 /// Reads a member's files for a ``Scrub``: first the values of the newest manifest, then the snapshot files.
 ///
-/// It keeps no value file from being deleted. Compaction has verified the values that it has moved.
+/// It does not keep value files from being deleted. That is safe, because compaction verifies the values that it
+/// moves.
 struct ScrubReader: Sendable {
     /// A snapshot file that is being verified.
     private final class OpenSnapshot: Sendable {
@@ -107,7 +108,7 @@ struct ScrubReader: Sendable {
         values.closeIdleHandles()
         let all: [LogIndex] = (try? SnapshotStore.indexes(in: fileSystem)) ?? []
         (indexes, current) = (files == nil ? all : [], nil)
-        // The checksum of its file shows a manifest that cannot be opened.
+        // If the manifest cannot be opened, the later check of its file's checksum reports the damage.
         cursor = all.first.flatMap {
             try? Manifest(SnapshotStore.path($0), in: fileSystem, values, pinsFiles: false)
         }.map { ValueCursor(manifest: $0) }
@@ -193,7 +194,8 @@ struct ScrubReader: Sendable {
         return report
     }
 
-    /// Reads every batch, as a start does. That includes votes, sync marks and entries that were replaced.
+    /// Reads every batch, as recovery does. That includes batches with only a vote or a sync watermark, and replaced
+    /// entries.
     private func readBatches(_ range: Range<LogPosition>) throws(RaftError)
         -> (next: LogPosition, byteCount: Int)
     {
@@ -206,7 +208,8 @@ struct ScrubReader: Sendable {
         }
         let successor: SegmentReader? = openSuccessor() ?? openSuccessor()
         successor?.close()
-        // Only its successor says where a closed segment ends. The next step reports one that is damaged.
+        // Only the successor's header records where a closed segment ends. If that is damaged, the next step reports
+        // it.
         let end: Int =
             successor?.header.previous.position.offset
             ?? (segment == range.upperBound.segment ? range.upperBound.offset : 0)

@@ -36,7 +36,7 @@ struct ScrubRecord {
         self.init(time: ClusterTime(milliseconds: time), hasFinished: hasFinished)
     }
 
-    /// A failure costs only an early scrub after the next start.
+    /// Writes the file, and ignores errors. A failure only causes an early scrub after the next start.
     func store(in fileSystem: any FileSystem) {
         var writer: ByteWriter = ByteWriter()
         writer.write(Self.version)

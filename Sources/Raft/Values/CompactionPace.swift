@@ -11,7 +11,7 @@ struct CompactionPace {
     private let bytesPerSecond: Int
 
     private static var checkInterval: Interval { .milliseconds(100) }
-    /// A pass walks the whole state, and may not have emptied its files.
+    /// The pause after a pass, because a pass walks the whole state and may not have emptied its files.
     private static var restInterval: Interval { .seconds(1) }
 
     init(bytesPerSecond: Int) { self.bytesPerSecond = bytesPerSecond }

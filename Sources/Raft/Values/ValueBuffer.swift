@@ -50,7 +50,7 @@ struct ValueBuffer {
         return address
     }
 
-    /// Lets the next write take everything that has been appended.
+    /// Completes the current chunk, so that the next write includes everything that has been appended.
     mutating func closeChunk() {
         guard let activeFile, !filling.bytes.isEmpty else { return }
         chunks.append(ValueChunk(file: activeFile, offset: offset, bytes: filling.bytes))

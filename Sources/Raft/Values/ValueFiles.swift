@@ -16,7 +16,7 @@ public final class ValueFiles {
     public internal(set) var isRestoring: Bool = false
     /// The machine version of the snapshot that the state was restored from, or the first version.
     ///
-    /// Use a new layout of notes only from the version on that older programs cannot run.
+    /// Write a new layout of notes only once a machine version is active that older programs cannot run.
     public internal(set) var restoredVersion: MachineVersion = .first
 
     let owner: ValueJob.Owner
@@ -36,7 +36,7 @@ public final class ValueFiles {
     var statistics: ValueStatistics = ValueStatistics()
     /// Why the state cannot be trusted any more.
     var failure: RaftError? { didSet { isFailed = failure != nil } }
-    /// Every read checks this, which needs no reference counting.
+    /// Whether `failure` is set. Every read checks this flag, which avoids reference counting.
     @safe @exclusivity(unchecked) private var isFailed: Bool = false
     /// True from a write that found no space until one succeeds.
     var isDiskFull: Bool = false
@@ -113,7 +113,7 @@ public final class ValueFiles {
         do throws(FileError) { if failure == nil { try owner.directory.write(chunks) } } catch {
             failure = RaftError(error)
         }
-        // After a failure the state is discarded, and must not grow in memory until then.
+        // Drop the chunks even after a failure. The state will be discarded, and must not grow in memory until then.
         buffer.endWrite(isDurable: true)
     }
 
@@ -256,7 +256,7 @@ public final class ValueFiles {
 
     /// Whether compaction may start to move another value now. This bounds its rate and memory.
     public var mayMove: Bool {
-        // Above the limit for appends, so that a flood of writes cannot starve compaction.
+        // This limit is above the one for appends, so that a flood of writes cannot starve compaction.
         pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < 2 * share.bufferBytes
     }
 

@@ -20,7 +20,7 @@ struct ValueLedger {
     /// The size of the files without a live value. Only a snapshot frees them.
     private(set) var emptyFileBytes: Int = 0
 
-    /// More undersized files than this are merged.
+    /// If there are more undersized files than this, compaction merges them.
     private static var maximumSmallFiles: Int { 64 }
 
     private func index(of number: UInt32) -> Int? {
@@ -117,7 +117,7 @@ struct ValueLedger {
         }
         var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].usedBytes }
         if isShortOfSpace {
-            // Deleting an empty file takes no space, so that comes first.
+            // Deleting an empty file needs no free space, so copy nothing while there is one.
             if !hasEmptyFile(except: isUnfinished) {
                 wanted = candidates.filter { files[$0].usedBytes * 8 <= files[$0].size * 7 }
             }

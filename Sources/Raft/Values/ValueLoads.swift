@@ -15,7 +15,8 @@ struct ValueLoads {
         var isUrgent: Bool = false
     }
 
-    /// By number, from ``firstNumber`` on. A finished load leaves nil until all earlier ones have finished.
+    /// The loads by number, starting at ``firstNumber``. A finished load leaves nil until all earlier ones have
+    /// finished.
     private var loads: [Load?] = []
     private var firstNumber: UInt64 = 0
     private var finishedPrefix: Int = 0
@@ -30,7 +31,8 @@ struct ValueLoads {
 
     var hasUnsent: Bool { firstUnsent < nextNumber }
 
-    /// Earlier loads do not count, because they may be those of clients.
+    /// Whether the loads with these numbers have finished. Earlier loads are ignored, because they may be for
+    /// clients.
     func hasFinished(_ numbers: Range<UInt64>) -> Bool {
         numbers.reversed().allSatisfy { $0 < firstNumber || loads[Int($0 - firstNumber)] == nil }
     }

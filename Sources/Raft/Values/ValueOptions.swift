@@ -3,13 +3,13 @@
 /// The sizes that govern a member's value files. The simulator draws small ones.
 package struct ValueOptions: Sendable {
     package var budget: MemoryBudget
-    /// A file is sealed at a 32nd of the live data, within these bounds.
+    /// The bounds of a file's size. Within them, a file is sealed when it reaches 1/32 of the live data.
     package var fileBytes: ClosedRange<Int> = 4 << 20...64 << 20
     /// The appended bytes after which a write begins.
     package var chunkBytes: Int = 512 << 10
     /// The unwritten bytes at which the state machine has to stop appending.
     package var bufferBytes: Int
-    /// What compaction may copy per second, besides twice what the state machine appends.
+    /// The bytes that compaction may copy per second, in addition to twice what the state machine appends.
     package var compactionBytesPerSecond: Int = 16 << 20
     /// False if snapshots must hold their values themselves, as a backup does.
     var writesManifests: Bool = true

@@ -13,7 +13,7 @@ package struct ValueWork {
 
 /// The member's side of a state's ``ValueFiles``: it turns their requests into jobs, and ties them to snapshots.
 ///
-/// Only the ``Applier`` refers to it, so it ends with the state, whoever else still holds the files.
+/// Only the ``Applier`` refers to it, so it is freed with the state, even if other code still holds the files.
 final class ValueService {
     let files: ValueFiles
     /// nil unless the state machine can describe damaged values.
@@ -170,7 +170,7 @@ final class ValueService {
         if value.heldEntry != nil { files.damaged.holders.append(value) }
     }
 
-    /// Tells the member what it has to know, and starts a compaction if one is due.
+    /// Reports write results and disk space to the member, and starts a compaction if one is due.
     func inform(_ member: inout Member, at now: Moment) {
         member.scrub.hasValueFiles = true
         if let error = writeOutcome.take() { member.valuesWritten(error, at: now) }
@@ -186,7 +186,7 @@ final class ValueService {
         }
     }
 
-    /// Keeps commands, and then compaction, from taking the space that freeing space needs.
+    /// Protects the reserve that is needed to free space: commands are refused first, and then compaction stops.
     private func guardReserve(of member: inout Member, at now: Moment) {
         space.reserve = ValueSpace.Reserve(
             snapshotBytes: member.replica?.snapshots.local.nextSizeBound ?? 0,
@@ -209,11 +209,11 @@ final class ValueService {
         let directory: ValueDirectory = files.owner.directory
         let suspects: [UInt32] =
             repairs == nil ? directory.suspects : directory.damage.unwritableFiles
-        // No pass can empty the file of a lost value.
+        // Compaction cannot empty a file with a lost value, so leave such files out.
         let lost: Set<UInt32> = Set(files.damaged.all.lazy.filter(\.isLost).map(\.address.file))
         if suspects.contains(where: { $0 == files.buffer.activeFile }) { files.buffer.seal() }
         let spare: Int = space.spareBytes(sharedBy: files.budget.stateCount, isShort: isShort)
-        // After a pass, the others get their turn.
+        // Do not claim the reserve for two passes in a row, so that the other groups on the disk can use it.
         let usesReserve: Bool =
             !exchange(&holdsReserve, with: false) && spare < space.reservedBytes
             && files.budget.claimReserve(for: files.owner)
@@ -225,7 +225,7 @@ final class ValueService {
         holdsReserve = usesReserve && isDue
         if !holdsReserve { files.budget.releaseReserve(of: files.owner) }
         if isShort, files.ledger.hasEmptyFile(except: files.buffer.isUnfinished) { return true }
-        // Until then, the newest snapshot depends on values that are only in memory.
+        // Until a new snapshot replaces it, the newest one depends on repaired values that are only in memory.
         if repairs != nil, suspects.contains(where: files.ledger.isEmptyFile) { return true }
         return needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated
     }
@@ -242,7 +242,7 @@ final class ValueService {
             || !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
     }
 
-    /// Lets go of the files that neither the state nor this snapshot can refer to.
+    /// Releases the files that neither the state nor the new snapshot can refer to.
     /// - Parameter isIncremental: Whether the state machine writes the snapshot in parts, as a manifest needs.
     func beginSnapshot(isIncremental: Bool) {
         let before: Int = files.ledger.fileBytes
@@ -254,7 +254,7 @@ final class ValueService {
         if isIncremental, files.options.writesManifests { files.manifest = ManifestWriter() }
     }
 
-    /// Whether much disk space waits for the snapshot in progress, or for the next one.
+    /// Whether the snapshot in progress, or the next one, will free much disk space.
     var awaitsSnapshot: Bool {
         releasedBytes + files.ledger.emptyFileBytes
             > max(files.ledger.liveBytes / 4, files.options.fileBytes.upperBound)
@@ -266,7 +266,7 @@ final class ValueService {
         manifestEnd = files.buffer.appendedBytes
     }
 
-    /// Whether the manifest has to wait for the disk: to go on, or to count as complete.
+    /// Whether the manifest must wait for values to be written, before its next part or before it is complete.
     var holdsManifest: Bool {
         guard let manifestEnd else { return files.isBackedUp }
         return files.buffer.durableBytes < manifestEnd

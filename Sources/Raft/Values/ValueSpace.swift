@@ -2,7 +2,8 @@
 
 /// Knows the free space on the disk of a member's value files, and how much of it compaction may use.
 ///
-/// Freeing space takes space: compaction copies the live values of a file, and only the next snapshot lets go of that file.
+/// Freeing space takes space: compaction copies the live values of a file, and only the next snapshot releases that
+/// file.
 struct ValueSpace {
     /// What a member must be able to write in order to free space.
     struct Reserve {
@@ -17,7 +18,7 @@ struct ValueSpace {
     }
 
     var reserve: Reserve = Reserve()
-    /// As of the last measurement, less the values that were waiting to be written; nil if the file system does not tell.
+    /// The free space at the last measurement, less the values that were still unwritten; nil if it is unknown.
     private(set) var freeBytes: Int?
     private var isNew: Bool = false
     private var isMeasurementWanted: Bool = false
@@ -40,12 +41,13 @@ struct ValueSpace {
         return max(0, freeBytes - reserve.total) / 2 / max(1, memberCount)
     }
 
-    /// The bytes that it may copy with the reserve, which only one of those members may use at a time.
+    /// The bytes that a pass may copy with the reserve, which only one member on the disk may use at a time.
     var reservedBytes: Int {
         min(reserve.fileBytes, freeBytes.map { $0 - reserve.snapshotBytes } ?? .max)
     }
 
-    /// Every write measures the free space. A disk that is short of it needs measurements without writes too.
+    /// Schedules the first measurement, and periodic ones while space is short. Otherwise only writes measure the
+    /// space.
     mutating func planMeasurement(isShort: Bool, at now: MonotonicTime) {
         if let nextMeasurement, !isShort || now < nextMeasurement { return }
         (isMeasurementWanted, nextMeasurement) = (true, now + Self.measurementInterval)

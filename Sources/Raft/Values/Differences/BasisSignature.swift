@@ -4,7 +4,8 @@
 package struct BasisSignature: Sendable {
     let seed: UInt64
     let blockBytes: Int
-    /// True once parts are compared with it. Later pages are ignored, because they would copy the tables.
+    /// True once parts are compared with the signature. Later pages are ignored, because adding them would copy the
+    /// tables.
     var isSealed: Bool = false
     // By block number.
     private var checksums: [UInt32]

@@ -3,13 +3,13 @@
 /// Finds the blocks of a receiver's basis in a part of a snapshot, with the algorithm of rsync and a rolling CRC32C.
 struct DeltaEncoder {
     private let signature: BasisSignature
-    /// For each byte, what it changes in the checksum when it enters the window, and when it leaves.
+    /// For each byte value, its effect on the checksum when it enters the window, and when it leaves.
     private let entering: [UInt32]
     private let leaving: [UInt32]
-    /// The checksum of a block of zeros. A CRC without it is linear.
+    /// The checksum of a block of zeros. XORing it out makes the CRC linear, which rolling requires.
     private let zeros: UInt32
 
-    /// Data with many equal checksums could otherwise cost one hash for each byte.
+    /// The limit on false checksum matches per search. Otherwise such data could cost one hash for each byte.
     private static var maximumFalseMatches: Int { 4 }
 
     /// A part copies from at most this many regions of the basis, each of `regionBlocks`. Scattered copies are slower than literals.
@@ -35,7 +35,8 @@ struct DeltaEncoder {
         var regions: [Int] = []
         while position < part.upperBound, position + size <= bytes.count {
             guard let (start, block) = search(bytes, from: position, preferring: expected) else {
-                // Rolling is slow, so ever more is skipped where everything has changed.
+                // Rolling is slow, so skip further after each miss, because this region has probably changed
+                // entirely.
                 misses += 1
                 (position, expected) = (
                     position + size * (1 + misses / 4), expected + 1 + misses / 4

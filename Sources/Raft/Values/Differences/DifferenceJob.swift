@@ -10,9 +10,9 @@ package enum DifferenceJob: Sendable {
     case apply(SnapshotDelta, SnapshotBasis)
 
     package enum Done: Sendable {
-        /// Without blocks if they could not be read.
+        /// The signatures of a page. The array is empty if the blocks could not be read.
         case signed(SnapshotBasis, first: Int, [BlockSignature])
-        /// The delta has no term yet.
+        /// The encoded part. Its term is not filled in yet.
         case encoded(SnapshotDelta, for: MemberID)
         /// The basis is gone or damaged.
         case notApplied
@@ -74,7 +74,7 @@ package enum DifferenceJob: Sendable {
                 bytes += repeatElement(0, count: range.count)
             }
         }
-        // Each jump in a manifest costs one of its blocks.
+        // Read in ascending order, because each seek in a manifest costs the read of one of its blocks.
         for (source, start) in copies.sorted(by: { $0.source.lowerBound < $1.source.lowerBound }) {
             guard let copied = snapshots.bytes(source, of: basis) else { return nil }
             bytes.replaceSubrange(start..<start + source.count, with: copied)
@@ -90,7 +90,10 @@ extension SnapshotStore {
         return bytes?.count == range.count ? bytes : nil
     }
 
-    /// The same for a basis, which may be read wrongly: damaged blocks match nothing, and a part has a checksum.
+    /// Reads a range of a basis without full verification.
+    ///
+    /// That is safe: a damaged block matches nothing on the sender, and each rebuilt part is verified by its
+    /// checksum.
     fileprivate mutating func bytes(_ range: Range<Int>, of basis: SnapshotBasis) -> [UInt8]? {
         let bytes: [UInt8]? = try? read(
             basis.snapshot, from: range.lowerBound, count: range.count, verifiesAll: false)

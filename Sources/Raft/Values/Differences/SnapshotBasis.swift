@@ -3,11 +3,11 @@
 /// A member's own snapshot, from which it copies the blocks that an incoming snapshot has too.
 package struct SnapshotBasis: Sendable, Equatable {
     let snapshot: Snapshot
-    /// Keys the hashes of the blocks, so that no stored data can be made to collide.
+    /// The key of the block hashes, so that a client cannot craft data whose hashes collide.
     let seed: UInt64
     let blockBytes: Int
 
-    /// The sender needs 18 bytes of memory for each block.
+    /// The limit on the number of blocks, because the sender needs 18 bytes of memory for each.
     static var maximumBlockCount: Int { 1 << 22 }
     static var blockSizes: ClosedRange<Int> { 16...4 << 20 }
     /// Reading a basis that is this many times larger than the incoming snapshot costs more than it can save.
@@ -23,7 +23,7 @@ package struct SnapshotBasis: Sendable, Equatable {
         else { return nil }
     }
 
-    /// The bytes after the last whole block are not used.
+    /// The number of whole blocks. The bytes after the last one are not used.
     var blockCount: Int { snapshot.byteCount / blockBytes }
 
     /// The blocks of the ``SignaturePage`` that begins with a block.

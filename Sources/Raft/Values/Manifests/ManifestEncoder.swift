@@ -5,9 +5,9 @@
 /// It reads no value: the snapshot's checksum follows from the checksums in the addresses.
 struct ManifestEncoder: Sendable {
     private var blocks: [Manifest.Block] = []
-    /// For each value file, where the last value that is named ends. Sorted by number.
+    /// For each value file, the end offset of the last value that the manifest refers to. Sorted by file number.
     private var fileEnds: [(number: UInt32, end: Int)] = []
-    /// By the low bits of a file's number, where in `fileEnds` it was last found.
+    /// A cache of positions in `fileEnds`, indexed by the low bits of the file number.
     private var positions: [Int] = Array(repeating: 0, count: 1024)
     private var fileBytes: Int = Manifest.headerLength
     private(set) var contentBytes: Int = 0
@@ -77,7 +77,7 @@ struct ManifestEncoder: Sendable {
     }
 
     /// Returns the rest of the file, except for the trailer that every snapshot file has.
-    /// - Returns: Also the checksum at the end of the content.
+    /// - Returns: Those bytes, and the checksum that ends the snapshot content.
     mutating func finish() -> (bytes: [UInt8], checksum: UInt32) {
         var trailer: ByteWriter = ByteWriter()
         trailer.write(UInt64(contentBytes))

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Says that some bytes of a manifest's block are not snapshot content as they stand.
+/// Marks bytes in a manifest's block as an address or a local note, instead of literal snapshot content.
 ///
-/// A mark is the number of unmarked bytes before it, times four, plus its kind. A note's length follows. Numbers have seven
-/// bits per byte, the lowest first.
+/// A mark is encoded as the number of unmarked bytes before it, times four, plus its kind. For a note, its length
+/// follows. Numbers are varints, with seven bits per byte and the lowest bits first.
 struct ManifestMark {
     enum Kind: Int {
         /// An address whose value is content.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The manifests whose content is being sent to members or clients. An open manifest outlives its file's name.
+/// The manifests whose content is being sent to members or clients. They stay readable even if their files are
+/// deleted.
 struct OpenManifests: Sendable {
     private struct Open {
         let index: LogIndex
@@ -12,7 +13,7 @@ struct OpenManifests: Sendable {
     }
 
     private var open: [Open] = []
-    /// The snapshot of which a read has failed. Requests already on their way may open it again, but its transfer is over.
+    /// The snapshot whose read has failed. Its transfer is over, although requests in flight may open it again.
     private var failed: LogIndex?
 
     /// The files whose scrub has been requested since a read last reached the end of a snapshot.
@@ -23,7 +24,7 @@ struct OpenManifests: Sendable {
 
     private static let maximumCount: Int = 4
 
-    /// Reads content; less at its end.
+    /// Reads a range of a manifest's content. It returns fewer than `count` bytes only at the end of the content.
     /// - Returns: nil if the snapshot is not a manifest.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     mutating func read(
@@ -56,7 +57,7 @@ struct OpenManifests: Sendable {
                 throw error
             }
             values.damage.report(address, error)
-            // Each further damaged value would cost the transfer another retransmission.
+            // Scrub the whole file now. Otherwise each further damaged value in it would cost another retransmission.
             if scrubbedFiles.insert(address.file).inserted {
                 values.damage.report(files: [address.file])
             }

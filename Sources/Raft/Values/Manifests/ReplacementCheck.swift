@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads the values with which a manifest replaces the snapshot before it, which may have their last intact copies.
+/// Verifies a manifest's values before the previous snapshot, which may hold their last intact copies, is deleted.
 struct ReplacementCheck {
     let fileSystem: any FileSystem
     let values: ValueDirectory
 
     /// Whether the values of a snapshot are intact, apart from those in files that the previous snapshot names too.
     ///
-    /// Deleting that snapshot cannot lose a shared file. So each file is read once, and the cost follows the recent writes.
-    /// A damaged value is reported for repair.
+    /// Deleting the previous snapshot cannot lose a shared file. So each file is read only once, and the cost is
+    /// proportional to the recent writes. A damaged value is reported for repair.
     /// - Throws: `.logDamaged` or `.inputOutput` if the manifest cannot be read, or if damaged values cannot be repaired singly.
     func hasIntactValues(_ newest: LogIndex) throws(RaftError) -> Bool {
         guard values.exists, let manifest = try open(newest) else { return true }
@@ -18,7 +18,7 @@ struct ReplacementCheck {
         guard let previous = indexes.first(where: { $0 < newest }) else { return true }
         let shared: Set<UInt32>
         do throws(RaftError) { shared = Set(try open(previous)?.files.map(\.number) ?? []) } catch {
-            // A damaged snapshot cannot restore any value.
+            // The previous snapshot is damaged and could not restore any value, so deleting it loses nothing.
             if error.code == .logDamaged { return true }
             throw error
         }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One value that could not be read, and how far its repair has come.
+/// A value that could not be read, and the progress of its repair.
 final class DamagedValue {
     enum Stage {
         /// The next attempt begins at this time.
         case due(MonotonicTime)
-        /// The state machine searches for its owner.
+        /// The state machine is searching for the value's owner.
         case locating
-        /// It has a description, and waits for its turn.
+        /// The value has a description, and waits for a free slot among the concurrent attempts.
         case queued
         /// It is being read again.
         case inspecting
@@ -27,9 +27,9 @@ final class DamagedValue {
     var description: ValueDescription?
     /// The loads that wait for the repair.
     var waiters: [ValueLoads.Load] = []
-    /// When they fail, if the value ``isLost``.
+    /// The time at which the waiting loads fail, if the value ``isLost``.
     var waitersDeadline: MonotonicTime = .zero
-    /// The first entry that should not begin during the first attempt, because it was preloading the value.
+    /// The first entry that was preloading the value. It is held back during the first repair attempt.
     var heldEntry: LogIndex?
     /// The entry that has failed on a blocking read of the value. It must not begin until the value is repaired.
     var requiredBy: LogIndex?
@@ -58,13 +58,13 @@ struct DamagedValues {
     var waiterCount: Int = 0
     /// The number of values that are ``DamagedValue/isLost``.
     var lostCount: Int = 0
-    /// True if the ``ValueRepairer`` has to look at them.
+    /// True if a value has changed since the ``ValueRepairer`` last examined them.
     var hasChanged: Bool = false
 
     /// The values that have had a ``DamagedValue/heldEntry`` or a ``DamagedValue/requiredBy``.
     var holders: [DamagedValue] = []
 
-    /// The most lost values that are tracked. A scrub waits while half as many are being repaired.
+    /// The maximum number of lost values that are tracked. A scrub pauses while half as many are being repaired.
     static var capacity: Int { 4096 }
 
     var isEmpty: Bool { all.isEmpty }
@@ -95,14 +95,14 @@ struct DamagedValues {
         all.removeAll { if case .finished = $0.stage { true } else { false } }
     }
 
-    /// Has a lost value looked at again, because the state may no longer need it.
+    /// Makes the next attempt for a released value due at once, because the state may no longer need the value.
     mutating func noteRelease(of address: ValueAddress) {
         guard let value = self[address], case .due = value.stage else { return }
         (value.stage, hasChanged) = (.due(.zero), true)
     }
 }
 
-/// The addresses that were released last. A member that is behind may still need their values.
+/// The most recently released addresses. A member that is behind may still need their values for a repair.
 struct ReleasedValues {
     private var ring: [ValueAddress] = []
     private var next: Int = 0
@@ -119,7 +119,7 @@ struct ReleasedValues {
         }
     }
 
-    /// Some addresses with the length and checksum of another member's address.
+    /// Returns up to two released addresses that have the length and checksum of another member's address.
     func matching(_ other: ValueAddress) -> [ValueAddress] {
         Array(ring.filter { $0.checksum == other.checksum && $0.length == other.length }.suffix(2))
     }

@@ -13,7 +13,7 @@ extension ValueAddress {
     func correctingOneBit(of bytes: [UInt8]) -> [UInt8]? {
         guard bytes.count == length else { return nil }
         let difference: UInt32 = CRC32C.checksum(bytes, in: bytes.indices) ^ checksum
-        // The change of the checksum by the last bit is the polynomial. Each earlier bit multiplies it by x.
+        // Flipping the last bit changes the checksum by the polynomial. Each earlier bit multiplies that change by x.
         var change: UInt32 = 1
         for distance in 0..<8 * bytes.count {
             change = change &>> 1 ^ (0 &- (change & 1)) & 0x82F6_3B78

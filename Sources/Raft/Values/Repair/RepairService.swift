@@ -6,16 +6,16 @@ final class RepairService {
     private let files: ValueFiles
     /// True from the first damaged value until none is left.
     private var isBusy: Bool = false
-    /// The files for which the member has looked for a snapshot without them.
+    /// The files for which the member has already searched for a snapshot that does not need them.
     private var examinedFiles: Set<UInt32> = []
-    /// The files that the scrub has yet to be told of.
+    /// The suspect files that have not been passed to the scrub yet.
     private var suspects: [UInt32] = []
     private var loggedCount: Int = 0
     private var repairedCount: Int = 0
-    /// The findings of the current scrub that did not fit beside the lost values.
+    /// The number of the current scrub's findings that are not tracked, because the table of lost values is full.
     private var untracked: (scrub: Int, count: Int) = (0, 0)
 
-    /// Further findings are not logged until all have been repaired.
+    /// The maximum number of findings to log. Further ones are not logged until all values have been repaired.
     private static var maximumLogged: Int { 10 }
 
     init(_ files: ValueFiles) {
@@ -33,7 +33,7 @@ final class RepairService {
         }
     }
 
-    /// Takes over what other threads and earlier states have found.
+    /// Collects the damage that other threads and earlier states have reported.
     func takeFindings(during scrub: Int = 0) {
         guard let news = directory.damage.takeNews() else { return }
         suspects += news.files
@@ -73,7 +73,7 @@ final class RepairService {
         for (peer, message) in output.requests { member.send(message, to: peer, at: now) }
         report(output, to: &member)
         if !hasPeers, !files.isAlone, let value = output.lost.first {
-            // Only a whole snapshot can come from an older release.
+            // A peer with an older release cannot send single values, so fall back to a repair by snapshot.
             directory.damage.isEnabled = false
             member.take(damage: RaftError(.logDamaged, value.error.message))
         }
@@ -111,7 +111,8 @@ final class RepairService {
         )
     }
 
-    /// Has the member rebuild its state if it has a snapshot that does not need a file.
+    /// Searches, once per file, for a snapshot that does not need the file. If there is one, the member rebuilds its
+    /// state.
     private func examine(_ file: UInt32, _ member: inout Member) {
         if examinedFiles.insert(file).inserted { member.findSnapshot(without: file) }
     }

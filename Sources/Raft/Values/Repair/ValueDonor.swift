@@ -25,7 +25,7 @@ final class ValueDonor {
     private var waiting: Queue<Request> = Queue()
     private var answers: [Answer] = []
 
-    /// A request beyond this is dropped. Its sender times out, and asks again.
+    /// The limit on waiting requests. A further request is dropped, and its sender times out and asks again.
     private static var maximumWaiting: Int { 256 }
     static var maximumAnswers: Int { 4 }
 
@@ -85,7 +85,7 @@ final class ValueDonor {
             case .stored(let address):
                 guard let files else { continue }
                 answer.loadCount += 1
-                // Two members must not wait for each other's repairs.
+                // Do not wait for a repair of this load. Two members could otherwise wait for each other's repairs.
                 files.loads.add(
                     ValueLoads.Load(address: address, awaitsRepair: false) { bytes in
                         answer.pieces?[position] = bytes

@@ -42,10 +42,11 @@ final class ValueRepairer {
     private static var loadTimeout: Interval { .seconds(3) }
     /// How long the load of a lost value takes to fail. It keeps a command that tries again from spinning.
     private static var failureDelay: Interval { .milliseconds(20) }
-    /// The most attempts beyond their search, and the most bytes of all but the last of them.
+    /// The limit on concurrent attempts, not counting the search. The byte limit excludes the attempt that began
+    /// last.
     private static var window: (count: Int, bytes: Int) { (64, 1 << 20) }
 
-    /// Beyond this, only values that a command waits for are repaired.
+    /// The memory limit for repaired values. Above it, only values that a command waits for are repaired.
     private static var maximumPatchBytes: Int { 16 << 20 }
 
     init(_ files: ValueFiles) { self.files = files }
@@ -56,7 +57,7 @@ final class ValueRepairer {
 
     // MARK: Inputs
 
-    /// Has a load wait for the repair of its value.
+    /// Makes a load wait for the repair of its value.
     func park(_ load: ValueLoads.Load, _ error: RaftError, at now: MonotonicTime) -> DamagedValue {
         let isNew: Bool = files.damaged[load.address] == nil
         let value: DamagedValue = files.damaged.add(load.address, error)
@@ -132,7 +133,7 @@ final class ValueRepairer {
     private func begin(_ value: DamagedValue, at now: MonotonicTime) {
         value.foundAt = now
         if !value.isUnlisted { output.found.append(value.error) }
-        // A blocking read has corrected it already.
+        // A blocking read has already corrected the value in memory, so it only has to be written back.
         if let bytes = registry.patch(for: value.address) { write(bytes, for: value) }
     }
 
@@ -169,7 +170,7 @@ final class ValueRepairer {
         }
     }
 
-    /// Takes the value from memory if it is cached, and otherwise has it read again.
+    /// Takes the value from memory if it is cached, and otherwise schedules another read from disk.
     private func inspect(_ value: DamagedValue, _ copies: [ValueCopy]) {
         if copies.contains(where: { accept($0.cachedValue ?? [], for: value) }) { return }
         value.stage = .inspecting
@@ -201,7 +202,7 @@ final class ValueRepairer {
         guard let peer = rest.first, let locator = value.description?.locator,
             locator.count <= ValueMessage.maximumLocatorBytes
         else { return value.stage = .rebuilding }
-        // A second, and the time to send the value at 20 MB/s.
+        // Allow one second, plus the time to send the value at 20 MB/s.
         let timeout: Interval = Interval(
             nanoseconds: 1_000_000_000 + 50 * UInt64(value.address.length))
         value.stage = .asking(rest, until: context.now + timeout)
@@ -211,19 +212,20 @@ final class ValueRepairer {
     private func fail(_ value: DamagedValue, _ context: Context) {
         value.failedAttempts += 1
         value.heldEntry = nil
-        // A rebuild holds parts of the state.
+        // The rebuild closure retains parts of the state, so release it.
         value.description?.rebuild = nil
         let doublings: Int = context.isAlone ? 9 : min(value.failedAttempts, 9)
         let pause: UInt64 = Interval.milliseconds(50 << doublings).nanoseconds
-        // A search may visit the whole state, so values become due together.
+        // Round the retry time so that values become due together, because each search may visit the whole state.
         value.stage = .due(
             MonotonicTime(nanoseconds: (context.now.nanoseconds / pause + 2) * pause))
         if value.isLost { confirmLoss(of: value, context) }
-        // Another value can take its turn.
+        // The attempt's slot is free, so a queued value can start.
         wake(at: context.now)
     }
 
-    /// Has the peers asked once more before the state is rebuilt, because they may have been down for the earlier attempts.
+    /// Reports a lost value as unobtainable, but only after one more attempt, because the peers may have been down
+    /// before.
     private func confirmLoss(of value: DamagedValue, _ context: Context) {
         guard !value.wasRetriedWhileLost, !context.peers.isEmpty else {
             return output.unobtainable.append(value)
@@ -252,7 +254,7 @@ final class ValueRepairer {
         guard files.damaged.lostCount > DamagedValues.capacity, value.requiredBy == nil else {
             return
         }
-        // A paused command loads its value again, and must be seen to wait for a lost one.
+        // Keep the newest value despite the limit. A paused command loads it again, and must find it marked as lost.
         if let last = exchange(&surplus, with: value), last !== value, last.isLost,
             last.waiters.isEmpty
         {
@@ -261,7 +263,7 @@ final class ValueRepairer {
         }
     }
 
-    /// Keeps the table within its capacity.
+    /// Stops tracking a lost value, to keep the table within its capacity.
     private func forget(_ value: DamagedValue) {
         value.description = nil
         files.damaged.finish(value)
@@ -301,7 +303,8 @@ final class ValueRepairer {
     /// Fails the waiting loads of a state that is being discarded, and leaves its damage to the next state.
     func close() {
         for value in files.damaged.all {
-            // Freeing a description can release addresses, which looks at the table.
+            // Freeing a description can release addresses, which accesses the table. So do it before the table is
+            // replaced.
             value.description = nil
             complete(value, with: nil)
             guard value.requiredBy != nil || value.foundAt == nil else { continue }
