@@ -13,16 +13,16 @@ public struct ClusterSecret: Sendable {
     public static let minimumLength = 16
 
     let key: HMAC
-    /// By what else a member that is dialed may prove itself.
+    /// Other keys that this member accepts in the proof of a peer that it dials.
     private(set) var others: [HMAC] = []
 
     /// The key that earlier releases derived from the same file, if it differs from ``key``.
     private var formerKey: HMAC?
 
-    /// Every key that counts, this member's own first.
+    /// All accepted keys, with this member's own first.
     var keys: [HMAC] { [key] + (formerKey.map { [$0] } ?? []) + others }
 
-    /// The key to prove to a dialer. A dialer of an earlier release knows only the former one.
+    /// The key for the handshake with a dialer. A dialer of an earlier release knows only the former key.
     func key(for challenge: Challenge?) -> HMAC {
         challenge?.isMarked == true ? key : formerKey ?? key
     }

@@ -84,7 +84,7 @@ extension TCPTransport {
         } catch {
             throw invalid("\(error)")
         }
-        // Otherwise the cluster could gain a member that is unable to start.
+        // Reserve the port first. Otherwise the cluster could gain a member that is unable to listen.
         let port: FileDescriptor
         do throws(SystemError) { port = try TCP.reserve(address) } catch {
             throw RaftError(.transport, "cannot listen for peers: \(error)")

@@ -6,14 +6,14 @@ package import Raft
 package struct AddressBook: Sendable {
     /// All members, including this one.
     package var members: [Peer]
-    /// How recent they are; nil until the log has been read.
+    /// The term of the log's last entry and the index of its newest configuration; nil until the log has been read.
     package var version: LogEnd?
 
     package init(members: [Peer] = [], version: LogEnd? = nil) {
         (self.members, self.version) = (members, version)
     }
 
-    /// The logged address of a member, if the claim has another one and comes from no newer log.
+    /// Returns a member's logged address if the claim names a different one, unless the claim comes from a newer log.
     func conflict(with claim: AddressClaim, of member: MemberID) -> String? {
         guard let logged = members.first(where: { $0.id == member })?.address,
             !claim.address.isEmpty, claim.address != logged

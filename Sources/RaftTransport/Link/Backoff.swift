@@ -4,23 +4,23 @@ package import Raft
 
 /// How long to wait before dialing again.
 ///
-/// Doubles from 10 ms to at most 250 ms, below any election timeout: a peer that is back must be heard
-/// before the next election, not after it (hashicorp/raft#494). Each pause is a random part, between
-/// half and all, of the nominal one, so that members which lost each other at once don't meet again and
-/// again while both are busy.
+/// The pause doubles from 10 ms to at most 250 ms, which is below any election timeout. So a peer that has come back
+/// is reached before the next election (hashicorp/raft#494). Each pause is a random value between half and all of the
+/// nominal one, so that members that were disconnected at the same time do not keep redialing in lockstep.
 package struct Backoff: Sendable {
     /// The nominal first pause.
     package static let first = Interval.milliseconds(10)
     /// The longest pause.
     package static let longest = Interval.milliseconds(250)
-    /// The longest pause after a refusal, which only a person can put right; short enough that a member
-    /// started again on the right directory, or on another wrong one, learns of it within a second.
+    /// The longest pause after a refusal, which only an operator can resolve.
+    ///
+    /// It is short enough that a restarted member learns within a second whether its directory is now the right one.
     package static let afterRefusal = Interval.seconds(1)
 
     private var random: SplitMix64
     private var failures: UInt64 = 0
 
-    /// Creates the pauses of one connection; equal generators give equal pauses.
+    /// Creates the backoff of one connection. Equal generators produce equal pauses.
     package init(random: SplitMix64) { self.random = random }
 
     /// The pause after one more failure.

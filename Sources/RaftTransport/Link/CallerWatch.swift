@@ -4,11 +4,11 @@ package import Raft
 
 /// Tracks whether peers call a member that does not run at its logged address. A moved member is called, and a copy is not.
 package struct CallerWatch {
-    /// When to report that nobody has called.
+    /// When to report that no peer has called.
     private(set) var deadline: MonotonicTime?
-    /// The last knock of each peer. Only looked up.
+    /// The last knock of each peer. It is never iterated, so its order does not matter.
     private var knocks: [MemberID: (address: String, time: MonotonicTime)] = [:]
-    /// The address that each peer has last named in a refusal. Only looked up.
+    /// The address for this member that each peer named in its last refusal. It is never iterated either.
     private var loggedAddresses: [MemberID: String] = [:]
     private var hasBegun: Bool = false
 
@@ -52,6 +52,6 @@ package struct CallerWatch {
 /// A call from a peer that does not run at its logged address.
 package struct Knock: Sendable {
     package let peer: MemberID
-    /// The address that it has dialed, if it names one.
+    /// The address that the peer has dialed; empty if the knock names none.
     let address: String
 }

@@ -2,19 +2,19 @@
 
 package import Raft
 
-/// Decides who may talk to this member, and whether it has reached whom it wanted.
+/// Decides which dialers this member accepts, and checks that a dialed address leads to the intended peer.
 package struct Doorkeeper: Sendable {
-    /// Who this member says it is.
+    /// The cluster and member id that this member presents.
     package let own: Introduction
-    /// Whom it talks to, in order of id; never itself.
+    /// The other members, sorted by id.
     package let peers: [MemberID]
-    /// What all of them have to know; nil if anybody may claim to be a member.
+    /// The secret that every peer must prove; nil if peers are not authenticated.
     package let secret: ClusterSecret?
-    /// What it tells those whom it dials of itself.
+    /// The contact information that this member sends to the peers that it dials.
     package let contact: String
-    /// Where others find this member, if it knows.
+    /// The address that this member advertises; empty if it is unknown.
     package let address: String
-    /// What others have told of themselves.
+    /// The contact information that other members have sent.
     package var contacts: [MemberID: String] = [:]
     /// Whether a dialer that proves the secret may ask to join.
     package var acceptsJoinRequests = false
@@ -47,7 +47,9 @@ package struct Doorkeeper: Sendable {
         return book.conflict(with: AddressClaim(address: address), of: own.member)
     }
 
-    /// An inquiry that only tells a peer at which address this member reaches it. No release opens a connection for it.
+    /// Creates a knock: an inquiry that only tells a peer at which address this member reaches it.
+    ///
+    /// No release opens a connection for frames in response to a knock.
     func knock(at peer: MemberID, _ challenge: Challenge?) -> Hello {
         Hello(
             channel: .control, sender: Introduction(cluster: nil, member: peer), receiver: peer,
@@ -70,11 +72,11 @@ package struct Doorkeeper: Sendable {
         "knock \(own.cluster?.description ?? "") \(member)"
     }
 
-    /// Why a dialer is refused; nil if it is welcome.
+    /// The reason to refuse a dialer; nil if it is accepted.
     ///
-    /// A member without a cluster may talk to one that has a cluster, and the other way round: whether
-    /// it may join is decided above, at bootstrap. Two of the same cluster may always talk: one of them may have been
-    /// away when the other became a member, and needs its vote.
+    /// A member without a cluster and a member with one may connect in either direction. The bootstrap logic decides
+    /// whether the former may join. Two members of the same cluster may connect even if one does not know the other:
+    /// it may have been down when the other was added, and may need its vote.
     package func refusal(of hello: Hello) -> Refusal? {
         if (hello.challenge == nil) != (secret == nil) {
             return secret == nil
@@ -107,10 +109,10 @@ package struct Doorkeeper: Sendable {
         return nil
     }
 
-    /// Why an acceptor that says it accepts is not the member that was dialed; nil if it is.
+    /// The reason to reject an acceptor that has accepted the connection; nil if it is the member that was dialed.
     ///
-    /// The acceptor has compared the same things. Asked again because its answer, not our address
-    /// book, says whom we have reached.
+    /// The acceptor has made the same checks. The dialer repeats them, because only the answer, and not the address
+    /// book, shows which member it has reached.
     package func refusal(ofAcceptor acceptor: Introduction, dialed peer: MemberID) -> Refusal? {
         if acceptor.member != peer {
             return .wrongReceiver(intended: peer, actual: acceptor.member)
@@ -124,13 +126,13 @@ package struct Doorkeeper: Sendable {
     }
 }
 
-/// Why two members part for good, until one of them is configured otherwise.
+/// A reason to refuse a connection, which persists until one of the two members is reconfigured.
 ///
-/// Texts name both sides by id, as each of them may be read in either one's log.
+/// The descriptions name both sides by id, because each may appear in the log of either member.
 package enum Refusal: Hashable, Sendable, CustomStringConvertible {
-    /// The dialer speaks another transport format.
+    /// The dialer uses another version of the peer protocol.
     case otherVersion(theirs: UInt16, member: MemberID)
-    /// The two were bootstrapped apart.
+    /// The two members belong to different clusters.
     case otherCluster(MemberID, theirs: ClusterID, member: MemberID, ours: ClusterID)
     /// The address points at another member.
     case wrongReceiver(intended: MemberID, actual: MemberID)
@@ -144,7 +146,7 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
     case ownID(MemberID)
     /// One has the cluster's secret, the other has none.
     case noSecret(MemberID, unlike: MemberID)
-    /// The dialer's record cannot be read.
+    /// The dialer's handshake record cannot be decoded.
     case malformed(DecodingFailure, member: MemberID)
 
     /// The start of the text of ``wrongAddress(_:advertised:logged:)``, by which the dialer recognizes it.
@@ -159,7 +161,7 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
         return PeerTarget.isValid(address) ? address : nil
     }
 
-    /// What a member may have to act on.
+    /// The cause that is reported to the member, which may have to act on it.
     package var cause: TransportRefusal.Cause {
         switch self {
         case .otherCluster(_, let theirs, _, _), .earlierCluster(_, let theirs, _):
@@ -175,7 +177,7 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .otherVersion(let theirs, let member):
             "member \(member) uses peer protocol version \(Handshake.version), not \(theirs); run compatible releases"
-        // Lower id first: the same sentence whoever has dialed.
+        // Name the lower id first, so that the text is the same regardless of which side has dialed.
         case .otherCluster(let other, let theirs, let member, let ours) where other > member:
             "member \(member) belongs to cluster \(ours), member \(other) to cluster \(theirs)"
         case .otherCluster(let other, let theirs, let member, let ours):

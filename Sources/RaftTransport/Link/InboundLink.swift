@@ -2,52 +2,52 @@
 
 package import Raft
 
-/// The life of a connection that a peer holds open to this member to send frames of one channel.
+/// The state machine of an accepted connection, on which a peer sends the frames of one channel.
 ///
 /// Does no I/O and reads no clock: every event is a method that returns what to do.
 package struct InboundLink: Sendable {
-    /// Where in its life a connection is.
+    /// The phase of the connection.
     package enum State: Hashable, Sendable {
         /// The dialer's hello is awaited.
         case greeting(until: MonotonicTime)
         /// The dialer has been answered, and has to prove that it knows the secret.
         case proving(until: MonotonicTime)
-        /// Frames may come.
+        /// The handshake is complete, and frames may arrive.
         case open(from: MemberID, Frame.Channel)
-        /// Nothing of what comes is looked at any more.
+        /// The connection has ended, and further bytes are ignored.
         case ended
     }
 
-    /// What to do after bytes have come.
+    /// What the driver must do after bytes have arrived.
     package enum Action: Hashable, Sendable {
-        /// Nothing, until more bytes have come.
+        /// Wait for more bytes.
         case wait
-        /// Send this, drop so many bytes, and ask again: who dials is not known yet.
+        /// Send these bytes, consume the hello, and call `received` again. The dialer is not authenticated yet.
         case answer([UInt8], consuming: Int)
-        /// Send the answer, drop so many bytes, report nothing, and ask again.
+        /// The handshake is complete. Send the answer, consume the given bytes, and call `received` again.
         case accept(MemberID, Frame.Channel, answer: [UInt8], consuming: Int)
-        /// A frame stands in this range: hand it over, and ask again for what is behind it.
+        /// Deliver the frame in this range, and call `received` again for the bytes after it.
         case receive(MemberID, Frame.Channel, Range<Int>)
-        /// Send this and close: it was only asked who is here.
+        /// Send these bytes and close the connection, which was only an inquiry.
         case tell([UInt8])
-        /// Send the answer, if there is one, close, and report it.
+        /// Send the answer if there is one, close the connection, and report the refusal.
         case refuse(MemberID?, answer: [UInt8]?, TransportRefusal)
-        /// Close and report it: the peer's bytes are not frames.
+        /// Close the connection and report the reason: the peer has sent an invalid frame.
         case abort(MemberID, reason: String)
     }
 
     /// How long a dialer may take to send its hello.
     package static let greetingTimeout = Interval.seconds(2)
 
-    /// Where in its life the connection is.
+    /// The current phase of the connection.
     package private(set) var state: State
-    /// How many bytes the frame takes that has come in part.
+    /// The total number of bytes that the partly received frame needs.
     package private(set) var awaitedBytes = 0
-    /// What the peer tells of itself, once it is let in.
+    /// The peer's contact information, once the peer is accepted.
     package private(set) var contact = ""
-    /// Where it says that it is found.
+    /// The address that the peer advertises.
     package private(set) var address = ""
-    /// Whether it belongs to no cluster, and this member does: it may have lost its disk.
+    /// True if the peer belongs to no cluster although this member does. The peer may have lost its disk.
     package private(set) var isOutsider = false
     /// Set once a dialer that asks to join has proved the secret. Such a connection carries no frames.
     private(set) var joinRequest: JoinRequest?
@@ -58,14 +58,14 @@ package struct InboundLink: Sendable {
 
     private let doorkeeper: Doorkeeper
     private var random: SplitMix64
-    /// Who was answered and has proved nothing yet.
+    /// The hello and transcript of a dialer that has been answered, but has not proved the secret yet.
     private var applicant: (hello: Hello, transcript: Transcript)?
-    /// What protects the frames, if there is a secret.
+    /// Authenticates the frames; nil if there is no secret.
     private var seal: FrameSeal?
 
     /// Creates a link for a connection that was just accepted.
     /// - Parameters:
-    ///   - doorkeeper: Knows who may talk to this member.
+    ///   - doorkeeper: Decides which dialers are accepted.
     ///   - random: For the challenge; every link needs its own.
     package init(doorkeeper: Doorkeeper, random: SplitMix64, at now: MonotonicTime) {
         self.doorkeeper = doorkeeper
@@ -81,16 +81,16 @@ package struct InboundLink: Sendable {
         }
     }
 
-    /// Whether the dialer let its time pass: close without a word.
+    /// Whether the handshake has timed out. The driver then closes the connection without an answer.
     package func hasTimedOut(at now: MonotonicTime) -> Bool {
         guard let deadline else { return false }
         return deadline <= now
     }
 
-    /// Bytes have come, or are left after the last action.
+    /// Processes bytes that have arrived, or that are left after the last action.
     /// - Parameters:
-    ///   - bytes: What has come.
-    ///   - offset: Where in it begins what was not consumed.
+    ///   - bytes: The receive buffer.
+    ///   - offset: The offset of the first byte that has not been consumed.
     package mutating func received(_ bytes: RawSpan, at offset: Int) -> Action {
         switch state {
         case .ended: return .wait
@@ -120,7 +120,7 @@ package struct InboundLink: Sendable {
         }
     }
 
-    /// The connection has ended; returns the peer that may be gone, if one had been accepted.
+    /// Records that the connection has closed. Returns the peer if it had been accepted, because it may now be down.
     package mutating func ended() -> MemberID? {
         defer { state = .ended }
         switch state {
@@ -145,7 +145,7 @@ package struct InboundLink: Sendable {
                 return answer(hello, Handshake.copy(bytes, 0..<decoded.length), secret)
             }
             if let refusal = doorkeeper.refusal(of: hello) {
-                // Where there is a secret, who has not proved it may be anybody.
+                // With a secret, the id in an unauthenticated hello cannot be trusted, so do not report it.
                 return refuse(doorkeeper.secret == nil ? hello.sender.member : nil, refusal)
             }
             open(for: hello)
@@ -154,7 +154,7 @@ package struct InboundLink: Sendable {
                 answer: Handshake.encode(.accepted(by: own)), consuming: decoded.length)
         } catch {
             switch error {
-            case .notRaft, .unproven:  // The latter only of a proof.
+            case .notRaft, .unproven:  // Only decoding a proof throws `unproven`.
                 state = .ended
                 let refusal = TransportRefusal(
                     .other, "the peer is not a Raft member; clients must use the client port")
@@ -179,7 +179,7 @@ package struct InboundLink: Sendable {
         isOutsider = hello.sender.cluster == nil && doorkeeper.own.cluster != nil
     }
 
-    /// Says who is here, and what others are to know of it, or of whom it is asked about.
+    /// Answers an inquiry with this member's identity, and the contact information of itself or the requested member.
     private mutating func tell(_ hello: Hello, _ bytes: [UInt8]) -> Action {
         state = .ended
         let contact =
@@ -193,12 +193,12 @@ package struct InboundLink: Sendable {
         return .tell(Handshake.encode(proof) + answer)
     }
 
-    /// Answers a dialer that may know the secret, and proves that this member does.
+    /// Answers the hello of a dialer that claims to have the secret, and proves that this member has it.
     private mutating func answer(
         _ hello: Hello, _ bytes: [UInt8], _ secret: ClusterSecret
     ) -> Action {
         var refusal = doorkeeper.refusal(of: hello)
-        // This refusal stops the member, so it waits for the proof.
+        // This refusal stops the member, so defer it until the dialer has proved the secret.
         if case .earlierCluster = refusal { refusal = nil }
         let answer = Handshake.encode(
             refusal.map { .refused(by: doorkeeper.own, reason: $0.description) }
@@ -210,7 +210,7 @@ package struct InboundLink: Sendable {
         let reply = Handshake.encode(proof) + answer
         if let refusal {
             state = .ended
-            // Who it is, and of which cluster, is not proved: nothing may follow from it.
+            // The dialer's id and cluster are not authenticated, so the report must not make the member act on them.
             return .refuse(nil, answer: reply, TransportRefusal(.other, refusal.description))
         }
         applicant = (hello, transcript)

@@ -2,27 +2,26 @@
 
 package import Raft
 
-/// The life of the connection a member holds open to a peer to send frames of one channel.
+/// The state machine of a connection that this member dials to send the frames of one channel to a peer.
 ///
-/// Does no I/O and reads no clock: every event is a method that returns what to do. The dialer alone
-/// sends frames; all the acceptor ever sends is its answer to the handshake, with a proof before it if there is
-/// a secret.
+/// Does no I/O and reads no clock: every event is a method that returns what to do. Only the dialer sends frames. The
+/// acceptor sends only its answer to the handshake, preceded by a proof if there is a secret.
 ///
 ///     idle → dialing → greeting → open
 ///              ↑  ↘       ↓        ↓
 ///              └───── backingOff ←─┘
 package struct OutboundLink: Sendable {
-    /// Where in its life a connection is.
+    /// The phase of the connection.
     package enum State: Hashable, Sendable {
         /// Not started, or stopped.
         case idle
-        /// No socket; dial when the time comes.
+        /// There is no socket. The link dials again at the given time.
         case backingOff(until: MonotonicTime)
         /// The operating system is connecting.
         case dialing(until: MonotonicTime)
-        /// Our hello is under way, the answer is awaited.
+        /// The hello has been sent, and the link waits for the answer.
         case greeting(until: MonotonicTime)
-        /// Frames flow.
+        /// The handshake is complete, and frames may be sent.
         case open(since: MonotonicTime)
     }
 
@@ -34,13 +33,13 @@ package struct OutboundLink: Sendable {
         case dial
         /// Send the handshake record, before any frame.
         case greet([UInt8])
-        /// The handshake is done: report the connection, and send the frames that wait.
+        /// The handshake is complete: report the connection, and send the queued frames.
         case open
-        /// The same, but send this record first.
+        /// Like `open`, but send this proof first.
         case prove([UInt8])
-        /// Close the socket, if there is one, and drop the frames that wait.
+        /// Close the socket, if there is one, and drop the queued frames.
         case close
-        /// The same, and report why this will not succeed.
+        /// Like `close`, and report the refusal, which a retry alone will not resolve.
         case closeRefused(TransportRefusal)
         /// Close the socket, and call ``CallerWatch/note(loggedAddress:of:)``: the peer has this address for the member.
         case closeMisaddressed(logged: String)
@@ -50,32 +49,36 @@ package struct OutboundLink: Sendable {
     package static let dialTimeout = Interval.seconds(1)
     /// How long a peer may take to answer the handshake.
     package static let greetingTimeout = Interval.seconds(2)
-    /// A connection that ended younger than this does not count as a success: whoever accepts and
-    /// hangs up at once is not dialed a hundred times a second.
+    /// The minimum lifetime of a connection that resets the backoff.
+    ///
+    /// Otherwise a peer that accepts and closes at once would be dialed a hundred times a second.
     package static let settledAge = Interval.seconds(1)
 
     /// The other member.
     package let peer: MemberID
-    /// What the connection is for.
+    /// The channel whose frames the connection carries.
     package let channel: Frame.Channel
-    /// Where in its life the connection is.
+    /// The current phase of the connection.
     package private(set) var state = State.idle
     private var doorkeeper: Doorkeeper
     private var backoff: Backoff
     private var random: SplitMix64
-    /// What was said last to greet.
+    /// The encoded hello that was sent last.
     private var hello: [UInt8] = []
-    /// True if that was only a knock.
+    /// True if the last hello was only a knock.
     private var isKnocking: Bool = false
-    /// True from a refusal for a wrong address until the next answer. The hello then says how recent the address is.
+    /// True from a refusal for a wrong address until the next answer. The hello then includes the address book's
+    /// version.
     private var claimsVersion: Bool = false
-    /// True if the peer has refused that too, so its log is not the older one. The second hello may then claim the address that it calls.
+    /// True if the peer has also refused the hello with that version, so the peer's log is not the older one.
+    ///
+    /// The next such hello may then claim the address at which the peer calls this member.
     private var isOutdated: Bool = false
     /// Since when the peer has refused the address that this member advertises.
     private var refusedSince: MonotonicTime?
-    /// True if the peer has refused the logged address for seconds, and calls somebody else.
+    /// True if the peer has refused this member's logged address for over 5 s, so it must be calling another process.
     private var isAbandoned: Bool = false
-    /// What protects the frames of the open connection, if there is a secret.
+    /// Authenticates the frames of the open connection; nil if there is no secret.
     private var seal: FrameSeal?
 
     /// Creates a link that has not started.
@@ -90,8 +93,10 @@ package struct OutboundLink: Sendable {
         self.random = random.split("challenge")
     }
 
-    /// Whether frames handed over now may be sent: the connection is open or, if nothing has to be agreed on to
-    /// protect them, about to be.
+    /// Whether frames may be queued now.
+    ///
+    /// Without a secret, that is possible during the handshake. With one, a frame's header needs the key that the
+    /// handshake yields.
     @inline(__always)
     package var takesFrames: Bool {
         switch state {
@@ -120,13 +125,13 @@ package struct OutboundLink: Sendable {
 }
 
 extension OutboundLink {
-    /// The member starts.
+    /// Starts the link, and dials at once.
     package mutating func start(at now: MonotonicTime) -> Action {
         precondition(state == .idle, "link to member \(peer) started while \(state)")
         return dial(at: now)
     }
 
-    /// The deadline may have passed.
+    /// Handles a timeout or the end of a backoff, if the deadline has passed.
     package mutating func timePassed(at now: MonotonicTime) -> Action {
         guard let deadline, deadline <= now else { return .none }
         switch state {
@@ -136,8 +141,10 @@ extension OutboundLink {
         }
     }
 
-    /// The peer has connected to this member, so it is there: an attempt that has hung for a while, as its first packet
-    /// was lost, or that waits for its time, is made anew.
+    /// Redials at once, because the peer has connected to this member and so is up.
+    ///
+    /// This ends a backoff early. It also restarts an attempt that has hung for a while, because its first packet was
+    /// probably lost.
     package mutating func peerCame(at now: MonotonicTime) -> Action {
         switch state {
         case .idle, .greeting, .open: return .none
@@ -149,10 +156,10 @@ extension OutboundLink {
         }
     }
 
-    /// How long the first packet takes at most, if it comes through.
+    /// The longest time that connecting is expected to take if no packet is lost.
     private static let patience = Interval.milliseconds(50)
 
-    /// The socket is connected.
+    /// Builds the hello when the socket has connected.
     /// - Parameters:
     ///   - current: The member's doorkeeper, if it may have changed.
     ///   - calledAddress: See ``CallerWatch/address(calledBy:isConnected:at:)``.
@@ -172,7 +179,7 @@ extension OutboundLink {
         let isLogged: Bool = isListed && !isElsewhere && address == doorkeeper.address
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
-        // A peer that calls this process does so well within this time.
+        // If the peer's address for this member led to this process, the peer would have called well within 5 s.
         isAbandoned = claim.version != nil && now - (refusedSince ?? now) > .seconds(5)
         hello = Handshake.encode(
             isKnocking
@@ -184,8 +191,8 @@ extension OutboundLink {
         return .greet(hello)
     }
 
-    /// Bytes have come from the acceptor.
-    /// - Parameter bytes: All that came since the socket was connected.
+    /// Processes the bytes that the acceptor has sent.
+    /// - Parameter bytes: Everything that has arrived since the socket connected.
     package mutating func received(_ bytes: RawSpan, at now: MonotonicTime) -> Action {
         switch state {
         case .idle, .backingOff, .dialing: return .none
@@ -218,7 +225,8 @@ extension OutboundLink {
                     state = .backingOff(until: now + backoff.next())
                     return .closeMisaddressed(logged: logged)
                 }
-                // Its text says why; who it is, and of which cluster, is told by its introduction.
+                // The reason is only text. The cause is derived from the member and cluster in the acceptor's
+                // introduction.
                 let refusal = doorkeeper.refusal(ofAcceptor: acceptor, dialed: peer)
                 return refused(reason, refusal?.cause ?? .other, at: now)
             case .accepted(let acceptor):
@@ -254,7 +262,8 @@ extension OutboundLink {
     @inline(__always)
     package var isSealed: Bool { seal != nil }
 
-    /// What stands before the next frame on the open connection, if there is a secret; else see ``FrameCodec``.
+    /// The authenticated header of the next frame; nil without a secret, in which case ``FrameCodec`` builds the
+    /// header.
     package mutating func sealedHeader(
         for bytes: [UInt8], _ tail: [UInt8] = []
     ) -> (UInt64, UInt64, UInt64, UInt64)? { seal?.header(for: bytes, tail) }
@@ -270,7 +279,7 @@ extension OutboundLink {
         return .close
     }
 
-    /// The member says from now on that it is someone else: shake hands again.
+    /// Reconnects with a new handshake, because the member's introduction has changed.
     package mutating func introduce(by doorkeeper: Doorkeeper, at now: MonotonicTime) -> Action {
         self.doorkeeper = doorkeeper
         backoff.reset()
@@ -279,7 +288,7 @@ extension OutboundLink {
         return .close
     }
 
-    /// The member stops.
+    /// Stops the link.
     package mutating func stop() -> Action {
         state = .idle
         return .close
@@ -290,7 +299,7 @@ extension OutboundLink {
         return .dial
     }
 
-    /// There will be no connection before something is changed.
+    /// Handles a refusal that persists until some configuration changes. It uses the long backoff.
     package mutating func refused(
         _ reason: String, _ cause: TransportRefusal.Cause = .other, at now: MonotonicTime
     ) -> Action {

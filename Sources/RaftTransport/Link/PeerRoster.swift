@@ -8,23 +8,25 @@ package struct PeerRoster: Sendable {
     package enum Step: Sendable {
         case dial(Peer)
         case hangUp(MemberID)
-        /// The peer has connected, so an attempt that waits can be made at once.
+        /// The peer has connected, so a pending attempt to dial it can be made at once.
         case retry(MemberID)
     }
 
     /// The other members, with their logged addresses.
     private var members: [Peer] = []
-    /// The addresses that are dialed. A connected peer is answered at the address that it has named.
+    /// The addresses that are dialed. A connected peer is dialed back at the address that it has advertised.
     private var targets: [Peer] = []
-    /// Connected peers that are not members. They are answered for as long as they stay connected.
+    /// Connected peers that are not in the configuration. They are dialed back for as long as they stay connected.
     private var guests: [MemberID] = []
 
-    /// How many strangers of the same cluster are answered at a time.
+    /// The maximum number of unknown peers of the same cluster that are dialed back at a time.
     private static var maximumGuests: Int { 16 }
 
     package init() {}
 
-    /// Takes the other members. Afterwards, close the connections that ``ends(from:at:after:)`` names, and call ``align(isConnected:)``.
+    /// Replaces the list of other members.
+    ///
+    /// Afterwards, close the connections that ``ends(from:at:after:)`` names, and call ``align(isConnected:)``.
     /// - Returns: The members whose address has changed.
     package mutating func update(_ wanted: [Peer]) -> [Peer] {
         let former: [Peer] = exchange(&members, with: wanted)
@@ -38,14 +40,14 @@ package struct PeerRoster: Sendable {
         moves.contains { peer == nil || $0.id == peer && $0.address != address }
     }
 
-    /// Dials the members, and hangs up on others unless they are connected.
+    /// Dials all members, and stops dialing any other target unless that peer is still connected.
     package mutating func align(isConnected: (MemberID) -> Bool) -> [Step] {
         var steps: [Step] = []
         for target in targets where !members.contains(target) {
             if !isConnected(target.id) {
                 steps.append(hangUp(target.id))
             } else if !guests.contains(target.id) {
-                // It may still have something to hear.
+                // The peer may still need messages from this member, so keep dialing it while it stays connected.
                 guests.append(target.id)
             }
         }
@@ -56,8 +58,8 @@ package struct PeerRoster: Sendable {
         return steps
     }
 
-    /// A peer has connected, and is answered even if it is not a member.
-    /// - Parameter address: The address that it has named; it may be empty or invalid.
+    /// Dials back a peer that has connected, even if it is not a member.
+    /// - Parameter address: The address that the peer has advertised. It may be empty or invalid.
     package mutating func welcome(_ id: MemberID, at address: String) -> [Step] {
         let named: Peer? = PeerTarget.isValid(address) ? Peer(id: id, address: address) : nil
         if let target = targets.first(where: { $0.id == id }) {
@@ -69,7 +71,7 @@ package struct PeerRoster: Sendable {
         return [dial(named)]
     }
 
-    /// A peer's last connection has ended.
+    /// Handles the end of a peer's last connection. A guest is dropped, and a member is dialed at its logged address.
     package mutating func leave(_ id: MemberID) -> [Step] {
         if let index = guests.firstIndex(of: id) {
             guests.remove(at: index)

@@ -2,19 +2,20 @@
 
 package import Raft
 
-/// Remembers what was reported, so that each distinct reason is told once and not at every retry.
+/// Remembers which refusals were reported, so that each distinct reason is reported once and not at every retry.
 package struct RefusalLog {
-    /// Distinct reasons told of one peer, and of all strangers together; what comes after is not told,
-    /// lest a stranger's bytes fill somebody's log.
+    /// The maximum number of distinct reasons for each peer, and for all unknown dialers together.
+    ///
+    /// Further reasons are not reported, so that a dialer cannot flood the member's log.
     package static let capacity = 16
 
     private var told: [(peer: MemberID?, reason: String)] = []
 
-    /// Has told nothing yet.
+    /// Creates an empty record.
     package init() {}
 
-    /// Whether a reason is new for a peer, or for the strangers (`nil`); it will not be new again.
-    /// - Complexity: O(n) in what was told, of which there is at most `capacity` for every peer.
+    /// Records a reason for a peer, or for unknown dialers (`nil`), and returns whether it should be reported.
+    /// - Complexity: O(n) in the recorded reasons, of which each peer has at most `capacity`.
     package mutating func isNews(_ reason: String, about peer: MemberID?) -> Bool {
         var count = 0
         for entry in told where entry.peer == peer {

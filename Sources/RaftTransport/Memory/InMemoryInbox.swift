@@ -3,7 +3,7 @@
 import Raft
 import SwiftRaftPlatform
 
-/// What waits for a member of an ``InMemoryNetwork``, and the thread that delivers it.
+/// The queue of events for a member of an ``InMemoryNetwork``, and the thread that delivers them.
 final class InMemoryInbox: Sendable {
     private struct State {
         var events: [TransportEvent] = []
@@ -25,7 +25,7 @@ final class InMemoryInbox: Sendable {
             worker = nil
             return
         }
-        // One job is enough to have everything taken that waits; a second may come during delivery.
+        // One job delivers all queued events. A second job may be submitted during that delivery.
         worker = Worker(name: "raft-member-\(member)", capacity: 2) { _ in
             let events = state.withLock { state in
                 defer {
@@ -46,7 +46,7 @@ final class InMemoryInbox: Sendable {
             let wasEmpty = state.events.isEmpty
             for event in events {
                 if case .received(let frame) = event {
-                    // The constant stands for the event itself and its array's header.
+                    // The 64 bytes account for the event value and its array's header.
                     let size = frame.byteCount + 64
                     guard state.bytes + size <= InMemoryNetwork.inboxLimit else { continue }
                     state.bytes += size
@@ -58,7 +58,7 @@ final class InMemoryInbox: Sendable {
         if wasEmpty { _ = worker.submit(()) }
     }
 
-    /// Delivers nothing more, but for the batch that is being delivered.
+    /// Stops delivering events. A delivery that is in progress still completes.
     func stop() {
         state.withLock { state in
             state.isStopped = true

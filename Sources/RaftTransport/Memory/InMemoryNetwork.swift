@@ -57,7 +57,7 @@ public final class InMemoryNetwork: Sendable {
         }
     }
 
-    /// Adds a member; false if there is one of that id.
+    /// Adds a member. Returns false if the network already has a member with that id.
     func join(
         _ introduction: Introduction, peers: [MemberID], isDirect: Bool,
         deliver: @escaping @Sendable ([TransportEvent]) -> Void
@@ -73,7 +73,7 @@ public final class InMemoryNetwork: Sendable {
         }
     }
 
-    /// Lets a member shake hands again under another introduction.
+    /// Changes a member's introduction, and repeats its handshakes.
     func introduce(_ introduction: Introduction) {
         state.withLock { state in
             guard let index = state.station(of: introduction.member) else { return }
@@ -85,7 +85,7 @@ public final class InMemoryNetwork: Sendable {
         }
     }
 
-    /// Changes whom a member knows.
+    /// Replaces a member's list of peers.
     func connect(_ member: MemberID, to peers: [MemberID]) {
         state.withLock { state in
             guard let index = state.station(of: member) else { return }
@@ -95,7 +95,7 @@ public final class InMemoryNetwork: Sendable {
         }
     }
 
-    /// Tells a member why it can make nothing of a frame.
+    /// Reports to `member` that a frame which it has received was invalid.
     func refuse(_ frame: Frame, because reason: String, at member: MemberID) {
         state.withLock { state in
             guard let index = state.station(of: member) else { return }
@@ -114,7 +114,7 @@ public final class InMemoryNetwork: Sendable {
         }
     }
 
-    /// Carries frames to where they are still wanted.
+    /// Delivers frames to their receivers, and drops those whose link is cut or not connected.
     func carry(_ frames: [Frame], from sender: MemberID) {
         state.withLock { state in
             var start = 0
@@ -148,7 +148,7 @@ private struct Station {
     }
 }
 
-/// Who is there, and who reaches whom.
+/// The members of the network, and the state of the links between them.
 private struct State {
     var stations: [Station] = []
     var isolated: Set<MemberID> = []
@@ -161,7 +161,7 @@ private struct State {
         isolated.contains(link.sender) || isolated.contains(link.receiver) || cuts.contains(link)
     }
 
-    /// Makes every connection that somebody wants and nothing prevents.
+    /// Opens every link that a member would dial, unless it is cut or the handshake is refused.
     mutating func connectAll() {
         for dialer in stations.indices {
             for acceptor in stations.indices where acceptor != dialer {
@@ -174,14 +174,14 @@ private struct State {
         let sender = stations[dialer].doorkeeper
         let receiver = stations[acceptor].doorkeeper
         let link = Link(sender: sender.own.member, receiver: receiver.own.member)
-        // Whoever has connected is answered, known or not.
+        // A member dials back any peer that has connected to it, even an unknown one.
         let isAnswer = connected.contains(Link(sender: link.receiver, receiver: link.sender))
         guard isAnswer || sender.peers.contains(link.receiver), !isCut(link),
             !connected.contains(link)
         else { return }
         let hello = Hello(channel: .control, sender: sender.own, receiver: link.receiver)
         if let refusal = receiver.refusal(of: hello) {
-            // One sentence for both; what it means for the dialer, the acceptor's introduction says.
+            // Both sides get the same text. The dialer derives its cause from the acceptor's introduction.
             let text = refusal.description
             let cause = sender.refusal(ofAcceptor: receiver.own, dialed: link.receiver)?.cause
             stations[dialer].tell(TransportRefusal(cause ?? .other, text), about: link.receiver)
@@ -195,7 +195,7 @@ private struct State {
         connect(acceptor, dialer)
     }
 
-    /// Ends all connections of a member; those who can still hear of it do.
+    /// Ends all connections of a member, and notifies the peers whose link from it is not cut.
     mutating func disconnect(_ member: MemberID) {
         for station in stations where station.member != member {
             let link = Link(sender: member, receiver: station.member)

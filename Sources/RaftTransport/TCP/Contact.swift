@@ -3,7 +3,7 @@
 import Raft
 import SwiftRaftPlatform
 
-/// A contact string as it travels in a handshake: the application's text, followed by the member's start.
+/// A contact string as it is sent in a handshake: the application's text, followed by the member's start id.
 struct Contact: Equatable {
     /// The application's part.
     var text: String

@@ -21,7 +21,7 @@ final class InboundConnection: IOHandler {
         link = InboundLink(
             doorkeeper: doorkeeper, random: SplitMix64(seed: SystemRandom.uint64()),
             at: endpoint.now)
-        // The longest frame and, as reading goes on before it is whole, the start of the next.
+        // Leave space for the longest frame plus the start of the next, which the same read may return.
         input = IOBuffer(
             limit: FrameSeal.headerLength + FrameCodec.maximumLength(on: .bulk) + 1 << 20)
         let registration = try endpoint.loop.register(
@@ -41,23 +41,23 @@ final class InboundConnection: IOHandler {
         }
     }
 
-    /// What the peer tells of itself.
+    /// The peer's contact information.
     var contact: String { link.contact }
 
     /// See ``InboundLink/isOutsider``.
     var isOutsider: Bool { link.isOutsider }
 
-    /// Where the peer says that it is found.
+    /// The address that the peer advertises.
     var address: String { link.address }
 
-    /// Whether whoever dialed has said who it is, truly or not.
+    /// Whether the dialer has sent its hello, which may not be authenticated yet.
     var hasSaidHello: Bool {
         if case .greeting = link.state { false } else { true }
     }
 
     func hasTimedOut(at now: MonotonicTime) -> Bool { link.hasTimedOut(at: now) }
 
-    /// Closes the socket; the endpoint has to forget the connection.
+    /// Closes the socket. The caller must also remove the connection from the endpoint.
     func close() {
         _ = link.ended()
         guard let connection else { return }
@@ -76,7 +76,8 @@ final class InboundConnection: IOHandler {
     func ready(_ events: ReadyEvents) {
         guard let socket = connection?.socket else { return }
         do throws(SystemError) {
-            // Once: the loop tells again of what is left, after the others had their turn.
+            // Read only once, for fairness to other sockets. The loop reports the remaining bytes in its next
+            // iteration.
             switch try input.readOnce(from: socket) {
             case .bytes: process()
             case .wouldBlock: break
@@ -125,7 +126,7 @@ final class InboundConnection: IOHandler {
         }
     }
 
-    /// Hands over the frames that are whole; returns the first action that is something else.
+    /// Delivers all complete frames, and returns the first action that is not a frame.
     private func receiveFrames(_ bytes: RawSpan, _ consumed: inout Int) -> InboundLink.Action {
         let endpoint = endpoint
         while true {
@@ -141,7 +142,7 @@ final class InboundConnection: IOHandler {
         guard let socket = connection?.socket else { return false }
         if answer.isEmpty { return true }
         do throws(SystemError) {
-            // A socket that takes less than this as its first bytes is of no use.
+            // A handshake record fits into a new socket's send buffer, so a partial write counts as a failure.
             return try socket.write(answer) == .bytes(answer.count)
         } catch {
             return false

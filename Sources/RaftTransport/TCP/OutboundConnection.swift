@@ -53,7 +53,7 @@ final class OutboundConnection: IOHandler {
         perform(link.stop())
     }
 
-    /// Queues a frame, if it fits; it leaves with ``flush()``.
+    /// Queues a frame for ``flush()`` to write. A frame that is invalid or cannot be queued is dropped and counted.
     func send(_ frame: Frame) {
         let endpoint = endpoint
         guard frame.byteCount > 0, frame.byteCount <= maximumLength else {
@@ -129,7 +129,7 @@ extension OutboundConnection {
                 calledAt: endpoint.address(calledBy: target.id)))
     }
 
-    /// There is no connection with TLS: whether there will be one soon depends on the reason.
+    /// Handles a TLS failure. It is a refusal, unless the connection was merely lost or TLS is optional.
     private func failed(_ error: TLSError) {
         let isSettled = error.cause != .lost && endpoint.tls?.isOptional != true
         perform(
@@ -154,7 +154,7 @@ extension OutboundConnection {
             endpoint.awaitCall(from: target.id, at: logged)
         case .closeRefused(let refusal):
             closeSocket()
-            // Each text is reported only once.
+            // Each distinct text is reported only once, so a lasting refusal needs a text of its own.
             let ending: String = refusal.isLasting ? ". The peer does not call this process" : ""
             var reported: TransportRefusal = failure(refusal.cause, refusal.text + ending)
             (reported.loggedAddress, reported.isLasting) = (
@@ -195,16 +195,16 @@ extension OutboundConnection {
     }
 
     private func resolved(_ result: Result<[SocketAddress], AddressError>) {
-        // What was asked for an earlier attempt, that timed out, does for this one as well: or names
-        // that take longer than an attempt would never be reached.
+        // A lookup that an earlier, timed-out attempt has started also serves the current one. Otherwise a name that
+        // takes longer to resolve than the dial timeout could never be reached.
         guard connection == nil, case .dialing = link.state else { return }
         switch result {
         case .failure(let error):
             endpoint.reportOnce(target.id, failure(.other, "\(error)"))
             perform(link.ended(at: endpoint.now))
-        // A name may stand for several addresses: every attempt takes the next.
+        // A name may resolve to several addresses, so successive attempts rotate through them.
         case .success(let addresses):
-            // Where TLS is optional, it is tried with and without at each.
+            // If TLS is optional, stay at each address for four attempts, to try it both with and without TLS.
             let turn = endpoint.tls?.isOptional == true ? dialCount / 4 : dialCount
             connect(to: addresses[Int(turn % UInt64(addresses.count))])
         }
@@ -217,7 +217,7 @@ extension OutboundConnection {
         }
         let socket: Socket
         do throws(TLSError) {
-            // Whoever may do without tries both, at each of the addresses that a name may have.
+            // If TLS is optional, alternate between two attempts with TLS and two without.
             let isPlain = endpoint.tls?.isOptional == true && dialCount & 2 != 0
             socket = try Socket(
                 descriptor, to: target.address, isPlain ? nil : endpoint.tls?.context)
@@ -239,7 +239,7 @@ extension OutboundConnection {
     private func greet(_ hello: [UInt8]) {
         guard let socket = connection?.socket else { return }
         do throws(SystemError) {
-            // A socket that takes less than this as its first bytes is of no use.
+            // A handshake record fits into a new socket's send buffer, so a partial write counts as a failure.
             if try socket.write(hello) == .bytes(hello.count) { return }
         } catch {}
         perform(link.ended(at: endpoint.now))
@@ -259,7 +259,7 @@ extension OutboundConnection {
             case .endOfFile: perform(link.ended(at: endpoint.now))
             }
         } catch {
-            // With TLS 1.3 this side may be done before the other has looked at its certificate.
+            // In TLS 1.3, the dialer may finish its handshake before the peer rejects its certificate.
             if let failure = socket.failure { return failed(failure) }
             perform(link.ended(at: endpoint.now))
         }

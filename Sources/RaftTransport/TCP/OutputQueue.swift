@@ -2,14 +2,14 @@
 
 import SwiftRaftPlatform
 
-/// Bytes that wait for a socket to take them: short frames gathered for one write, long entries as they are.
+/// The bytes that wait to be written to a socket. Short frames are copied into one buffer, and long entries are not.
 ///
-/// Whoever appends keeps it within its limit.
+/// The caller must keep the queue within its limit.
 struct OutputQueue: ~Copyable {
     private var gathered: IOBuffer
-    /// A long entry, what came behind it, and so on: all that comes after ``gathered``.
+    /// Everything that follows ``gathered``: long entries, and the short frames after each of them.
     private var pieces: [Piece] = []
-    /// How many bytes of the first piece were taken.
+    /// The number of bytes of the first piece that have been written.
     private var taken = 0
     private var pieceBytes = 0
 
@@ -18,10 +18,10 @@ struct OutputQueue: ~Copyable {
         let isLong: Bool
     }
 
-    /// About how much of long entries is offered to the socket in a turn.
+    /// The approximate number of bytes of long entries that are written in one event-loop iteration.
     private static let bytesPerTurn = 1 << 20
 
-    /// - Parameter limit: How many bytes there will be at most.
+    /// - Parameter limit: The maximum number of bytes in the queue.
     init(limit: Int) { gathered = IOBuffer(limit: limit) }
 
     var count: Int { gathered.count + pieceBytes }
@@ -48,8 +48,8 @@ struct OutputQueue: ~Copyable {
         pieceBytes += bytes.count
     }
 
-    /// Offers the socket what waits, the oldest first.
-    /// - Returns: How many bytes it took.
+    /// Writes queued bytes to the socket, oldest first.
+    /// - Returns: The number of bytes that the socket has accepted.
     mutating func write(to socket: Socket) throws(SystemError) -> Int {
         var written: Int = 0
         while written < Self.bytesPerTurn, let piece = pieces.first {

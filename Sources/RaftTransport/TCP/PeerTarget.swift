@@ -3,13 +3,13 @@
 import Raft
 import SwiftRaftPlatform
 
-/// A peer and where to find it.
+/// A peer and its parsed address.
 struct PeerTarget: Sendable {
-    /// An address as it was given, and what can be said of it without asking anybody.
+    /// An address that has been parsed without a name lookup.
     enum Location: Sendable {
         /// An IP address.
         case numeric(SocketAddress)
-        /// A host name with a port; what it stands for may change.
+        /// A host name with a port. The addresses that it resolves to may change.
         case name(String)
 
         /// Reads `host:port`, without looking anything up.
@@ -31,8 +31,10 @@ struct PeerTarget: Sendable {
             (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
         }
 
-        /// Whether a host could only be resolved by asking: no IPv4 address (which the last label
-        /// tells: those of names are not all digits), and no IPv6 one, nor an attempt at it.
+        /// Whether a host needs a name lookup, because it is neither an IP address nor a malformed one.
+        ///
+        /// A host whose last label has only digits counts as IPv4. One with a colon or a leading bracket counts as
+        /// IPv6.
         private static func isName(_ host: Substring.UTF8View) -> Bool {
             guard !host.contains(UInt8(ascii: ":")), host.first != UInt8(ascii: "[") else {
                 return false
@@ -46,7 +48,7 @@ struct PeerTarget: Sendable {
     let id: MemberID
     /// Its address, as it was given.
     let address: String
-    /// Its address, as far as it can be read.
+    /// Its parsed address.
     let location: Location
 
     /// Whether a member can have this address.
@@ -54,12 +56,12 @@ struct PeerTarget: Sendable {
         address.utf8.count <= 255 && (try? Location(address)) != nil
     }
 
-    /// Those peers of a member whose addresses can be read, in order of id.
+    /// Parses the peers other than `member`, in order of id, and skips those with an invalid address.
     static func readable(_ peers: [Peer], except member: MemberID?) -> [PeerTarget] {
         peers.sorted { $0.id < $1.id }.compactMap { try? all([$0], except: member).first }
     }
 
-    /// Reads the peers of a member, in order of id.
+    /// Parses the peers other than `member`, in order of id. Throws for an invalid address or a duplicate id.
     static func all(
         _ peers: [Peer], except member: MemberID?
     ) throws(RaftError) -> [PeerTarget] {

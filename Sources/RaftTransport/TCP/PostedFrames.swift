@@ -4,8 +4,8 @@ import Raft
 
 /// The frames that other threads have sent, until the transport's event loop takes them.
 ///
-/// Each peer and channel has its own limit, so that a long entry for one follower displaces neither that for another nor
-/// a heartbeat.
+/// Each peer and channel has its own limit, so that a long entry for one follower cannot displace a heartbeat or an
+/// entry for another follower.
 struct PostedFrames {
     private var frames: [Frame] = []
     private var queues: [(peer: MemberID, channel: Frame.Channel, byteCount: Int)] = []
@@ -14,7 +14,7 @@ struct PostedFrames {
 
     /// Adds a frame, unless ``TCPTransport/queueLimit(on:)`` bytes already wait for its peer and channel.
     mutating func add(_ frame: Frame) -> Bool {
-        // The constant stands for the frame itself and its array's header.
+        // The 64 bytes account for the frame value and its array's header.
         let size: Int = frame.byteCount + 64
         if let index = queues.firstIndex(where: {
             $0.peer == frame.peer && $0.channel == frame.channel

@@ -3,17 +3,17 @@
 import Raft
 import SwiftRaftPlatform
 
-// What comes of the connections that others make to this member.
+// The handling of inbound connections.
 extension TCPEndpoint {
-    /// Connections that may be waiting for their hello at a time.
+    /// The maximum number of inbound connections whose handshake is incomplete.
     static let maximumGreetings = 64
 
-    /// Has whoever connects show a certificate before anything else.
+    /// Creates the TLS stage, in which every dialer must present a certificate before the member handshake.
     func makeReception(_ tls: TLSCredentials) -> TLSReception {
         TLSReception(tls, demand: .required, loop: loop) { [unowned self] socket, address in
             accepted(socket, from: address)
         } refused: { [unowned self] address, reason in
-            // Members end, too.
+            // A lost connection is not worth a report: the dialer may be a member that has stopped.
             guard reason.cause != .lost else { return }
             reportRefusal(
                 of: nil,
@@ -21,14 +21,14 @@ extension TCPEndpoint {
         }
     }
 
-    /// A connection was made, by whom is not known yet.
+    /// Takes a new connection, whose dialer is not identified yet.
     func accepted(_ socket: Socket, from address: SocketAddress) {
         guard var doorkeeper else { return socket.close() }
         doorkeeper.contacts = shared.contacts
         doorkeeper.acceptsJoinRequests = joinHandler.withLock { $0 != nil }
         let greeting = inbound.filter { $0.origin == nil }
         if greeting.count >= Self.maximumGreetings {
-            // Members say hello at once, so the one that has been silent longest is none.
+            // Members send their hello at once, so the oldest connection without one is least likely to be a member.
             ended(greeting.first { !$0.hasSaidHello } ?? greeting[0])
         }
         do throws(SystemError) {
@@ -37,7 +37,7 @@ extension TCPEndpoint {
                 socket, from: address, endpoint: self, doorkeeper: doorkeeper)
             inbound.append(connection)
             deadlineChanged()
-            // A hello that has come already is heard before others can push its sender out.
+            // Process a hello that has already arrived, before newer connections can evict this one.
             connection.ready(.readable)
         } catch {
             socket.close()
@@ -46,8 +46,8 @@ extension TCPEndpoint {
 
     /// A connection's handshake succeeded.
     ///
-    /// An older connection for the same purpose is closed: its dialer has given it up, whether or not
-    /// the network has told us.
+    /// Closes any older connection from the same peer on the same channel. The dialer has abandoned it, even if this
+    /// end has not noticed yet.
     func admit(_ connection: InboundConnection, from peer: MemberID, on channel: Frame.Channel) {
         metrics.connectionsAccepted += 1
         publishConnections()
@@ -66,7 +66,7 @@ extension TCPEndpoint {
         remove(older)
     }
 
-    /// A connection's handshake failed for good.
+    /// Closes a connection whose handshake was refused, and reports the reason.
     func refused(
         _ connection: InboundConnection, claiming member: MemberID?, _ refusal: TransportRefusal
     ) {
@@ -76,7 +76,7 @@ extension TCPEndpoint {
         reportRefusal(of: member, TransportRefusal(refusal.cause, text))
     }
 
-    /// A peer has sent what is not a frame.
+    /// Closes a connection on which a peer has sent invalid data, and reports the reason.
     func aborted(_ connection: InboundConnection, from peer: MemberID, _ reason: String) {
         metrics.violations += 1
         metrics.connectionsEnded += 1
@@ -85,11 +85,11 @@ extension TCPEndpoint {
         reportOnce(peer, TransportRefusal(.other, text))
     }
 
-    /// The member can make nothing of a frame.
+    /// Closes the connection that delivered a frame which the member has rejected.
     func refuse(_ frame: Frame, _ why: String) {
         let origin = (frame.peer, frame.channel)
         let connection = inbound.first { $0.origin.map { $0 == origin } ?? false }
-        // Else it has ended by itself, or for an earlier frame.
+        // The connection may have closed already, by itself or because of an earlier frame.
         if let connection {
             aborted(
                 connection, from: frame.peer,
@@ -97,7 +97,7 @@ extension TCPEndpoint {
         }
     }
 
-    /// A connection was closed or lost, or said nothing for too long.
+    /// Removes a connection that was closed or lost, or whose handshake has timed out.
     func ended(_ connection: InboundConnection) {
         if let peer = connection.origin?.peer {
             metrics.connectionsEnded += 1

@@ -3,18 +3,18 @@
 import Raft
 import SwiftRaftPlatform
 
-/// The part of a ``TCPTransport`` that lives on the event loop: its connections, in both directions.
+/// The part of a ``TCPTransport`` that runs on the event loop, and owns the inbound and outbound connections.
 ///
-/// Sendable only so that it can be handed to the loop, on whose thread everything here is called.
+/// It is `Sendable` only so that it can be handed to the loop. All methods are called on the loop's thread.
 final class TCPEndpoint: @unchecked Sendable {
-    // The loop holds the endpoint, not the other way round. Nobody refers to the endpoint weakly: that
-    // would make every counted reference to it, of which there is one for every frame, a slow one.
+    // The loop owns the endpoint, not the other way round. Do not create a weak reference to the endpoint: that would
+    // slow down every retain and release of it, and those happen for every frame.
     unowned let loop: EventLoop
     let shared: TCPSharedState
     let secret: ClusterSecret?
     /// nil for connections without TLS.
     let tls: TLSCredentials?
-    /// Where connections stay until they have agreed on TLS.
+    /// Holds inbound connections until their TLS handshake is complete.
     private(set) var reception: TLSReception?
     /// Adds members on request; nil if the node refuses join requests. Thread-safe.
     let joinHandler = Locked<JoinRequest.Handler?>(nil)
@@ -51,7 +51,7 @@ final class TCPEndpoint: @unchecked Sendable {
         self.shared = shared
     }
 
-    /// The time at which the turn of the loop began.
+    /// The time at which the current event-loop iteration began.
     var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
 
     /// Starts accepting and dialing.
@@ -78,11 +78,11 @@ final class TCPEndpoint: @unchecked Sendable {
         setMembers(targets)
     }
 
-    /// Closes everything; for good.
+    /// Closes the listener and all connections permanently.
     func close() {
         guard doorkeeper != nil else { return }
         doorkeeper = nil
-        // First: whoever sees a connection end may count on the port being free.
+        // Close the listener first, so that the port is free by the time a peer sees its connection end.
         listener?.close()
         listener = nil
         reception?.close()
@@ -103,7 +103,7 @@ final class TCPEndpoint: @unchecked Sendable {
         shared.publish(metrics)
     }
 
-    /// Shakes hands again with everybody.
+    /// Changes this member's introduction, and repeats the handshake with every peer.
     func introduce(as introduction: Introduction) {
         guard let own = doorkeeper?.own else { return }
         precondition(
@@ -114,7 +114,7 @@ final class TCPEndpoint: @unchecked Sendable {
             address: self.doorkeeper?.address ?? "")
         doorkeeper.book = self.doorkeeper?.book ?? AddressBook()
         self.doorkeeper = doorkeeper
-        // What was refused before may be refused again for a reason that is no longer the same.
+        // Report refusals again, because with the new introduction the same text may have a different cause.
         refusals = RefusalLog()
         metrics.connectionsEnded += UInt64(inbound.count { $0.origin != nil })
         for connection in inbound { connection.close() }
@@ -122,7 +122,7 @@ final class TCPEndpoint: @unchecked Sendable {
         for connection in outbound { connection.introduce(by: doorkeeper) }
     }
 
-    /// Changes whom this member knows, and the address that it names to those whom it dials from now on.
+    /// Updates the peers, and the address that this member advertises in future handshakes.
     func connect(to wanted: [PeerTarget], from address: String, book: AddressBook) {
         guard let own = doorkeeper?.own else { return }
         doorkeeper = Doorkeeper(
@@ -185,27 +185,27 @@ final class TCPEndpoint: @unchecked Sendable {
         outbound[2 * index + Int(frame.channel.rawValue)].send(frame)
     }
 
-    /// Lets the kernel notice a peer that vanished: 2 s of silence, then a probe a second, three times.
+    /// Enables TCP keepalive to detect a vanished peer: after 2 s of idleness, three probes at intervals of 1 s.
     static func watchOverSilence(of descriptor: FileDescriptor) throws(SystemError) {
         try TCP.setKeepAlive(descriptor, idleSeconds: 2, intervalSeconds: 1, probeCount: 3)
     }
 }
 
-// What happens once a turn.
+// The work of each event-loop iteration.
 extension TCPEndpoint {
-    /// Writes a connection's queue with ``writeScheduled()``, at the latest when the turn is flushed.
+    /// Schedules a connection's queue for ``writeScheduled()``, which runs at the latest in the flush phase.
     func schedule(_ connection: OutboundConnection) {
         scheduled.append(connection)
         wakeIfFlushed()
     }
 
-    /// Looks again for the next deadline before the loop sleeps.
+    /// Makes the endpoint recompute its next deadline before the loop sleeps.
     func deadlineChanged() {
         isDeadlineKnown = false
         wakeIfFlushed()
     }
 
-    /// Tells the member, with the next batch.
+    /// Queues an event for the next batch that is delivered to the member.
     func report(_ event: TransportEvent) {
         events.append(event)
         wakeIfFlushed()
@@ -218,21 +218,21 @@ extension TCPEndpoint {
         events.append(.received(frame))
     }
 
-    /// Counts that a handshake was refused, and tells the member if it does not know yet.
+    /// Counts a refused handshake, and reports it to the member unless the same reason was reported before.
     /// - Parameter member: The other side, as far as it is known.
     func reportRefusal(of member: MemberID?, _ refusal: TransportRefusal) {
         metrics.handshakesRefused += 1
         reportOnce(member, refusal)
     }
 
-    /// Tells the member of a reason to part, unless it was told before.
+    /// Reports a refusal to the member, unless the same reason was reported before.
     func reportOnce(_ member: MemberID?, _ refusal: TransportRefusal) {
-        // Strangers may claim any id: they share one limit.
+        // An unknown dialer can claim any id, so all unknown dialers share one limit.
         let peer = member.flatMap { peers.contains($0) ? $0 : nil }
         if refusals.isNews(refusal.text, about: peer) { report(.refused(member, refusal)) }
     }
 
-    // Whoever shares the loop may come to us after our last phase of the turn.
+    // Another user of the loop may call the endpoint after its flush phase. The loop must not sleep then.
     private func wakeIfFlushed() {
         if lastFlush == loop.turnCount { loop.wake() }
     }
@@ -245,7 +245,7 @@ extension TCPEndpoint {
         }
         if let nextDeadline, nextDeadline <= now { timePassed() }
         guard !events.isEmpty, let deliver else { return }
-        // What is reported during delivery belongs to the next turn's batch.
+        // Events that are reported during the delivery go into the next iteration's batch.
         swap(&events, &delivering)
         deliver(delivering)
         delivering.removeAll(keepingCapacity: true)
@@ -294,7 +294,7 @@ extension TCPEndpoint {
     }
 }
 
-/// The endpoint's place in the phase `collect`.
+/// Runs the endpoint in the event loop's `collect` phase.
 private final class Collector: TurnTaker {
     private let endpoint: TCPEndpoint
 
@@ -306,7 +306,7 @@ private final class Collector: TurnTaker {
     }
 }
 
-/// The endpoint's place in the phase `flush`.
+/// Runs the endpoint in the event loop's `flush` phase.
 private final class Flusher: TurnTaker {
     private let endpoint: TCPEndpoint
 

@@ -82,7 +82,7 @@ public enum TCPInquiry {
         RaftError(.transport, "cannot reach a member at \(address): \(why)")
     }
 
-    /// Says something and reads all that comes until the other end closes.
+    /// Connects, sends the hello, and reads until the peer closes the connection or the timeout expires.
     private static func exchange(
         _ hello: [UInt8], with address: SocketAddress, at place: String, _ tls: TLSContext?,
         _ milliseconds: Int
@@ -104,12 +104,12 @@ public enum TCPInquiry {
         var left: Int {
             milliseconds - Int((SystemClock.monotonicNanoseconds() - began) / 1_000_000)
         }
-        // Whatever has come by then is looked at.
+        // After a timeout, the caller decodes whatever has arrived.
         while left > 0,
             try !socket.descriptor.wait(for: .read, timeoutMilliseconds: max(0, left)).isEmpty
         {
             let result = try socket.read(appendingTo: &answer, maximum: Handshake.maximumLength)
-            // Else it was a part of something encrypted.
+            // Otherwise keep reading. `wouldBlock` means that only a part of a TLS record has arrived.
             if result == .endOfFile || result == .bufferFull { break }
         }
         return answer

@@ -3,11 +3,11 @@
 import Raft
 import SwiftRaftPlatform
 
-/// A listening socket; belongs to the thread of an event loop as soon as that watches it.
+/// A listening socket. Once it is registered with an event loop, only that loop's thread may use it.
 final class TCPListener: IOHandler, @unchecked Sendable {
-    /// How long nothing is accepted after accepting failed: descriptors may be back by then.
+    /// How long to stop accepting after a failure, in the hope that file descriptors become available.
     static let pause = Interval.milliseconds(100)
-    /// Connections accepted in one turn, so that a flood of them does not hold up the rest.
+    /// The maximum number of connections accepted per event-loop iteration, so that a flood cannot delay other work.
     static let acceptedPerTurn = 32
 
     /// Where the socket listens.
@@ -17,7 +17,7 @@ final class TCPListener: IOHandler, @unchecked Sendable {
     private unowned var endpoint: TCPEndpoint?
     private(set) var pausedUntil: MonotonicTime?
 
-    /// Opens the socket; it is watched by nobody yet.
+    /// Opens the socket, but does not register it with an event loop yet.
     init(_ address: SocketAddress) throws(SystemError) {
         let descriptor = try TCP.listen(on: address)
         do throws(SystemError) {

@@ -4,7 +4,7 @@ import Raft
 import SwiftRaftPlatform
 internal import Synchronization
 
-/// What the threads that use a ``TCPTransport`` and its event loop have in common.
+/// The state that is shared between the event loop of a ``TCPTransport`` and the threads that use the transport.
 final class TCPSharedState: Sendable {
     private enum Life {
         case created
@@ -31,14 +31,14 @@ final class TCPSharedState: Sendable {
     }
 
     private let state: Locked<State>
-    /// Whether the inbox may have frames. It spares most iterations the lock.
+    /// Whether the inbox may have frames. It lets most iterations skip the lock.
     private let hasPosted: Atomic<Bool> = Atomic(false)
 
     init(contact: String) {
         state = Locked(State(contact: Contact(text: contact), announcesStart: contact.isEmpty))
     }
 
-    /// What this member tells the others of itself.
+    /// The encoded contact information that this member sends to its peers.
     var contact: String { state.withLock { $0.contact.encoded } }
 
     func allowStartInContact() { state.withLock { $0.announcesStart = true } }
@@ -56,12 +56,12 @@ final class TCPSharedState: Sendable {
         state.withLock { $0.foreignCall = (foreignCaller, now) }
     }
 
-    /// A refused member calls again every second.
+    /// The last dialer from another cluster, if it called within 10 s. A refused member redials every second.
     func foreignCaller(at now: MonotonicTime) -> Introduction? {
         state.withLock { $0.foreignCall }.flatMap { now - $0.time < .seconds(10) ? $0.caller : nil }
     }
 
-    /// Marks the transport as started; false if it was before.
+    /// Marks the transport as started. Returns false if it has been started or stopped before.
     func begin() -> Bool {
         state.withLock { state in
             guard state.life == .created else { return false }
@@ -70,7 +70,7 @@ final class TCPSharedState: Sendable {
         }
     }
 
-    /// Takes back `begin`: nothing was started.
+    /// Undoes `begin` after a start has failed.
     func cancelBegin() {
         state.withLock { if $0.life == .started { $0.life = .created } }
     }
@@ -89,7 +89,7 @@ final class TCPSharedState: Sendable {
     /// Whether the transport was stopped.
     var isStopped: Bool { state.withLock { $0.life == .stopped } }
 
-    /// Leaves frames for the loop; true if it must be woken.
+    /// Queues frames for the event loop. Returns true if the loop must be woken.
     func post(_ frames: [Frame]) -> Bool {
         state.withLock { state in
             let wasEmpty = state.inbox.isEmpty
@@ -103,7 +103,7 @@ final class TCPSharedState: Sendable {
         }
     }
 
-    /// Empties the inbox into `frames`, which must be empty, and whose storage is left for the next ones.
+    /// Moves the posted frames into `frames`, which must be empty. The inbox reuses that array's storage.
     func takeInbox(into frames: inout [Frame]) {
         guard hasPosted.load(ordering: .acquiring) else { return }
         state.withLock { state in
@@ -115,24 +115,24 @@ final class TCPSharedState: Sendable {
     /// Where the transport listens.
     var boundAddress: SocketAddress? { state.withLock { $0.boundAddress } }
 
-    /// Tells where the transport listens.
+    /// Records the address on which the transport listens.
     func setBoundAddress(_ address: SocketAddress) {
         state.withLock { $0.boundAddress = address }
     }
 
-    /// What members told of themselves when they connected last.
+    /// The contact information that each member sent when it last connected.
     var contacts: [MemberID: String] { state.withLock { $0.contacts } }
 
-    /// The same as the applications have set them.
+    /// The contact information without the suffixes that the transport adds.
     var contactTexts: [MemberID: String] { state.withLock { $0.contactTexts } }
 
-    /// Keeps what a member tells of itself.
+    /// Records a member's contact information.
     func note(_ contact: String, of member: MemberID) {
         let text: String = Contact(decoding: contact).text
         state.withLock { ($0.contacts[member], $0.contactTexts[member]) = (contact, text) }
     }
 
-    /// The metrics that the loop published, with what never reached the loop.
+    /// The metrics that the loop has published, plus the frames that were dropped before they reached the loop.
     var metrics: TransportMetrics {
         state.withLock { state in
             var metrics = state.metrics

@@ -33,7 +33,7 @@ public final class TCPTransport: Transport {
     private let shared: TCPSharedState
     private let ownsLoop: Bool
     let address: SocketAddress
-    /// Where others find this member; nil if where they are told that it is.
+    /// The address to advertise; nil to use the one that the node sets, or this member's entry in the peer list.
     private let place: String?
     /// The address to name in a join request; nil if others cannot dial the listening address.
     let joinAddress: String?
@@ -196,7 +196,7 @@ public final class TCPTransport: Transport {
         deliver: @escaping @Sendable ([TransportEvent]) -> Void
     ) throws(RaftError) {
         if let invalidArguments { throw invalidArguments }
-        // Of a cluster that serves, one member's bad address is nobody else's trouble.
+        // In an established cluster, one member's invalid address must not keep the other members from starting.
         let targets =
             introduction.cluster == nil
             ? try PeerTarget.all(peers, except: introduction.member)
@@ -311,7 +311,7 @@ public final class TCPTransport: Transport {
     public func send(_ frames: [Frame]) {
         if loop.isCurrent {
             for frame in frames { endpoint.send(frame) }
-            // Now, not behind what else the turn has to do: others wait for them.
+            // Write now and not at the end of the iteration, because peers are waiting for these frames.
             endpoint.writeScheduled()
         } else if shared.post(frames) {
             loop.wake()
@@ -330,8 +330,9 @@ public final class TCPTransport: Transport {
 
     /// Permanently closes all connections and the listening socket.
     ///
-    /// It waits until the sockets are closed. Only outside a shared event loop does it return immediately,
-    /// and the sockets close in the next iteration. A delivery that is in progress still completes.
+    /// It waits until the sockets are closed, unless the event loop is shared and you call it from another thread. In
+    /// that case it returns immediately, and the sockets close in the next iteration. A delivery that is in progress
+    /// still completes.
     public func stop() {
         guard let last = shared.end() else { return }
         let endpoint = endpoint
@@ -342,10 +343,10 @@ public final class TCPTransport: Transport {
         }
         if loop.isCurrent { close() } else { loop.perform(close) }
         if ownsLoop {
-            // In this order: the loop runs what it was given before it ends.
+            // The loop runs closures in order, so it closes the endpoint before it stops.
             let loop = loop
             loop.perform { loop.stop() }
-            // A member that starts again must not find this transport still answering.
+            // Wait for the loop, so that this transport no longer answers when the member starts again.
             if !loop.isCurrent { loop.join() }
         }
     }

@@ -2,23 +2,21 @@
 
 package import Raft
 
-/// How frames stand in the byte stream of a connection, once its handshake is done.
+/// The encoding of frames in a connection's byte stream, after the handshake.
 ///
-/// Little endian: a length (32 bits, of the bytes alone), their CRC-32C (32 bits), the CRC-32C of these
-/// two (32 bits), the bytes. A length that no frame may have, or a wrong checksum, means that the two
-/// ends have lost each other: there is nothing to search for in the rest of the stream, and the
-/// connection ends.
+/// A frame is little endian: the payload's length (32 bits), the payload's CRC-32C (32 bits), the CRC-32C of these
+/// two fields (32 bits), and the payload. After an invalid length or checksum, the frame boundaries are lost. The
+/// receiver cannot resynchronize, so it closes the connection.
 ///
-/// The header has a checksum of its own because nothing else could tell a damaged length before as many
-/// bytes have come: a receiver would wait for megabytes of heartbeats, and take each for a part of one
-/// long frame.
+/// The header has its own checksum so that a damaged length is detected at once. Otherwise the receiver could wait
+/// for megabytes of heartbeats, and mistake them for parts of one long frame.
 package enum FrameCodec {
-    /// The bytes before those of the frame.
+    /// The size of the header that precedes the payload.
     package static let headerLength = 12
 
-    /// The bytes the longest frame of a channel may have, header not counted.
+    /// The maximum payload length of a frame on a channel.
     ///
-    /// Bulk has some slack over the 64 MiB that an entry may have, for the message around it.
+    /// The bulk limit slightly exceeds the 64 MiB of the largest entry, to allow for the message around it.
     package static func maximumLength(on channel: Frame.Channel) -> Int {
         switch channel {
         case .control: 1 << 20
@@ -26,10 +24,10 @@ package enum FrameCodec {
         }
     }
 
-    /// The header of a frame, as integers whose little-endian bytes it is.
+    /// The header of a frame, as integers to be written in little-endian order.
     /// - Parameters:
     ///   - bytes: At least one byte, at most as many as the channel allows.
-    ///   - tail: The entry that the frame ends with, if it stands apart: see ``Frame/tail``.
+    ///   - tail: The entry that ends the frame, if it is stored separately. See ``Frame/tail``.
     /// - Complexity: O(n), for the checksum.
     package static func header(
         for bytes: [UInt8], _ tail: [UInt8] = []
@@ -47,21 +45,21 @@ package enum FrameCodec {
         }
     }
 
-    /// What the front of a stream holds.
+    /// The result of decoding the front of a stream.
     package enum Decoded: Hashable, Sendable {
-        /// No whole frame yet; there will be none before so many bytes are there.
+        /// The frame is incomplete. It needs at least this many bytes in total, including the header.
         case incomplete(needed: Int)
-        /// A frame, whose bytes stand in this range; the next one starts behind it.
+        /// A complete frame, whose payload is in this range. The next frame starts at the end of the range.
         case frame(Range<Int>)
     }
 
     /// Looks for a frame at the front of a stream, and checks it.
     ///
-    /// Keeps nothing between calls: asking again after every read costs a look at the header.
+    /// It keeps no state between calls. Calling it again after every read costs only a check of the header.
     /// - Parameters:
     ///   - stream: What has arrived and was not consumed.
     ///   - offset: Where the frame starts.
-    /// - Throws: If what stands there is no frame; what follows then means nothing.
+    /// - Throws: If the bytes are not a valid frame. The rest of the stream is then unusable.
     /// - Complexity: O(n) in the length of the frame, once it is complete.
     package static func decode(
         _ stream: RawSpan, at offset: Int, on channel: Frame.Channel
@@ -91,15 +89,15 @@ package enum FrameCodec {
     }
 }
 
-/// Bytes on a connection that are not those of a frame.
+/// The reason why bytes on a connection are not a valid frame.
 package enum FrameViolation: Error, Hashable, Sendable, CustomStringConvertible {
     /// A frame of no bytes: every message has at least its format version.
     case empty
-    /// A frame longer than the channel allows; not one byte of it was kept.
+    /// A frame that is longer than the channel allows. It is rejected by its header.
     case tooLong(length: Int, maximum: Int)
-    /// A frame whose checksum is not that of its bytes, or whose header's is not that of the header.
+    /// A frame whose payload or header fails its checksum.
     case damaged
-    /// A frame that does not come from who knows the secret, or not in this place.
+    /// A frame that fails authentication: it was made without the secret, altered, replayed or reordered.
     case forged
 
     /// The end of a sentence that starts with the name of the sender.

@@ -2,27 +2,28 @@
 
 package import Raft
 
-/// The protection of the frames on one connection whose ends know the cluster's secret.
+/// Authenticates the frames of one connection between members that share the cluster secret.
 ///
-/// In place of checksums a frame has two codes, which nobody else can make: one for its length, or a receiver would
-/// wait for as much as somebody wrote there, and one for its length and its bytes. Both are also for the frame's
-/// number on the connection, so that none can be left out, repeated or moved. Little endian, 64 bits each: the
-/// length, its code, the frame's code in two.
+/// Instead of checksums, a frame has two HMACs. One covers only the length, so that a forged length cannot make the
+/// receiver wait for that many bytes. The other covers the length and the payload. Both also cover the frame's
+/// sequence number on the connection, so frames cannot be dropped, replayed or reordered.
+///
+/// The header is four little-endian 64-bit words: the length, its HMAC, and two words of the frame's HMAC.
 package struct FrameSeal: Sendable {
-    /// The bytes before those of the frame.
+    /// The size of the header that precedes the payload.
     package static let headerLength = 32
 
     private let key: HMAC
-    /// How many frames came before.
+    /// The sequence number of the next frame.
     private var count: UInt64 = 0
 
-    /// - Parameter key: Of this connection alone.
+    /// - Parameter key: A key that no other connection uses.
     package init(_ key: HMAC) { self.key = key }
 
-    /// The header of the next frame, as integers whose little-endian bytes it is.
+    /// The header of the next frame, as integers to be written in little-endian order.
     /// - Parameters:
     ///   - bytes: At least one byte, at most as many as the channel allows.
-    ///   - tail: The entry that the frame ends with, if it stands apart: see ``Frame/tail``.
+    ///   - tail: The entry that ends the frame, if it is stored separately. See ``Frame/tail``.
     /// - Complexity: O(n)
     package mutating func header(
         for bytes: [UInt8], _ tail: [UInt8] = []
@@ -70,7 +71,7 @@ package struct FrameSeal: Sendable {
                 fromByteOffset: offset + 8 * index, as: UInt64.self))
     }
 
-    // A frame has a byte at least: the message of its code is never that of a length's.
+    // A payload is never empty, so the input of a length's HMAC never equals the input of a frame's HMAC.
 
     private func code(of length: UInt32) -> UInt64 {
         key.code(of: RawSpan(), behind: (count, length)).first

@@ -2,7 +2,7 @@
 
 internal import CSwiftRaftChecksum
 
-/// Codes that only those can make, and check, who know a key: HMAC-SHA-256 (RFC 2104).
+/// Computes message authentication codes with HMAC-SHA-256 (RFC 2104).
 package struct HMAC: Sendable {
     /// The code of a message.
     package struct Code: Hashable, Sendable {
@@ -18,7 +18,7 @@ package struct HMAC: Sendable {
             self.fourth = fourth
         }
 
-        /// Takes as long whatever the codes are: time tells nobody how much of a guess was right.
+        /// Compares in constant time, so that timing does not reveal how much of a guess was right.
         package static func == (a: Code, b: Code) -> Bool {
             (a.first ^ b.first) | (a.second ^ b.second) | (a.third ^ b.third)
                 | (a.fourth ^ b.fourth) == 0
@@ -30,7 +30,7 @@ package struct HMAC: Sendable {
     private let key: cchecksum_hmac
 
     /// Prepares a key.
-    /// - Parameter isPortable: Whether the processor's own instructions are left alone.
+    /// - Parameter isPortable: Whether to use the portable code even if the CPU has SHA-256 instructions.
     package init(key: [UInt8], isPortable: Bool = false) {
         self.key = unsafe key.withUnsafeBytes { bytes in
             unsafe cchecksum_hmac_key(
@@ -38,8 +38,8 @@ package struct HMAC: Sendable {
         }
     }
 
-    /// The code of a message, which may stand behind two numbers (little endian, 8 and 4 bytes).
-    /// - Parameter tail: The end of the message, if it stands apart.
+    /// The code of a message, optionally prefixed with the two numbers in `head` (little endian, 8 and 4 bytes).
+    /// - Parameter tail: The end of the message, if it is stored separately.
     /// - Complexity: O(n)
     package func code(
         of bytes: RawSpan, _ tail: [UInt8] = [], behind head: (UInt64, UInt32)? = nil

@@ -5,14 +5,14 @@ package import Raft
 extension Handshake {
     /// A record, and how many bytes of the stream it took.
     package struct Decoded<Record: Sendable>: Sendable {
-        /// What the record says.
+        /// The decoded record.
         package let record: Record
-        /// Where in the stream the next thing starts.
+        /// The encoded length of the record, which is also the offset of the bytes that follow it.
         package let length: Int
     }
 
     /// Reads a dialer's record from the front of a stream; nil as long as it is incomplete.
-    /// - Throws: As soon as the bytes cannot be the start of one.
+    /// - Throws: As soon as the bytes cannot be the start of a hello.
     package static func decodeHello(
         _ stream: RawSpan
     ) throws(HandshakeFailure) -> Decoded<Hello>? {
@@ -39,7 +39,7 @@ extension Handshake {
     }
 
     /// Reads an acceptor's record from the front of a stream; nil as long as it is incomplete.
-    /// - Throws: As soon as the bytes cannot be the start of one.
+    /// - Throws: As soon as the bytes cannot be the start of an answer.
     package static func decodeAnswer(
         _ stream: RawSpan
     ) throws(HandshakeFailure) -> Decoded<Answer>? {
@@ -60,7 +60,7 @@ extension Handshake {
     }
 
     /// Reads a proof from the front of a stream; nil as long as it is incomplete.
-    /// - Throws: As soon as the bytes cannot be the start of one; `unproven` if they are an answer's.
+    /// - Throws: As soon as the bytes cannot be the start of a proof; `unproven` if they start an answer instead.
     package static func decodeProof(
         _ stream: RawSpan
     ) throws(HandshakeFailure) -> Decoded<Proof>? {
@@ -83,12 +83,13 @@ extension Handshake {
         }
     }
 
-    /// What every version of a record has in common; nil as long as the record is incomplete.
+    /// Checks the header and checksum that all protocol versions share, and returns the body; nil if it is
+    /// incomplete.
     private static func envelope(
         _ kind: Kind, _ stream: RawSpan
     ) throws(HandshakeFailure) -> (body: ByteReader, length: Int)? {
         let head = copy(stream, 0..<min(stream.byteCount, headerLength))
-        // Whoever speaks something else may wait for an answer to less than a whole header.
+        // Check a partial magic too. A client of another protocol may send less than a header and then wait.
         guard head.prefix(magic.count).elementsEqual(magic.prefix(head.count)) else {
             throw .notRaft
         }
@@ -149,11 +150,11 @@ extension Handshake {
     }
 }
 
-/// Why bytes are not the record of a handshake that was expected.
+/// The reason why bytes are not the expected handshake record.
 package enum HandshakeFailure: Error, Hashable, Sendable {
     /// The other end speaks some other protocol.
     case notRaft
-    /// The other end speaks another version of this one.
+    /// The other end uses another version of the peer protocol.
     case version(UInt16)
     /// The other end answers without proof that it knows the secret.
     case unproven

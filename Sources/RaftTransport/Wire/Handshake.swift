@@ -2,19 +2,19 @@
 
 package import Raft
 
-/// The first record a dialer sends: who it is, and whom it believes to have reached.
+/// The first record that a dialer sends, with its own identity and the member that it wants to reach.
 package struct Hello: Hashable, Sendable {
-    /// What the connection is for.
+    /// The channel whose frames the connection will carry.
     package let channel: Frame.Channel
-    /// Who dials.
+    /// The dialer's cluster and member id.
     package let sender: Introduction
-    /// Whom it wants to talk to; the address may by now be another's.
+    /// The member that the dialer wants to reach. The dialed address may belong to another member by now.
     package let receiver: MemberID
-    /// What the acceptor has to prove its knowledge of the secret with; nil if the dialer has none.
+    /// The challenge that the acceptor's proof must cover; nil if the dialer has no secret.
     package let challenge: Challenge?
-    /// What the others are to know of the dialer besides; of no meaning here.
+    /// The dialer's contact information, which the handshake passes on to the acceptor.
     package let contact: String
-    /// Where the dialer's transport listens, for those who don't know it; empty if it can't say.
+    /// The address that the dialer advertises, for peers that do not know it yet; empty if it has none.
     package let address: String
 
     /// Creates a record.
@@ -33,17 +33,19 @@ package struct Hello: Hashable, Sendable {
 }
 
 extension Hello {
-    /// Whether somebody who is no member asks who is there: nobody looks for itself. The id is that of whom it
-    /// asks about, the highest for whoever answers.
+    /// Whether this hello only asks which member listens at the address.
+    ///
+    /// An inquiry has no cluster and the same id as sender and receiver, which a member's hello never has. That id
+    /// names the member that it asks about. The highest id stands for the member that answers.
     package var isInquiry: Bool { sender.member == receiver && sender.cluster == nil }
 }
 
-/// That one end of a connection knows the cluster's secret: stands before the acceptor's answer, and before the
-/// dialer's first frame.
+/// A record that proves knowledge of the cluster secret. It precedes the acceptor's answer and the dialer's first
+/// frame.
 package struct Proof: Hashable, Sendable {
-    /// The acceptor's, in both proofs.
+    /// The acceptor's challenge, in the proofs of both sides.
     package let challenge: Challenge
-    /// What only who knows the secret can make of all that was said.
+    /// The HMAC of the handshake's transcript, keyed with the secret.
     package let code: HMAC.Code
 
     /// Creates a record.
@@ -53,26 +55,26 @@ package struct Proof: Hashable, Sendable {
     }
 }
 
-/// All that an acceptor ever says, but for a proof.
+/// The acceptor's reply to a hello. Apart from a proof, it is all that an acceptor sends.
 package enum Answer: Hashable, Sendable {
     /// Frames may follow.
     case accepted(by: Introduction)
-    /// The acceptor closes the connection; the text says why, for a person.
+    /// The acceptor closes the connection. The reason is human-readable text.
     case refused(by: Introduction, reason: String)
 }
 
-/// What two members say on a connection before its frames; in brackets, what they add if there is a secret.
+/// The records that two members exchange before any frame. The parts in brackets are added if there is a secret.
 ///
 ///     dialer → Hello [with a challenge]
 ///              [Proof with the acceptor's challenge] Answer ← acceptor
 ///     dialer → [Proof] frames
 ///
-/// A proof is a code of the hello, the answer and both challenges (``Transcript``): nobody can make one of what was
-/// said on other connections.
+/// A proof is an HMAC of the hello, the answer and both challenges (``Transcript``). So it cannot be built from
+/// records that were observed on other connections.
 ///
-/// A record is little endian: 8 bytes of magic, kind (8 bits), transport format version (16), length of the
-/// body (16), the body, CRC-32C of everything before it (32). Whatever a later version changes, it is
-/// the body: so that members of different versions can still tell each other why they part.
+/// A record is little endian: 8 bytes of magic, kind (8 bits), transport format version (16), length of the body
+/// (16), the body, CRC-32C of everything before it (32). Later versions may change only the body, so that members of
+/// different versions can still report why they cannot connect.
 package enum Handshake {
     /// The transport format that this code speaks.
     package static let version: UInt16 = 5
@@ -95,7 +97,7 @@ package enum Handshake {
     }
 
     /// The bytes of a dialer's record.
-    /// - Parameter version: Other than our own only to test how other versions are met.
+    /// - Parameter version: The protocol version. Only tests pass another one than the default.
     package static func encode(_ hello: Hello, version: UInt16 = version) -> [UInt8] {
         var body = ByteWriter()
         body.write(hello.channel.rawValue)
@@ -108,7 +110,7 @@ package enum Handshake {
         return record(.hello, version: version, body: body.bytes)
     }
 
-    /// The bytes of either one's proof.
+    /// The bytes of a dialer's or an acceptor's proof.
     package static func encode(_ proof: Proof) -> [UInt8] {
         var body = ByteWriter()
         write(proof.challenge, to: &body)

@@ -2,7 +2,7 @@
 
 package import Raft
 
-/// What one end of a connection asks the other with: new for every connection, but no secret.
+/// A random nonce that the other end's proof must cover. It is new for every connection, and is not secret.
 package struct Challenge: Hashable, Sendable {
     package let high: UInt64
     package let low: UInt64
@@ -26,9 +26,9 @@ package struct Challenge: Hashable, Sendable {
     }
 }
 
-/// What the two ends of a connection have said, which both prove that they know the secret of.
+/// The records of one handshake, over which both ends compute their proofs and the key for the frames.
 struct Transcript {
-    /// Who proves it, or what the code is for; so that no code of one can pass for the other's.
+    /// A prefix that separates the uses of the key, so that a code for one purpose is never valid for another.
     private enum Purpose: UInt8 {
         case dialer = 1
         case acceptor = 2
@@ -42,7 +42,7 @@ struct Transcript {
     /// - Parameters:
     ///   - hello: The dialer's record, which holds its challenge.
     ///   - answer: The acceptor's record.
-    ///   - challenge: The acceptor's.
+    ///   - challenge: The acceptor's challenge.
     init(_ key: HMAC, hello: [UInt8], answer: [UInt8], challenge: Challenge) {
         self.key = key
         var writer = ByteWriter(capacity: hello.count + answer.count + 16)
@@ -53,7 +53,7 @@ struct Transcript {
         bytes = writer.bytes
     }
 
-    /// What an acceptor has said, if it has proved that it knows a secret that counts; nil if it has not.
+    /// Verifies an acceptor's proof with each accepted key; nil if none matches.
     init?(
         of proof: Proof, _ secret: ClusterSecret, hello: [UInt8], answer: [UInt8]
     ) {
@@ -64,12 +64,12 @@ struct Transcript {
         return nil
     }
 
-    /// What the dialer proves itself by.
+    /// The code in the dialer's proof.
     var dialerCode: HMAC.Code { code(.dialer) }
-    /// What the acceptor proves itself by.
+    /// The code in the acceptor's proof.
     var acceptorCode: HMAC.Code { code(.acceptor) }
 
-    /// The protection of the frames that follow: under a key that no other connection ever has.
+    /// The authenticator of the frames that follow, with a key that is unique to this connection.
     var seal: FrameSeal {
         let code = code(.frames)
         var writer = ByteWriter(capacity: 32)

@@ -11,7 +11,8 @@ struct RequestTracker {
         let call: RemoteCall
         let ordinal: Int
 
-        /// The caller may be reading a finished call, so that is tested first.
+        /// Whether the request still needs a result. It tests the call first, because the caller may be reading a
+        /// finished one.
         var isOpen: Bool { call.unfinished > 0 && call.items[ordinal].result == nil }
     }
 

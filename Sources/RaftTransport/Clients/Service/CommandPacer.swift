@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Holds commands back until their clients have room for the outputs. Each connection's commands keep their order.
+/// Holds commands back while their clients have too many unread outputs. Each connection's commands keep their order.
 ///
 /// The size of an output is unknown until the command has run. So each running command reserves as much as its
 /// connection's recent outputs took.

@@ -2,7 +2,7 @@
 
 package import Raft
 
-/// Holds queries back until their clients have room for the answers.
+/// Holds queries back while their clients have too many unread answers.
 ///
 /// The size of an answer is unknown until it is computed. So the node gets one batch at a time for each consistency
 /// level, and stops when the answers reach a size limit. The other queries wait for the next batch.
@@ -127,7 +127,10 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         levels[level].isRunning = false
     }
 
-    /// Ends all waiting queries after one has crashed the node. Clients retry them on another member, except those with its name if it `isBlamed`.
+    /// Ends all waiting queries after one has crashed the node.
+    ///
+    /// Clients retry them on another member. But if `isBlamed` is set, queries with the crashed query's name fail as
+    /// invalid.
     package mutating func abandon(
         afterCrashOf number: Int, isBlamed: Bool, _ engine: inout ServiceEngine
     ) {

@@ -14,7 +14,7 @@ struct RequestRefusal: Error {
     }
 }
 
-/// Counts all refusals, and reports only so many that a client cannot flood the log.
+/// Counts all refusals, and limits the rate of reports so that a client cannot flood the log.
 struct RefusalReporter {
     private(set) var counts: [ClientRefusal: Int] = [:]
     private let observe: (ClientServiceEvent) -> Void

@@ -6,9 +6,11 @@ internal import Raft
 struct ResponseBacklog {
     /// A connection with more unsent bytes is not read, and its requests wait.
     static let pauseBytes: Int = 1 << 20
-    /// A connection with more is closed if it stalls. Only unexpectedly large outputs can add up to this.
+    /// A connection with more unsent bytes is closed if it stalls. Only unexpectedly large outputs can add up to
+    /// this.
     private static let connectionBytes: Int = 64 << 20
-    /// While all connections together have this much, all requests wait, and stalled connections are closed.
+    /// While all connections together have this many unsent bytes, all requests wait and stalled connections are
+    /// closed.
     private static let serviceBytes: Int = 128 << 20
     private static let stallTimeout: Interval = .seconds(1)
 

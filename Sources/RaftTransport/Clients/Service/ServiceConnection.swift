@@ -70,7 +70,7 @@ final class ServiceConnection {
 
     private func readHello(_ random: () -> UInt64) {
         guard input.count >= ClientWire.helloLength else { return }
-        // Even another protocol gets a hello, from which its client can tell what listens here.
+        // Send a hello even to a client of another protocol, so that it can tell what listens here.
         let theirs: UInt16 = ClientWire.version(inHello: input) ?? 0
         if theirs > 0 { version = min(version, theirs) }
         unsealed = ClientWire.hello(version: version, random)
@@ -94,7 +94,7 @@ final class ServiceConnection {
             state = .authenticated
             return input.removeFirst(offset)
         }
-        // An invalid header tells the client why, and reveals nothing that depends on the secret.
+        // Send an invalid header. The client reads it as a wrong secret, and it reveals nothing about the secret.
         unsealed += [UInt8](repeating: 0, count: FrameSeal.headerLength)
         close(.authenticationFailed, "the client has no secret that the service accepts")
     }

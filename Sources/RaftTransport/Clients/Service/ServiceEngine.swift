@@ -210,7 +210,8 @@ package struct ServiceEngine {
             let stamp = try SessionStamp(from: &reader)
             let range = try reader.readCountedRange()
             guard var ticket = admit(id, range.count, connection) else { return }
-            // The node would reject the whole batch, including other clients' commands.
+            // Check each command here. For one invalid command, the node would reject the whole batch, with other
+            // clients' commands.
             let command: AdmittedCommand
             do throws(RequestRefusal) {
                 command = try gate.admit(input[range], from: connection.client)

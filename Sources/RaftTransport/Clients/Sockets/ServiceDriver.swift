@@ -85,7 +85,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
 
     func turn(now _: UInt64) -> Turn {
-        // It is read first, so that this iteration takes all answers from before the crash.
+        // Read this before the completions, so that this iteration takes all answers from before the crash.
         let culprit: Int? = crashNotice.culprit
         for id in engine.backlog.connections {
             engine.unsent(sockets[id]?.unsentBytes ?? 0, on: id, at: now)
