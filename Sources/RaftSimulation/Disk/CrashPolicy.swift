@@ -70,7 +70,7 @@ public struct CrashPolicy: Hashable, Sendable {
         return policies
     }()
 
-    /// How many of a list of changes survive, from the first on.
+    /// Returns the length of the prefix of `count` unsynced changes that survives.
     func survivors(of count: Int, _ random: inout SplitMix64) -> Int {
         switch survival {
         case .nothing: 0

@@ -2,16 +2,21 @@
 
 internal import Raft
 
-/// What of a member's files must not be lost without being missed, and what may be.
+/// A map of a member's files that shows where damage must be detected, and where it is harmless.
 ///
-/// Told by what the disk has seen, and by nothing that the log says of itself: a log that says too little
-/// is hurt where it matters all the same. Whatever a sync had covered before another one wrote more has to
-/// be vouched for, as that one could have said so; so does all of a file that was synced before it had its
-/// name, and all of a segment that is followed by another one. Only what the last sync has covered may pass
-/// for a write that a power cut tore, until the log is at rest.
+/// The map is built from the disk's own record of writes and syncs, never from the log's metadata. So a log that
+/// records too little about what it has synced is still damaged in the ranges that matter.
 ///
-/// Whatever is damaged, at however many places and one after the other, can be told from a torn write: the
-/// witness of the place furthest back stands behind that place, so it has not been hit itself.
+/// A range is *vouched for* if the log must report damage in it, and must not treat it as a torn write. That applies
+/// to:
+/// - Data that was synced before a later sync wrote more, because the later write could record the sync watermark.
+/// - All of a file that was synced before it was renamed to its final name.
+/// - All of a segment that is followed by another segment.
+///
+/// Only the data of the last sync may be mistaken for a write that a power failure tore, until the log is at rest.
+///
+/// Damage to any number of vouched ranges, even one after another, can be distinguished from a torn write. The write
+/// that vouches for the last damaged range lies after that range, so it is itself intact.
 struct LogAtlas {
     /// A range of bytes in a file.
     struct Place: Hashable {
@@ -19,19 +24,19 @@ struct LogAtlas {
         let range: Range<Int>
     }
 
-    /// The two copies of what says who the member is, if they are there.
+    /// The two copies of the member's identity record, or none if the identity file is not durable yet.
     private(set) var identity: [Place] = []
     /// The newest snapshot, if there is one.
     private(set) var snapshot: Place?
-    /// From the start of each segment to the last byte that has to be vouched for.
+    /// For each segment, the range from its start to the last byte that is vouched for.
     private(set) var vouched: [Place] = []
-    /// What was written at once, within those.
+    /// The individual writes within the `vouched` ranges.
     private(set) var writes: [Place] = []
-    /// What was written right behind the first block of each segment.
+    /// For each segment, the write that directly follows its first block.
     private(set) var beginnings: [Place] = []
     /// The last write that a sync has covered, vouched for or not.
     private(set) var newest: Place?
-    /// Where nothing counts: after the last write, and in files that are no segments.
+    /// The ranges in which damage is harmless: those after a segment's last write, and files that are not segments.
     private(set) var unused: [Place] = []
 
     init(_ disk: SimulatedDisk) {
@@ -48,11 +53,11 @@ struct LogAtlas {
         }
         let names = disk.settledNames(in: "wal")
         let last = names.last { $0.hasSuffix(".log") }
-        // Retained files are in use, but no part of the log.
+        // Files that are retained for log holds are in use, but are not part of the log.
         for name in names where ![".kept", ".index", "holds"].contains(where: name.hasSuffix) {
             let path = "wal/\(name)"
             guard let file = disk.durableFile(path), !file.durable.isEmpty else { continue }
-            // Where something is on its way to the medium, nobody knows yet what will count.
+            // While a file has unsynced writes, a range that looks unused may be about to hold data.
             let isSettled = !disk.isWaitingForSync(path)
             guard name.hasSuffix(".log") else {
                 if isSettled { unused.append(Place(path: path, range: 0..<file.durable.count)) }
@@ -66,7 +71,7 @@ struct LogAtlas {
 
     private mutating func note(_ file: SimulatedFile, _ path: String, isLast: Bool) {
         let known = isLast ? file.vouched : file.vouched + file.synced
-        // Of the file before it a start cuts off what it has copied.
+        // Recovery truncates from the previous segment what it has copied to a new one, so a write may be gone.
         let present = known.filter { $0.upperBound <= file.durable.count }
         if let end = present.last?.upperBound { vouched.append(Place(path: path, range: 0..<end)) }
         writes += present.map { Place(path: path, range: $0) }
@@ -80,7 +85,7 @@ struct LogAtlas {
 }
 
 extension SimulatedFile {
-    /// After the last block that holds anything.
+    /// The end of the last block that contains a nonzero byte.
     fileprivate var end: Int {
         let block = SimulatedDisk.sectorLength
         let last = durable.lastIndex { $0 != 0 } ?? -1

@@ -2,19 +2,19 @@
 
 internal import Raft
 
-/// The names of one directory.
+/// The entries of one directory: those that are durable, those that are visible, and the unsynced changes.
 struct SimulatedDirectory {
     enum Target: Hashable {
         case file(Int)
         case directory
     }
 
-    /// What one operation makes of names: each then stands for this, or for nothing.
+    /// The effect of one operation: the new target of each name that it changes, or nil for a removed name.
     struct Change {
         let names: [(name: String, target: Target?)]
     }
 
-    /// Looked up by name; whoever goes over them sorts them first.
+    /// The entries that survive a power failure. For determinism, code that iterates over them must sort them first.
     var durable: [String: Target] = [:]
     var visible: [String: Target] = [:]
     var pending: [Change] = []
@@ -29,11 +29,11 @@ struct SimulatedDirectory {
         pending.removeAll()
     }
 
-    /// Keeps of the unsynced changes what the policy allows.
+    /// Simulates a power failure, keeping the unsynced changes that the policy allows.
     ///
-    /// If any subset may survive, each name by itself keeps some of what was done to it, in order: a
-    /// renamed file may be there under both names or, where the new one was free, under none. That a
-    /// name which is replaced is the old file or the new one, and not gone, every journal promises.
+    /// With `anySubset`, each name independently keeps a prefix of the changes made to it. So a renamed file may
+    /// survive under both names or, if the new name was unused, under neither. A name that a rename replaces refers to
+    /// the old file or the new one, and never disappears. Every journaling file system guarantees that.
     /// - Returns: The new names of the renamed files that have lost both names.
     mutating func settle(_ policy: CrashPolicy, _ random: inout SplitMix64) -> [String] {
         switch policy.survival {

@@ -3,7 +3,7 @@
 public import Raft
 
 extension SimulatedDisk {
-    /// What a write touches is written in units of this many bytes.
+    /// The size in bytes of the smallest block that the disk writes.
     static let sectorLength = 512
 
     /// Simulates killing the process: handles and locks are released, and the page cache is kept.

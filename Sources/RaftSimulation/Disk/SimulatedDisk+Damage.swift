@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// What a medium does to data behind everybody's back.
+// Silent corruption of stored data, and access to the durable contents of files.
 extension SimulatedDisk {
     /// Returns the contents of a file that are certain to survive a power failure now.
     ///
@@ -11,7 +11,7 @@ extension SimulatedDisk {
         durableFile(path)?.durable
     }
 
-    /// The file that a path leads to after a power cut.
+    /// Returns the file that a path would refer to after a power failure.
     func durableFile(_ path: String) -> SimulatedFile? {
         durableNumber(path).map { state.files[$0] }
     }
@@ -22,7 +22,7 @@ extension SimulatedDisk {
         return state.files[number].visible
     }
 
-    /// The names in a directory that stand for the same file now and after a power cut, sorted.
+    /// Returns the sorted names in a directory that refer to the same file now and after a power failure.
     func settledNames(in directory: String) -> [String] {
         guard let names = state.directories[directory] else { return [] }
         return names.durable.keys.sorted().filter { names.durable[$0] == names.visible[$0] }

@@ -101,7 +101,7 @@ public struct DiskIncidents: Hashable, Sendable {
     public var isAnythingFailed: Bool { failedOperations + failedReads > 0 }
 }
 
-/// A failure that is to come.
+/// An injected failure that is scheduled for a future operation.
 struct SimulatedDiskFailure {
     let operation: SimulatedDisk.Operation
     var number: Int
@@ -109,10 +109,10 @@ struct SimulatedDiskFailure {
     let partial: Int
 }
 
-/// A failure that has come.
+/// The error that an operation throws inside the simulated disk.
 struct SimulatedFailure: Error {
     let reason: FileError.Reason
     let partial: Int
-    /// Whether it was asked for by kind, rather than by the machine's end.
+    /// True if `fail(_:number:with:partial:)` scheduled the failure, and false if the machine has stopped.
     let isInjected: Bool
 }

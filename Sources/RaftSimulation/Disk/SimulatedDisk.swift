@@ -14,7 +14,7 @@ public import Raft
 /// The disk is deterministic: the same calls and random numbers produce the same bytes. Use it from
 /// one thread only.
 public final class SimulatedDisk: FileSystem, @unchecked Sendable {
-    // Not Sendable in truth: the simulated world runs on one thread.
+    // The class is not really thread-safe. `@unchecked Sendable` is sound because the simulation runs on one thread.
     var state = SimulatedDiskState()
 
     /// Creates an empty disk.
@@ -33,7 +33,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
     /// Returns the number of operations of the given kind that have been started.
     public func count(of operation: Operation) -> Int { state.counts[operation.rawValue] }
 
-    /// Whether the page cache may show other bytes than what is on the medium or on its way there.
+    /// True if the page cache may hide data loss, by showing bytes that are neither durable nor waiting for a sync.
     var hidesSomething: Bool { state.hidesSomething }
 
     /// The failures that took effect since the last ``kill()`` or ``crash(_:random:)``.
@@ -42,7 +42,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         set { state.incidents = newValue }
     }
 
-    /// The bytes that all files may have together; nil for no limit.
+    /// The maximum total size of all files in bytes, or nil for no limit.
     package var capacity: Int? {
         get { state.capacity }
         set {
@@ -59,7 +59,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         )
     }
 
-    /// The bytes of all files that have a name.
+    /// The total size in bytes of all files that are linked in a directory.
     package var usedBytes: Int {
         var sum: Int = 0
         for directory in state.directories.values {  // unordered: a sum
@@ -161,14 +161,14 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         state.files[open.number].change(.write(offset: offset, Array(part)))
     }
 
-    /// How many bytes of a write a full disk has room for.
+    /// Returns how many bytes of a write still fit on a full disk.
     private func room(
         at offset: Int, for count: Int, in open: SimulatedDiskState.OpenFile, _ fullness: FullDisk
     ) -> Int {
         switch fullness {
         case .everything: return 0
         case .growth:
-            // The block that the file ends in is there.
+            // The file's last block is already allocated, so the file can grow to the end of that block.
             let block = Self.sectorLength
             let size = (state.files[open.number].visible.count + block - 1) / block * block
             return max(0, min(count, size - offset))

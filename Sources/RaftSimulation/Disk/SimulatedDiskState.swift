@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Everything a simulated disk is: a value, so that a clone is a copy.
+/// The whole state of a simulated disk. It is a value type, so cloning a disk only has to copy it.
 struct SimulatedDiskState {
     struct OpenFile {
         let number: Int
@@ -10,14 +10,14 @@ struct SimulatedDiskState {
         let isWritable: Bool
     }
 
-    /// By the number that names refer to; never removed, so that numbers stay what they are.
+    /// The files, indexed by file number, like inodes. Elements are never removed, so the numbers are stable.
     var files: [SimulatedFile] = []
-    /// By path; `""` is the member's directory.
+    /// The directories by path. The path `""` is the member's data directory.
     var directories: [String: SimulatedDirectory] = ["": SimulatedDirectory()]
     var handles: [FileHandle: OpenFile] = [:]
     var locks: [String] = []
     var operationCount = 0
-    /// By kind.
+    /// The number of operations started, indexed by the raw value of the operation.
     var counts = Array(repeating: 0, count: SimulatedDisk.Operation.allCases.count)
     var stopsAfter: Int?
     var failures: [SimulatedDiskFailure] = []
@@ -25,9 +25,9 @@ struct SimulatedDiskState {
         didSet { if fullness != oldValue { earlierFaults.shortages += 1 } }
     }
     var capacity: Int?
-    /// Whether the page cache may show other bytes than what is on the medium or on its way there.
+    /// True if the page cache may hide data loss, by showing bytes that are neither durable nor waiting for a sync.
     var hidesSomething = false
-    /// What came of failures since the process began.
+    /// The injected failures that have taken effect since the process started.
     var incidents = DiskIncidents()
     /// The part of ``SimulatedDisk/faultHistory`` that ``incidents`` does not count.
     var earlierFaults: (errors: Int, shortages: Int) = (0, 0)
@@ -35,14 +35,14 @@ struct SimulatedDiskState {
     var namesLostInRenames: [String] = []
     private var lastHandle: Int32 = 0
 
-    /// What a path names; mutating as ``opened(_:_:)`` is.
+    /// Returns what a path refers to. Like ``opened(_:_:)``, it is `mutating` only to avoid a copy of the state.
     mutating func entry(_ path: String) -> SimulatedDirectory.Target? {
         let (directory, name) = Self.split(path)
         return directories[directory]?.visible[name]
     }
 
     mutating func newHandle(_ number: Int, _ path: String, isWritable: Bool) -> FileHandle {
-        // Numbers are not used twice: a handle of an earlier life is known to be one.
+        // Handle numbers are never reused, so the use of a handle from an earlier incarnation fails.
         lastHandle += 1
         let handle = FileHandle(rawValue: lastHandle)
         handles[handle] = OpenFile(number: number, path: path, isWritable: isWritable)
@@ -59,7 +59,7 @@ struct SimulatedDiskState {
         return open
     }
 
-    /// Changes what names in one directory stand for.
+    /// Applies one unsynced change to the entries of a directory.
     mutating func change(
         _ directory: String, _ names: [(name: String, target: SimulatedDirectory.Target?)],
         _ operation: String
@@ -82,7 +82,7 @@ struct SimulatedDiskState {
         if target == .directory { directories[newPath] = directories.removeValue(forKey: path) }
     }
 
-    /// Counts an operation and lets it fail if it is its turn.
+    /// Counts an operation, and throws if a failure is scheduled for it or the machine has stopped.
     mutating func begin(_ operation: SimulatedDisk.Operation, _ path: String) throws(FileError) {
         do throws(SimulatedFailure) {
             try count(operation)
@@ -112,7 +112,7 @@ struct SimulatedDiskState {
         }
     }
 
-    /// Gives up the bytes of files that no name leads to, on the medium or in the cache, and no handle.
+    /// Frees the contents of files that no directory entry (durable, visible or pending) and no open handle refers to.
     mutating func forgetUnnamed() {
         var isNamed = Array(repeating: false, count: files.count)
         func note(_ target: SimulatedDirectory.Target?) {
@@ -129,7 +129,7 @@ struct SimulatedDiskState {
         for number in files.indices where !isNamed[number] { files[number] = SimulatedFile() }
     }
 
-    /// A path as its directory and the name in it.
+    /// Splits a path into its directory and its last component.
     static func split(_ path: String) -> (directory: String, name: String) {
         guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return ("", path) }
         return (String(path[..<slash]), String(path[path.utf8.index(after: slash)...]))

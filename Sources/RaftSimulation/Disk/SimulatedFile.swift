@@ -9,17 +9,17 @@ struct SimulatedFile {
         case truncate(Int)
     }
 
-    /// What is on the medium.
+    /// The contents that survive a power failure.
     var durable: [UInt8] = []
-    /// What the process sees.
+    /// The contents that the process reads through the page cache.
     var visible: [UInt8] = []
-    /// What leads from the one to the other, in order.
+    /// The unsynced changes, in order.
     var pending: [Change] = []
-    /// Where reading fails until it is written again.
+    /// The ranges in which reads fail until they are written again.
     var unreadable: [Range<Int>] = []
-    /// What the last sync that brought something covered, write by write; zeros are nothing.
+    /// The range of each write in the last sync that wrote data. Writes of only zeros do not count as data.
     private(set) var synced: [Range<Int>] = []
-    /// What earlier ones did, and what the file had when it got its name: see ``LogAtlas``.
+    /// The writes of earlier syncs, and those that were synced before the file was renamed. See ``LogAtlas``.
     private(set) var vouched: [Range<Int>] = []
 
     mutating func change(_ change: Change) {
@@ -29,12 +29,12 @@ struct SimulatedFile {
     }
 
     mutating func sync() {
-        // Not the visible bytes: they differ from what can still be written after a failed sync, and
-        // where the medium has lost a write.
+        // Apply the pending changes instead of copying `visible`. After a failed sync or a lost write, `visible` holds
+        // bytes that must never become durable.
         var written: [Range<Int>] = []
         for change in pending {
             Self.apply(change, to: &durable)
-            // Not `contains`: the processor takes many at a time when it needn't stop at the first.
+            // `reduce` is used instead of `contains` because a loop without an early exit can be vectorized.
             guard case .write(let offset, let bytes) = change, bytes.reduce(0, |) != 0
             else { continue }
             written.append(offset..<offset + bytes.count)
@@ -45,13 +45,13 @@ struct SimulatedFile {
         synced = written
     }
 
-    /// The file has got its name: what it holds was synced before.
+    /// Records that the file was renamed. Everything that was synced before the rename is now vouched for.
     mutating func named() {
         vouched += synced
         synced = []
     }
 
-    /// A sector that is written is readable again.
+    /// Clears the unreadable ranges that a change overwrites completely or truncates away.
     private mutating func rewrite(_ change: Change) {
         switch change {
         case .write(let offset, let bytes):
@@ -81,9 +81,9 @@ struct SimulatedFile {
     }
 }
 
-// A power cut.
+// Power failures.
 extension SimulatedFile {
-    /// Keeps of the unsynced changes what the policy allows.
+    /// Simulates a power failure, keeping the unsynced changes that the policy allows.
     /// - Returns: Whether anything was lost.
     mutating func settle(_ policy: CrashPolicy, _ random: inout SplitMix64) -> Bool {
         var isLost = false
@@ -103,7 +103,7 @@ extension SimulatedFile {
                 isLost = true
                 guard case .write(let offset, let bytes) = change else { continue }
                 longest = max(longest, offset + bytes.count)
-                // After a prefix only the write that was under way can be torn.
+                // If a prefix survives, only the first write after it was in progress, so only that one can be torn.
                 guard policy.survival == .anySubset || slot == prefix else { continue }
                 if let torn = policy.tornSectors {
                     tear(offset, bytes, torn, policy.sectorLength, &random)
@@ -118,7 +118,7 @@ extension SimulatedFile {
         return isLost
     }
 
-    /// Writes some of a write's sectors.
+    /// Tears a write: each of its sectors is written, left unchanged or, if the policy allows, filled with garbage.
     private mutating func tear(
         _ offset: Int, _ bytes: [UInt8], _ torn: CrashPolicy.TornSector, _ length: Int,
         _ random: inout SplitMix64

@@ -24,14 +24,14 @@ final class HostTransports: GroupPart {
         takeReports()
     }
 
-    /// Hands what the transports have reported to their members.
+    /// Counts the coverage points that the network has reached, and delivers pending transport events to their members.
     func takeReports() {
         if !world.network.reached.isEmpty {
             for mark in world.network.reached { self.mark(mark) }
             world.network.reached.removeAll(keepingCapacity: true)
         }
         guard !world.network.reports.isEmpty else { return }
-        // Strangers have nobody to tell.
+        // Impostors from another cluster have only a transport and no member, so their events are dropped.
         for report in world.network.reports
         where report.member < members.count && members[report.member].isUp {
             let member = members[report.member]
@@ -40,7 +40,7 @@ final class HostTransports: GroupPart {
         world.network.reports.removeAll(keepingCapacity: true)
     }
 
-    /// A member's process has started its transport.
+    /// Starts a member's transport, which identifies itself to peers with `introduction`.
     func startTransport(of member: SimulatedMember, as introduction: Introduction) {
         guard world.network.profile.isOrdered else {
             world.network.startUnordered(member.position)
@@ -53,7 +53,7 @@ final class HostTransports: GroupPart {
         takeReports()
     }
 
-    /// A member says from now on that it is of the cluster: its connections are made anew.
+    /// Changes how a member identifies itself, once it knows its cluster, and reopens all of its connections.
     func introduce(_ member: SimulatedMember, as introduction: Introduction) {
         guard world.network.profile.isOrdered else {
             for peer in members where peer !== member {
@@ -66,8 +66,8 @@ final class HostTransports: GroupPart {
         takeReports()
     }
 
-    /// A member's process has ended.
-    /// - Parameter isSilent: Whether its machine is gone as well, and tells nobody.
+    /// Stops the transport of a member whose process has ended.
+    /// - Parameter isSilent: Whether the machine is down too, so that peers are not told that the connections closed.
     func stopTransport(of member: SimulatedMember, silently isSilent: Bool) {
         guard world.network.profile.isOrdered else {
             for peer in world.network.stopUnordered(member.position) {
@@ -83,7 +83,7 @@ final class HostTransports: GroupPart {
     }
 
     /// Breaks the connections from one member to another.
-    /// - Returns: False if they are the same.
+    /// - Returns: False if `from` and `to` are the same member.
     func reset(_ from: Int, _ to: Int) -> Bool {
         guard from != to else { return false }
         if world.network.profile.isOrdered {
@@ -96,7 +96,7 @@ final class HostTransports: GroupPart {
 
     func connectUnordered(_ member: SimulatedMember, to peer: Int) {
         guard world.network.connectUnordered(member.position, peer) else {
-            // Dialed twice, or not to be reached yet.
+            // Either the connection is already open, or the peer is unreachable and the dial must be retried.
             let link = world.network.links[world.network.link(member.position, peer)]
             if !link.isOpen { planConnect(member, to: peer, soon: false) }
             return
@@ -111,7 +111,7 @@ final class HostTransports: GroupPart {
         group.loops.deliver(.disconnected(ids[peer]), sent: now, to: member)
     }
 
-    /// Has a member dial another: at once, or after a back-off.
+    /// Schedules a member to dial a peer: within about 2 ms if `soon`, otherwise after a backoff of up to 100 ms.
     private func planConnect(_ member: SimulatedMember, to peer: Int, soon: Bool) {
         let longest: UInt64 = soon ? 2_000_000 : 100_000_000
         let delay = Interval(nanoseconds: 100_000 + world.network.random.next(below: longest))

@@ -13,7 +13,7 @@ struct LinkBottleneck {
     let kind: Kind
     let until: MonotonicTime
 
-    /// When bytes get through that are sent behind others, which arrive at `previous`.
+    /// Returns the earliest arrival time of `count` bytes, given that the bytes before them arrive at `previous`.
     func arrival(ofBytes count: Int, after previous: MonotonicTime) -> MonotonicTime {
         switch kind {
         case .size(let limit): count > limit ? until : .zero

@@ -2,15 +2,17 @@
 
 internal import Raft
 
-/// When the frames of a connection that have not arrived were sent.
+/// The send times of a connection's frames that have not arrived yet.
 struct SendingTimes {
-    /// In order of positions; few at a time.
+    /// Sorted by stream position. The list is short, so a linear search is enough.
     private var times: [(end: Int, time: MonotonicTime)] = []
 
-    /// A frame was queued that ends at this position of the stream.
+    /// Records the send time of a queued frame that ends at the given stream position.
     mutating func note(end: Int, at now: MonotonicTime) { times.append((end, now)) }
 
-    /// When the frame was sent that ends at this position, and forgets all before; zero if it was none.
+    /// Returns the send time of the frame that ends at this stream position, or zero if no frame ends there.
+    ///
+    /// It also discards the records up to that position.
     mutating func time(endingAt end: Int) -> MonotonicTime {
         let passed = times.firstIndex { $0.end > end } ?? times.count
         guard passed > 0 else { return .zero }

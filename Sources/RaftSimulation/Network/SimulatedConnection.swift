@@ -3,26 +3,28 @@
 internal import Raft
 internal import RaftTransport
 
-/// A connection as the machines at its two ends see it; each may be wrong about the other.
+/// A simulated TCP connection.
+///
+/// The machines at the two ends each have their own view of it, and either view can be out of date.
 final class SimulatedConnection {
-    /// What the dialer's machine knows.
+    /// The state of the connection as the dialer's machine sees it.
     enum DialerState {
-        /// Nothing has come back yet.
+        /// The connection request has had no reply yet.
         case connecting
-        /// Nobody listens there.
+        /// The connection was refused, because no process is listening.
         case turnedAway
         case connected
-        /// The acceptor has closed it, or it is broken.
+        /// The acceptor has closed the connection, or the connection is broken.
         case over
         /// The dialer has closed it.
         case closed
     }
 
-    /// What the acceptor's machine knows.
+    /// The state of the connection as the acceptor's machine sees it.
     enum AcceptorState {
-        /// Nothing has come yet.
+        /// The connection request has not arrived yet.
         case unaware
-        /// The process has not asked for it yet.
+        /// The connection is in the listen backlog: the process has not accepted it yet.
         case waiting
         case accepted
         /// The acceptor has closed it.
@@ -33,15 +35,15 @@ final class SimulatedConnection {
     let from: Int
     let to: Int
     let channel: Frame.Channel
-    /// Where the dialer is in the list of its member's connections.
+    /// The index of this connection's dialer in the dialing endpoint's `dialers`.
     let index: Int
     var dialer = DialerState.connecting
     var acceptor = AcceptorState.unaware
     /// The acceptor's side of the protocol, once it was accepted.
     var inbound: InboundLink?
-    /// What the acceptor's machine knows of the dialer's end: no more will come after what has arrived.
+    /// True once the acceptor's machine knows that no more bytes will arrive from the dialer.
     var isOverAtAcceptor = false
-    /// Nothing passes any more, whoever knows of it.
+    /// True if the connection is broken and carries no new data, whether or not either end knows that yet.
     var isSevered = false
     /// The dialer's greeting and frames.
     var bytes = SimulatedStream()
@@ -49,14 +51,15 @@ final class SimulatedConnection {
     var sent = SendingTimes()
     /// The acceptor's answer.
     var answer = SimulatedStream()
-    /// How far the acceptor's process has read, and how far the dialer's machine knows of it.
+    /// The stream position up to which the acceptor's process has read. `acknowledged` is the part of that which the
+    /// dialer's machine knows about.
     var read = 0
     var acknowledged = 0
-    /// Whether the dialer waits for room.
+    /// True while the dialer has queued bytes that do not fit in the socket buffer.
     var awaitsRoom = false
-    /// Whether the dialer's machine is about to hear of room.
+    /// True while a `room` event, which announces free buffer space, is on its way to the dialer.
     var isRoomPromised = false
-    /// When the last thing sent arrives at either end.
+    /// The latest scheduled arrival at each end. Later packets must not arrive before it.
     var lastArrivals = (atAcceptor: MonotonicTime.zero, atDialer: MonotonicTime.zero)
 
     init(_ number: Int, from: Int, to: Int, channel: Frame.Channel, index: Int) {

@@ -3,20 +3,20 @@
 internal import Raft
 internal import RaftTransport
 
-/// A member's transport while its process runs: what `TCPEndpoint` is in production.
+/// The simulated counterpart of `TCPEndpoint`: a member's transport while its process runs.
 ///
-/// Holds state; what happens to it is in ``SimulatedNetwork``.
+/// This class only holds state. The behavior is in ``SimulatedNetwork``.
 final class SimulatedEndpoint {
-    /// What `OutboundConnection` is in production.
+    /// The simulated counterpart of `OutboundConnection`.
     struct Dialer {
         var link: OutboundLink
-        /// What stands in for the socket.
+        /// The connection that takes the place of the socket.
         var connection: SimulatedConnection?
         var isScheduled = false
     }
 
     let position: Int
-    /// Tells the lives of a member apart.
+    /// The incarnation number. Events that were scheduled for an earlier incarnation are ignored.
     let life: Int
     let peers: [MemberID]
     var doorkeeper: Doorkeeper
@@ -24,20 +24,20 @@ final class SimulatedEndpoint {
     var dialers: [Dialer] = []
     /// In the order in which they were accepted.
     var inbound: [SimulatedConnection] = []
-    /// Dialers whose queue is to be written at the end of the turn.
+    /// The indexes of the dialers whose queues are flushed at the end of the event-loop iteration.
     var scheduled: [Int] = []
     var refusals = RefusalLog()
-    /// Known to nobody but the judges.
+    /// Ghost state about the peers that this endpoint has met. Only the checkers read it.
     var acquaintances = Acquaintances()
-    /// Whether it takes in whoever comes, and says who it is.
+    /// True for an impostor that accepts every connection, and then answers with its real identity.
     var isCredulous = false
     /// True if it runs on a copy of a member's directory, at another address.
     let isClone: Bool
-    /// The process stands still until then; the machine does not.
+    /// The time until which the process is paused. Its machine keeps receiving packets meanwhile.
     var pausedUntil = MonotonicTime.zero
-    /// Connections that something has happened to while the process stood still.
+    /// The connections that had events during the pause. The process handles them when it resumes.
     var waiting: [(connection: SimulatedConnection, end: ConnectionEnd)] = []
-    /// When its deadlines are looked at next.
+    /// The time of the next scheduled `deadline` event, if any.
     var plannedDeadline: MonotonicTime?
 
     init(
@@ -69,7 +69,7 @@ final class SimulatedEndpoint {
         }
     }
 
-    /// When the time of one of its connections comes.
+    /// The earliest deadline among the endpoint's connections.
     var deadline: MonotonicTime? {
         var earliest: MonotonicTime?
         for index in dialers.indices {

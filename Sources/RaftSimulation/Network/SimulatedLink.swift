@@ -2,33 +2,33 @@
 
 internal import Raft
 
-/// One direction between two members: how long things take, and what is wrong with it.
+/// One direction of the network path between two members, with its latency and its current faults.
 ///
-/// Faults overlap: each cut, clog and slowness is counted, and heals for itself.
+/// Faults can overlap, so cuts, clogs and slowdowns are counted, and each one heals separately.
 struct SimulatedLink {
-    /// How long something takes, faults apart.
+    /// The latency of the link without faults.
     let delay: Delay
-    /// How many faults cut it at the moment.
+    /// The number of faults that currently cut the link.
     private(set) var cuts = 0
-    /// How many faults hold things up on it at the moment.
+    /// The number of faults that currently clog the link, which holds its packets back.
     private(set) var clogs = 0
-    /// By how much each fault slows it at the moment; the worst counts.
+    /// The latency factor of each current slowdown. Only the largest applies.
     private(set) var slownesses: [UInt64] = []
-    /// How often it has been cut, overlapping cuts counted once.
+    /// How often the link has been cut. Overlapping cuts count as one.
     private(set) var cutCount = 0
-    /// Since when it is cut, if it is.
+    /// The time at which the current cut began. It is meaningful only while the link is cut.
     private(set) var cutSince = MonotonicTime.zero
-    /// What has come this far and waits until the link is free.
+    /// The events that are held back until the link is neither cut nor clogged.
     var held: [NetworkEvent] = []
-    /// Only connections that keep their order have one.
+    /// A limit on the link's write size or rate. Only an ordered network applies it.
     var bottleneck: LinkBottleneck?
 
-    /// Whether there is a connection, how many there were, and how many frames are on their way;
-    /// where frames keep no order.
+    /// Whether a connection is open. An unordered network uses this with `connection`, the number of connections so
+    /// far, and `flights`, the number of frames in flight.
     var isOpen = false
     var connection = 0
     var flights = 0
-    /// When the last frame arrives that keeps its order in an unordered network.
+    /// In an unordered network, the arrival time of the last frame that was sent in order.
     var lastArrival: MonotonicTime = .zero
 
     init(delay: Delay) { self.delay = delay }
@@ -36,10 +36,11 @@ struct SimulatedLink {
     var isCut: Bool { cuts > 0 }
     var isClogged: Bool { clogs > 0 }
     var isBlocked: Bool { cuts > 0 || clogs > 0 }
-    /// How many times longer everything takes at the moment.
+    /// The factor by which slowdowns currently multiply the latency.
     var slowness: UInt64 { slownesses.max() ?? 1 }
 
-    /// - Returns: Whether it worked before.
+    /// Adds one cut.
+    /// - Returns: True if the link was not cut before.
     mutating func cut(at now: MonotonicTime) -> Bool {
         cuts += 1
         guard cuts == 1 else { return false }
@@ -58,12 +59,12 @@ struct SimulatedLink {
 
     mutating func slow(by factor: UInt64) { slownesses.append(factor) }
 
-    /// Takes one slowness back.
+    /// Removes one slowdown with the given factor.
     mutating func quicken(by factor: UInt64) {
         if let index = slownesses.firstIndex(of: factor) { slownesses.remove(at: index) }
     }
 
-    /// Nothing is wrong with it any more.
+    /// Removes all cuts, clogs and slowdowns.
     mutating func healAll() {
         cuts = 0
         clogs = 0

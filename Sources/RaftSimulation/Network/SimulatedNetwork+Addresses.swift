@@ -3,20 +3,21 @@
 internal import Raft
 internal import RaftTransport
 
-// Addresses that lead to somebody else for a while: to another member, or to a member of another cluster
-// that was started with a copy of the configuration, has the same id, and dials as well.
+// Faults that make a member's address temporarily lead to the wrong process. That is either another member, or an
+// impostor (a "stranger" in the code): a member of another cluster that was started with a copy of this cluster's
+// configuration. An impostor has the same id as the real member, and it also dials the other members.
 //
-// Such strangers have places of their own behind those of the members, and no more than a transport.
+// An impostor has only a transport. Its index in `endpoints` (its "place") comes after those of the real members.
 extension SimulatedNetwork {
-    /// The place of the stranger that has a member's id.
+    /// Returns the endpoint index of the impostor that has this member's id.
     func stranger(_ member: Int) -> Int { count + member }
 
-    /// Where the machine at a place stands: strangers stand where they took an address.
+    /// Returns the index of the member whose links an endpoint uses. An impostor uses those of the member it imitates.
     func site(_ place: Int) -> Int { place < count ? place : place - count }
 
     func id(at place: Int) -> MemberID { ids[site(place)] }
 
-    /// A member's address leads elsewhere from now on: connections to it break.
+    /// Redirects a member's address to the endpoint at `place`, and breaks the existing connections to that member.
     func lead(
         _ member: Int, to place: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
@@ -30,7 +31,7 @@ extension SimulatedNetwork {
         for endpoint in endpoints.prefix(count) { endpoint?.acquaintances.met(ids[member]) }
     }
 
-    /// A member's address leads to it again, unless it has come to lead elsewhere meanwhile.
+    /// Ends a redirection of a member's address to `place`. A later redirection to another endpoint stays in effect.
     func correct(
         _ member: Int, from place: Int, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -46,8 +47,10 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Who decides on a connection that has reached a machine: every other stranger takes everybody in, so
-    /// that it is on the dialer to find out whom it has reached.
+    /// Returns the doorkeeper that decides whether to accept an incoming connection.
+    ///
+    /// About half of the impostors accept every connection. The dialer must then detect by itself that it has reached
+    /// the wrong process.
     func doorkeeper(
         for connection: SimulatedConnection, _ endpoint: SimulatedEndpoint
     ) -> Doorkeeper {
@@ -61,14 +64,14 @@ extension SimulatedNetwork {
             peers: ids.filter { $0 != peer })
     }
 
-    // MARK: What has to hold
+    // MARK: Checks
 
-    /// Whom the dialer of a connection looked for.
+    /// Returns the member that the dialer of a connection meant to reach.
     private func intended(_ connection: SimulatedConnection) -> MemberID? {
         endpoints[connection.from]?.dialers[connection.index].link.peer
     }
 
-    /// Whether a connection has led to somebody else than its dialer looked for.
+    /// Whether a connection has reached the wrong member, or a member of another cluster.
     private func isAstray(_ connection: SimulatedConnection) -> Bool {
         guard let dialer = endpoints[connection.from], let acceptor = endpoints[connection.to],
             let intended = intended(connection)
@@ -79,7 +82,7 @@ extension SimulatedNetwork {
         return ours != theirs
     }
 
-    /// One end of a connection takes the other for whom it is to talk to.
+    /// Checks a handshake that one end has accepted: the other end must not be a clone or the wrong process.
     func judgeAcquaintance(_ connection: SimulatedConnection, by end: ConnectionEnd) {
         if end == .acceptor, endpoints[connection.from]?.isClone == true {
             docket.note(
@@ -88,7 +91,7 @@ extension SimulatedNetwork {
                     "\(describe(connection.to)) accepted a copy of member \(id(at: connection.from))",
                 expected: "a refusal")
         }
-        // Strangers may do as they like.
+        // Only real members are checked. An impostor may accept any connection.
         guard (end == .acceptor ? connection.to : connection.from) < count, isAstray(connection)
         else { return }
         let sides = "\(describe(connection.from)), which dialed \(describe(intended(connection)))"
@@ -100,8 +103,8 @@ extension SimulatedNetwork {
             expected: "a refusal")
     }
 
-    /// A dialer has heard whom it reached, and closes.
-    /// - Parameter refusal: What it says of that; nil if nothing.
+    /// Checks that a dialer which closes a connection to the wrong process reports which member it reached.
+    /// - Parameter refusal: The dialer's report, or nil if it reported nothing.
     func judgeParting(_ connection: SimulatedConnection, _ refusal: TransportRefusal?) {
         guard connection.answer.damage.isEmpty, connection.bytes.damage.isEmpty,
             connection.from < count, isAstray(connection)
@@ -114,7 +117,9 @@ extension SimulatedNetwork {
             expected: "a report that it reached \(describe(connection.to))")
     }
 
-    /// A member is told of a reason to part, or was told before.
+    /// Checks that the transport reports each refusal reason the first time it occurs, and never again.
+    ///
+    /// A new reason may go unreported once the refusal log for that peer is full.
     func judgeReport(
         _ isNews: Bool, of peer: MemberID?, _ refusal: TransportRefusal,
         _ endpoint: SimulatedEndpoint
@@ -130,8 +135,10 @@ extension SimulatedNetwork {
             expected: refusal.text)
     }
 
-    /// Whether a member may say that it will never find a majority, as it has met strangers only: now, or at
-    /// some moment since this was asked last.
+    /// Whether a member may stop on the grounds that impostors leave it no majority.
+    ///
+    /// That is allowed if, at any time since the previous call, it had met only impostors for so many of its peers that
+    /// the remaining members were not a majority.
     func mayDespair(_ member: Int) -> Bool {
         guard let strangers = endpoints[member]?.acquaintances.takeStrangers() else { return false }
         return strangers > 0 && count - strangers <= count / 2
@@ -146,40 +153,41 @@ extension SimulatedNetwork {
     }
 }
 
-/// Whom a member may have met in this life under the ids of its peers.
+/// Ghost state: for each peer id, whether this incarnation may have met an impostor or has met the real peer.
 struct Acquaintances {
-    /// Peers that it has only met strangers for.
+    /// The peers for which the member may have met an impostor, and has not yet connected to the real one.
     private(set) var strangers: [MemberID] = []
     private var mostStrangers = 0
     private var friends: [MemberID] = []
-    /// What it was told, of whom.
+    /// The refusal reasons that have occurred, each with the peer that it concerns.
     var reasons: [(peer: MemberID?, text: String)] = []
 
-    /// - Returns: Whether it is for the first time.
+    /// Records a refusal reason about a peer.
+    /// - Returns: True if this is its first occurrence.
     mutating func hears(_ reason: String, of peer: MemberID?) -> Bool {
         if reasons.contains(where: { $0.peer == peer && $0.text == reason }) { return false }
         reasons.append((peer, reason))
         return true
     }
 
-    /// Whether it has heard so much of a peer that it may be spared the rest.
+    /// Whether a peer has caused more distinct reasons than `RefusalLog` keeps, so that further ones may go unreported.
     func hasHeardMuch(of peer: MemberID?) -> Bool {
         reasons.count { $0.peer == peer } > RefusalLog.capacity
     }
 
-    /// A stranger may have come its way.
+    /// Records that the member may have met an impostor with this id.
     mutating func met(_ stranger: MemberID) {
         if !friends.contains(stranger), !strangers.contains(stranger) { strangers.append(stranger) }
         mostStrangers = max(mostStrangers, strangers.count)
     }
 
-    /// How many strangers there were at once since this was asked last.
+    /// Returns the largest size that `strangers` has had since the previous call.
     mutating func takeStrangers() -> Int {
         defer { mostStrangers = strangers.count }
         return mostStrangers
     }
 
-    /// The peer itself has taken it in.
+    /// Records that the real peer has accepted a connection from the member.
     mutating func found(_ peer: MemberID) {
         strangers.removeAll { $0 == peer }
         if !friends.contains(peer) { friends.append(peer) }

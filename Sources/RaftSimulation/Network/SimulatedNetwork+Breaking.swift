@@ -4,15 +4,16 @@ internal import Raft
 
 // How connections end.
 extension SimulatedNetwork {
-    /// How long a machine waits for a sign of the other before it gives a connection up: what
-    /// `TCPEndpoint` asks of the kernel.
+    /// How long a machine waits without hearing from the other end before it drops a connection.
+    ///
+    /// `TCPEndpoint` configures the same timeout in the kernel.
     static let silenceTimeout = Interval.seconds(5)
 
     func drawPatience() -> Interval {
         Interval(nanoseconds: Self.silenceTimeout.nanoseconds + random.next(below: 3_000_000_000))
     }
 
-    /// One end closes; the other learns of it after all that was written before.
+    /// Closes one end of a connection. The other end learns of it after all data that was written before.
     func close(
         _ connection: SimulatedConnection, _ end: ConnectionEnd, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -49,15 +50,16 @@ extension SimulatedNetwork {
         alive.removeAll { $0 === connection }
     }
 
-    /// The connections from one member to another break.
+    /// Breaks the connections from one member to another.
     func reset(
         _ from: Int, _ to: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
         sever(on: link(from, to), at: now, into: &heap)
     }
 
-    /// The connections that send on a link break: a part of what is on its way arrives, and each end
-    /// learns of it in its own time.
+    /// Breaks the connections that were dialed across a link.
+    ///
+    /// A random prefix of the bytes in flight still arrives. Each end learns of the break after its own random delay.
     func sever(on index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
         for connection in alive where link(connection.from, connection.to) == index {
             guard !connection.isSevered else { continue }
@@ -66,7 +68,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Each end of a broken connection learns of it in its own time.
+    /// Notifies each end of a broken connection after its own random delay.
     func tellBothEnds(
         of connection: SimulatedConnection, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -88,7 +90,10 @@ extension SimulatedNetwork {
         return arrived + Int(random.next(below: UInt64(written - arrived + 1)))
     }
 
-    /// Mostly at once, sometimes late: until then an end takes the connection for a good one.
+    /// Returns how long an end takes to notice that a connection is broken.
+    ///
+    /// The delay is usually about a millisecond at most, but can be seconds. Until then, that end keeps using the
+    /// connection.
     private func delayOfBadNews() -> Interval {
         var longest: UInt64 = 1_000_000
         if !isCalm, oneIn(4) { longest = 200_000_000 }
@@ -96,7 +101,7 @@ extension SimulatedNetwork {
         return Interval(nanoseconds: 50_000 + random.next(below: longest))
     }
 
-    /// A member's process is gone: what becomes of one of its connections.
+    /// Closes or breaks one connection of a member whose process has ended.
     func abandon(
         _ connection: SimulatedConnection, by member: Int, silently isSilent: Bool,
         at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
@@ -106,10 +111,10 @@ extension SimulatedNetwork {
         case .dialer: if connection.isClosedByDialer { return }
         case .acceptor:
             if connection.isClosedByAcceptor { return }
-            // Its first packet will find nobody.
+            // The connection request is still in flight. On arrival, it will find no listener.
             if case .unaware = connection.acceptor { return }
         }
-        // Of a process that was killed the machine may still send all it has.
+        // If only the process died, its kernel may still send all buffered data and close the connection cleanly.
         if !isSilent, end == .acceptor || oneIn(2) {
             return close(connection, end, at: now, into: &heap)
         }
@@ -121,7 +126,7 @@ extension SimulatedNetwork {
         close(connection, end, at: now, into: &heap)
     }
 
-    /// A machine that has started again says that it knows nothing of connections of an earlier life.
+    /// Resets the connections that a rebooted machine had before it went down, as its kernel would.
     func answerForThePast(
         of member: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
@@ -139,7 +144,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// A cut has lasted so long that the machines on both sides of it give up.
+    /// Times out the connections in both directions across a link, if the cut with this number is still in effect.
     func silence(
         _ index: Int, _ cut: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {

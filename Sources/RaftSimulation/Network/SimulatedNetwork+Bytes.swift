@@ -2,16 +2,16 @@
 
 internal import Raft
 
-// Bytes leave, in pieces, as far as there is room.
+// Sending bytes on a connection: flow control, fragmentation and corruption.
 extension SimulatedNetwork {
-    /// Sends off what is queued, as far as there is room.
+    /// Sends as many queued bytes as the socket buffer has space for.
     func write(
         _ connection: SimulatedConnection, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
     ) {
         let back = path(to: .dialer, of: connection)
         if !connection.isSevered, !links[back].isCut { connection.acknowledged = connection.read }
-        // Once all is healed, what is slow on purpose is so no more.
+        // After healing, a deliberately tiny socket buffer is enlarged so that it does not slow down convergence.
         let socketBytes = isCalm ? max(profile.socketBytes, 256 << 10) : profile.socketBytes
         let room = socketBytes - (connection.bytes.written - connection.acknowledged)
         let isGreeting = connection.bytes.written == 0
@@ -44,7 +44,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// The acceptor's process has read: its machine tells the dialer's, if that waits for it.
+    /// Tells a dialer that waits for buffer space that the acceptor's process has read some bytes.
     func makeRoom(
         _ connection: SimulatedConnection, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -57,7 +57,7 @@ extension SimulatedNetwork {
         heap.push(.network(.room(connection.number)), at: time)
     }
 
-    /// Turns a bit over now and then; more often in a handshake, of which there are few.
+    /// Occasionally flips a bit in the given range. Handshakes are rare, so they are corrupted at a higher rate.
     func damageSometimes(
         _ stream: inout SimulatedStream, _ range: Range<Int>, isGreeting: Bool = true
     ) {

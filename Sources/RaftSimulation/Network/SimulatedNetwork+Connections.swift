@@ -3,9 +3,9 @@
 internal import Raft
 internal import RaftTransport
 
-// What the machines and the wires between them do with connections, whatever runs on them.
+// The kernel and wire side of connections, which is independent of the protocol that runs on them.
 extension SimulatedNetwork {
-    /// Something happens in the network.
+    /// Handles a network event that is due.
     func happen(
         _ event: NetworkEvent, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
@@ -63,14 +63,14 @@ extension SimulatedNetwork {
         }
     }
 
-    /// The connection of a packet that reaches one end now; nil if it is held up, or leads nowhere.
+    /// Returns the connection of a packet that reaches one end now, or nil if the packet is held back or dropped.
     private func passing(
         _ event: NetworkEvent, _ number: Int, to end: ConnectionEnd
     ) -> SimulatedConnection? {
         guard let connection = connections[number] else { return nil }
         let index = path(to: end, of: connection)
         if connection.isSevered {
-            // What had left before it broke may still come.
+            // Bytes that were sent before the connection broke may still arrive.
             if case .bytes = event, !links[index].isBlocked { return connection }
             return nil
         }
@@ -87,7 +87,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// When something sent now arrives: after all that was sent before it.
+    /// Returns the arrival time of a packet that is sent now. It never overtakes an earlier packet of the connection.
     func arrival(
         at end: ConnectionEnd, of connection: SimulatedConnection, at now: MonotonicTime
     ) -> MonotonicTime {
@@ -95,7 +95,7 @@ extension SimulatedNetwork {
         return postpone(connection, end, to: time)
     }
 
-    /// - Returns: When it arrives in its turn.
+    /// Returns `time`, or the arrival time of the previous packet if that is later, and records it as the last arrival.
     private func postpone(
         _ connection: SimulatedConnection, _ end: ConnectionEnd, to time: MonotonicTime
     ) -> MonotonicTime {
@@ -109,7 +109,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// What was held up arrives then; nothing that is sent later overtakes it.
+    /// Records that a held-back event will arrive at `time`, so that packets which are sent later cannot overtake it.
     func passed(_ event: NetworkEvent, at time: MonotonicTime) {
         switch event {
         case .opening(let number), .bytes(let number, _), .closed(let number, .acceptor):
@@ -125,7 +125,7 @@ extension SimulatedNetwork {
 
     // MARK: Processes
 
-    /// Something has happened to a connection; the process looks at it unless it stands still.
+    /// Lets a process handle an event on one of its connections. A paused process handles it when it resumes.
     private func notice(
         _ connection: SimulatedConnection, _ end: ConnectionEnd, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>

@@ -3,9 +3,9 @@
 internal import Raft
 internal import RaftTransport
 
-// The members' transports: what `TCPEndpoint` does with its connections, in the same order.
+// The members' transports. This code mirrors what `TCPEndpoint` does with its connections, in the same order.
 extension SimulatedNetwork {
-    /// A member's process has started its transport.
+    /// Starts the transport of a member or an impostor, and dials its peers.
     func start(
         _ member: Int, as introduction: Introduction, isClone: Bool = false, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -16,7 +16,8 @@ extension SimulatedNetwork {
             peers: ids.filter { $0 != id(at: member) }, secret: secret, isClone: isClone,
             random: random.split("endpoint", UInt64(lives)))
         endpoints[member] = endpoint
-        // Who knows the secret is believed.
+        // With a cluster secret, impostors do not accept everyone: a dialer rightly trusts any peer that proves the
+        // secret.
         endpoint.isCredulous = member >= count && lives % 2 == 0 && secret == nil
         greetStrangers(endpoint)
         if isSilent[member] { answerForThePast(of: member, at: now, into: &heap) }
@@ -27,7 +28,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// A member that knows nobody may meet all strangers there are.
+    /// Records that an endpoint which has met no peer yet may meet any impostor that is running.
     private func greetStrangers(_ endpoint: SimulatedEndpoint) {
         for peer in ids.indices
         where peer != endpoint.position && endpoints[stranger(peer)] != nil {
@@ -35,8 +36,8 @@ extension SimulatedNetwork {
         }
     }
 
-    /// A member's process has ended.
-    /// - Parameter isSilent: Whether its machine is gone as well, and tells nobody.
+    /// Stops the transport of a member whose process has ended.
+    /// - Parameter isSilent: Whether the machine is down too, so that peers are not told that the connections closed.
     func stop(
         _ member: Int, silently isSilent: Bool, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -49,7 +50,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// A member says from now on that it is someone else: all connections are made anew.
+    /// Changes how a member identifies itself in handshakes, and reopens all of its connections.
     func introduce(
         _ member: Int, as introduction: Introduction, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -61,7 +62,7 @@ extension SimulatedNetwork {
         doorkeeper.book = endpoint.doorkeeper.book
         endpoint.doorkeeper = doorkeeper
         endpoint.refusals = RefusalLog()
-        // Whom it knew under its earlier name counts no more.
+        // The peers that the member met under its previous identity no longer count.
         endpoint.acquaintances = Acquaintances()
         greetStrangers(endpoint)
         for connection in endpoint.inbound {
@@ -74,7 +75,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// A member's process stands still until then, or less long than was said.
+    /// Pauses a member's process until the given time. This replaces an earlier pause, so it can also shorten one.
     func pause(
         _ member: Int, until time: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
@@ -83,7 +84,7 @@ extension SimulatedNetwork {
         heap.push(.network(.resumed(member: member, life: endpoint.life)), at: time)
     }
 
-    /// Queues a frame, if it fits; it leaves when the turn is flushed.
+    /// Queues a frame, or drops it if the queue is full. `flush` sends it at the end of the event-loop iteration.
     func send(_ frame: Frame, from member: Int, at now: MonotonicTime) {
         guard let endpoint = endpoints[member],
             let peer = endpoint.peers.firstIndex(of: frame.peer)
@@ -105,7 +106,7 @@ extension SimulatedNetwork {
         schedule(index, endpoint)
     }
 
-    /// Writes what has been queued in a turn.
+    /// Writes the frames that were queued during one event-loop iteration.
     func flush(
         _ member: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
@@ -128,11 +129,11 @@ extension SimulatedNetwork {
         endpoint.scheduled.append(index)
     }
 
-    /// Tells a member of a reason to part, unless it was told before.
+    /// Reports to a member why a connection was refused or closed, unless the same reason was reported before.
     func reportOnce(
         _ endpoint: SimulatedEndpoint, _ member: MemberID?, _ refusal: TransportRefusal
     ) {
-        // Strangers may claim any id: they share one limit.
+        // An unknown caller can claim any id, so all ids that are not peers share one limit in the refusal log.
         let peer = member.flatMap { endpoint.peers.contains($0) ? $0 : nil }
         let isNews = endpoint.refusals.isNews(refusal.text, about: peer)
         judgeReport(isNews, of: peer, refusal, endpoint)
@@ -144,13 +145,13 @@ extension SimulatedNetwork {
 
     // MARK: Time
 
-    /// Has a member's deadlines looked at when the first of them comes.
+    /// Schedules a `deadline` event for the earliest deadline among an endpoint's connections.
     func planDeadline(
         _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
     ) {
         guard let earliest = endpoint.deadline else { return }
-        // A process that stood still finds it passed.
+        // The deadline can be in the past if the process was paused.
         let deadline = max(earliest, now)
         if let planned = endpoint.plannedDeadline, planned <= deadline { return }
         endpoint.plannedDeadline = deadline
@@ -158,7 +159,7 @@ extension SimulatedNetwork {
             .network(.deadline(member: endpoint.position, life: endpoint.life)), at: deadline)
     }
 
-    /// Deadlines may have passed.
+    /// Handles those deadlines of an endpoint's connections that have passed, and schedules the next one.
     func timePassed(
         _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>

@@ -3,9 +3,9 @@
 internal import Raft
 internal import RaftTransport
 
-// What comes of the connections that others make: what `InboundConnection` and `TCPEndpoint` do.
+// Incoming connections. This code mirrors `InboundConnection` and `TCPEndpoint`.
 extension SimulatedNetwork {
-    /// An acceptor's process looks at a connection.
+    /// Lets the acceptor's process accept a connection, read the bytes that have arrived, and notice its end.
     func lookAsAcceptor(
         _ connection: SimulatedConnection, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -73,7 +73,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Hands over the frames that are whole; returns the first action that is something else.
+    /// Delivers all complete frames, and returns the first action that is not the receipt of a frame.
     private func receiveFrames(
         _ connection: SimulatedConnection, _ consumed: inout Int
     ) -> InboundLink.Action {
@@ -98,7 +98,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// What was damaged on the way must not pass for a frame.
+    /// Checks that no byte of a delivered frame was corrupted in transit.
     private func check(_ connection: SimulatedConnection, _ range: Range<Int>) {
         let taken = connection.bytes.taken
         guard
@@ -120,7 +120,7 @@ extension SimulatedNetwork {
         "member-\(id(at: connection.from))"
     }
 
-    /// A handshake succeeded: an older connection for the same purpose is closed.
+    /// Admits a connection whose handshake succeeded, and closes an older one from the same peer on the same channel.
     private func admit(
         _ connection: SimulatedConnection, from peer: MemberID, _ endpoint: SimulatedEndpoint,
         at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
@@ -137,7 +137,7 @@ extension SimulatedNetwork {
         remove(older, endpoint, at: now, into: &heap)
     }
 
-    /// A connection was closed or lost, or said nothing for too long.
+    /// Removes an incoming connection that was closed, broke or timed out, and reports the disconnection.
     func ended(
         _ connection: SimulatedConnection, _ endpoint: SimulatedEndpoint, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>

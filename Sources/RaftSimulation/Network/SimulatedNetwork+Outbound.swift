@@ -3,9 +3,9 @@
 internal import Raft
 internal import RaftTransport
 
-// The connections a member makes: what `OutboundConnection` does.
+// Outgoing connections. This code mirrors `OutboundConnection`.
 extension SimulatedNetwork {
-    /// Does what a link wants done.
+    /// Performs the action that an `OutboundLink` has requested.
     func perform(
         _ action: OutboundLink.Action, _ index: Int, _ endpoint: SimulatedEndpoint,
         at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
@@ -69,7 +69,7 @@ extension SimulatedNetwork {
         close(connection, .dialer, at: now, into: &heap)
     }
 
-    /// A dialer's process looks at a connection, as `OutboundConnection` does when its socket is ready.
+    /// Lets the dialer's process handle a connection, as `OutboundConnection` does when its socket is ready.
     func lookAsDialer(
         _ connection: SimulatedConnection, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>

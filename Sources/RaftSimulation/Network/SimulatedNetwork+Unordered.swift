@@ -2,9 +2,9 @@
 
 internal import Raft
 
-// A network without order: each frame travels for itself.
+// The unordered network, in which each frame travels independently and can be lost, duplicated or reordered.
 extension SimulatedNetwork {
-    /// Takes a frame and says when it arrives: never, once or twice.
+    /// Schedules the arrival of a frame. The frame may be dropped or duplicated.
     func sendUnordered(
         _ frame: Frame, from: Int, to: Int, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -39,7 +39,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// A frame arrives, is held up, or is lost after all.
+    /// Delivers a frame that is due, holds it back on a clogged link, or drops it.
     func arrive(_ slot: Int) {
         guard let flight = flights[slot] else { return }
         let index = link(flight.from, flight.to)
@@ -72,8 +72,8 @@ extension SimulatedNetwork {
     /// A member's transport starts.
     func startUnordered(_ member: Int) { isUp[member] = true }
 
-    /// A member's transport is gone, its connections with it.
-    /// - Returns: Whose connections from the member broke.
+    /// Stops a member's transport and closes its connections in both directions.
+    /// - Returns: The members to which it had an open connection.
     func stopUnordered(_ member: Int) -> [Int] {
         isUp[member] = false
         return (0..<count).filter { other in
@@ -82,7 +82,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Tries to make a connection.
+    /// Opens a connection and returns true, unless a member is down, the link is blocked, or one is already open.
     func connectUnordered(_ from: Int, _ to: Int) -> Bool {
         let index = link(from, to)
         guard isUp[from], isUp[to], !links[index].isBlocked, !links[index].isOpen else {
@@ -94,7 +94,7 @@ extension SimulatedNetwork {
     }
 
     /// Breaks a connection.
-    /// - Returns: Whether there was one.
+    /// - Returns: True if the connection was open.
     func closeUnordered(_ index: Int) -> Bool {
         defer { links[index].isOpen = false }
         return links[index].isOpen

@@ -5,10 +5,10 @@ internal import RaftTransport
 
 /// The network between the members, and the members' transports.
 ///
-/// Where frames keep their order, the transport that ships runs on simulated connections; where they
-/// don't, frames travel one by one, and anything may happen to them that a transport is allowed to do.
+/// In an ordered network, the production transport protocol runs on simulated connections. In an unordered network,
+/// frames travel one by one, and suffer every fault that the contract of a transport allows.
 final class SimulatedNetwork {
-    /// A frame on its way in an unordered network.
+    /// A frame in flight in an unordered network.
     struct Flight {
         let from: Int
         let to: Int
@@ -18,24 +18,24 @@ final class SimulatedNetwork {
         let sent: MonotonicTime
     }
 
-    /// What a member's transport tells it.
+    /// An event that a transport has for its member.
     struct Report {
         let member: Int
         let event: TransportEvent
-        /// Of a frame, when it was sent.
+        /// For a received frame, the time at which it was sent.
         var sent = MonotonicTime.zero
     }
 
     let ids: [MemberID]
     var profile: NetworkProfile
-    /// What members know each other by, if they do.
+    /// The secret with which members authenticate each other, if any.
     let secret: ClusterSecret?
-    /// By sender, then receiver.
+    /// One link for each ordered pair of members, at index `sender * count + receiver`.
     var links: [SimulatedLink]
-    /// Which members' transports are there; where frames keep no order.
+    /// Whether each member's transport is running. Only an unordered network uses this.
     var isUp: [Bool]
     var random: SplitMix64
-    /// Whether nothing goes wrong beyond what faults do.
+    /// True if loss, corruption, outlier delays and slowdowns are turned off. Cuts and clogs still apply.
     var isCalm = false
     /// True if an unordered network lets only a few frames overtake others, and none while it is calm.
     ///
@@ -43,20 +43,21 @@ final class SimulatedNetwork {
     var reordersRarely: Bool = false
     /// The arrival time of the last frame that an unordered network has delayed by seconds.
     var lastStrayArrival: MonotonicTime = .zero
-    /// What the members' transports tell them, in order, until it is taken.
+    /// The transport events that have not been delivered to their members yet, in order.
     var reports: [Report] = []
-    /// What was reached and is not counted yet.
+    /// The coverage points that were reached and have not been counted yet.
     var reached: [SimulationMark] = []
     let docket: Docket
 
-    /// The members' transports, and behind them those of strangers; nil where the process does not run. Where
-    /// frames keep their order.
+    /// The members' transports, followed by those of the impostors, with nil for a process that is not running.
+    ///
+    /// Only an ordered network uses this.
     var endpoints: [SimulatedEndpoint?]
-    /// By member: where its address leads.
+    /// For each member, the index of the endpoint that its address currently leads to.
     var addresses: [Int]
-    /// Whether a machine without a process answers nobody.
+    /// For each endpoint, true if its machine is down too, so that connection requests get no reply at all.
     var isSilent: [Bool]
-    /// By number; nil once both ends have closed.
+    /// All connections, indexed by number. An element becomes nil once both ends have closed it.
     var connections: [SimulatedConnection?] = []
     /// Connections that at least one end has not closed, oldest first.
     var alive: [SimulatedConnection] = []
@@ -91,7 +92,7 @@ final class SimulatedNetwork {
 
     func link(_ from: Int, _ to: Int) -> Int { site(from) * count + site(to) }
 
-    /// How long something takes that is sent now.
+    /// Returns a random latency for a packet that is sent on this link now.
     func delay(on link: Int) -> Interval {
         guard !isCalm else { return profile.delay.draw(&random, isCalm: true) }
         return links[link].delay.draw(&random) * links[link].slowness
@@ -105,9 +106,9 @@ final class SimulatedNetwork {
 
     func reach(_ mark: SimulationMark) { reached.append(mark) }
 
-    // MARK: What goes wrong
+    // MARK: Faults
 
-    /// Cuts a direction.
+    /// Cuts a link, which is one direction between two members. Its connections time out if the cut lasts.
     func cut(_ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
         guard links[index].cut(at: now), profile.isOrdered else { return }
         heap.push(
@@ -121,7 +122,7 @@ final class SimulatedNetwork {
         if wasCut, !links[index].isCut { cutEnded(index, at: now, into: &heap) }
     }
 
-    /// What comes on a link is held up, until it all goes on at once.
+    /// Clogs a link: its packets are held back, and all arrive at once when the last clog is removed.
     func clog(_ index: Int) { links[index].clog() }
 
     /// Removes one clog.
@@ -132,7 +133,7 @@ final class SimulatedNetwork {
         release(index, at: now, into: &heap)
     }
 
-    /// Heals everything, and has nothing go wrong from now on.
+    /// Heals all links and addresses, and makes the network calm.
     func healAll(at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
         isCalm = true
         correctAll(at: now, into: &heap)
@@ -145,14 +146,16 @@ final class SimulatedNetwork {
                 release(index, at: now, into: &heap)
             }
         }
-        // Where packets come through, whoever sends on a broken connection is told so.
+        // Now that packets get through again, a sender on a broken connection would receive a reset.
         for connection in alive where connection.isSevered {
             tellBothEnds(of: connection, at: now, into: &heap)
         }
     }
 
-    /// Packets that were lost in a cut are sent again when their senders' patience has grown to its
-    /// length; or something in between has forgotten the connections.
+    /// Releases the packets that a cut held back, as TCP would retransmit them.
+    ///
+    /// The retransmission backoff grows during a cut, so the delay is up to the cut's duration, and at most a second.
+    /// Sometimes the connections break instead, as if a firewall or NAT had forgotten them.
     private func cutEnded(
         _ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {

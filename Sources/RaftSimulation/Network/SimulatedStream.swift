@@ -3,35 +3,35 @@
 internal import Raft
 internal import RaftTransport
 
-/// The bytes of one direction of a connection, from the sender's queue to the receiver's hands.
+/// The bytes of one direction of a connection, from the sender's queue until the receiver consumes them.
 ///
-/// Positions count from the first byte ever; each mark follows the one before:
+/// Positions are offsets from the first byte of the stream. They always satisfy:
 ///
 ///     taken ≤ arrived ≤ written ≤ end
 struct SimulatedStream {
     private var bytes: [UInt8] = []
-    /// The position of the first byte that is kept.
+    /// The position of `bytes[0]`. Earlier bytes have been consumed and discarded.
     private var base = 0
-    /// The receiver has taken what is before.
+    /// The position up to which the receiver has consumed the stream.
     private(set) var taken = 0
-    /// What is before has reached the receiver's machine.
+    /// The position up to which bytes have reached the receiver's machine.
     private(set) var arrived = 0
-    /// What is before has left the sender's queue.
+    /// The position up to which bytes have left the sender's queue.
     private(set) var written = 0
-    /// Nothing from here on will ever arrive.
+    /// The position from which no byte will ever arrive, because the connection broke.
     private(set) var limit = Int.max
-    /// Where a bit was turned over on the way.
+    /// The positions of the bytes that were corrupted in transit.
     private(set) var damage: [Int] = []
 
     /// Where the sender's queue ends.
     var end: Int { base + bytes.count }
     /// How many bytes wait in the sender's queue.
     var queued: Int { end - written }
-    /// How many bytes have arrived and are not taken.
+    /// The number of bytes that have arrived and have not been consumed.
     var available: Int { arrived - taken }
 
     /// Queues a frame with its header.
-    /// - Parameter sealed: That of a connection with a secret.
+    /// - Parameter sealed: The authenticated header if the connection uses a secret, or nil to use a plain header.
     mutating func append(_ frame: [UInt8], behind sealed: (UInt64, UInt64, UInt64, UInt64)?) {
         if let sealed {
             for word in [sealed.0, sealed.1, sealed.2, sealed.3] { append(word, count: 8) }
@@ -47,11 +47,11 @@ struct SimulatedStream {
         for byte in 0..<count { bytes.append(UInt8(truncatingIfNeeded: value >> (8 * byte))) }
     }
 
-    /// Queues bytes as they are.
+    /// Queues bytes without a frame header.
     mutating func append(raw more: [UInt8]) { bytes.append(contentsOf: more) }
 
-    /// Sends off what is queued, as far as there is room.
-    /// - Returns: The positions of what has left.
+    /// Sends up to `room` queued bytes.
+    /// - Returns: The positions of the bytes that were sent.
     mutating func write(atMost room: Int) -> Range<Int> {
         let start = written
         written += max(0, min(room, queued))
@@ -66,25 +66,25 @@ struct SimulatedStream {
         arrived = max(arrived, min(position, limit, written))
     }
 
-    /// Of what is on its way, only a part arrives.
+    /// Drops the bytes from `position` on, so that only a prefix of those in flight arrives.
     mutating func cutShort(after position: Int) {
         precondition(position >= arrived, "cut short at \(position) after \(arrived) arrived")
         limit = min(limit, position)
     }
 
-    /// Looks at what has arrived and was not taken.
+    /// Calls `body` with the bytes that have arrived and have not been consumed.
     func withAvailable<Result>(_ body: (RawSpan) -> Result) -> Result {
         let span = unsafe bytes.span.bytes
         return body(span.extracting(taken - base..<arrived - base))
     }
 
-    /// Looks at what was not taken and can still arrive.
+    /// Calls `body` with all unconsumed bytes that have arrived or can still arrive, including queued ones.
     func withUntaken<Result>(_ body: (RawSpan) -> Result) -> Result {
         let span = unsafe bytes.span.bytes
         return body(span.extracting(taken - base..<max(taken, min(end, limit)) - base))
     }
 
-    /// Takes bytes that have arrived.
+    /// Consumes bytes that have arrived.
     mutating func take(_ count: Int) {
         precondition(count <= available, "took \(count) of \(available) bytes")
         taken += count
@@ -97,7 +97,7 @@ struct SimulatedStream {
         }
     }
 
-    /// Turns a bit over of a byte that has not arrived yet.
+    /// Flips a bit in a byte that has not arrived yet.
     mutating func flip(bit: Int, at position: Int) {
         precondition(arrived <= position && position < end, "no byte on its way at \(position)")
         bytes[position - base] ^= 1 << UInt8(bit)
