@@ -38,13 +38,14 @@ public struct ClientCall: Hashable, Comparable, Sendable {
     }
 }
 
-/// Which calls a client still makes, each with a random stream of its own.
+/// Hands out the numbers of one client's calls, each with its own random stream.
 ///
-/// So a call is a function of the seed, the client and its number, whatever came before it.
+/// A call's random choices depend only on the seed, the client and the call's number. So omitting one call does not
+/// change the others.
 struct CallTickets {
     let random: SplitMix64
     let limit: Int
-    /// Numbers of this client's calls that are left out, in order.
+    /// The numbers of this client's calls to skip, in ascending order.
     let omitted: [Int]
     private(set) var next = 0
     /// How many calls were made.
@@ -58,7 +59,7 @@ struct CallTickets {
         self.omitted = omitted
     }
 
-    /// The stream of the next call, and its number; nil if there are no more.
+    /// Returns the number and the random stream of the next call, or nil if the client has no calls left.
     mutating func take() -> (number: Int, random: SplitMix64)? {
         while nextOmitted < omitted.count, omitted[nextOmitted] == next {
             nextOmitted += 1
@@ -72,6 +73,6 @@ struct CallTickets {
         return (next, random.split("call", UInt64(next)))
     }
 
-    /// No more calls are made.
+    /// Stops the client's calls: `take()` returns nil from now on.
     mutating func close() { isClosed = true }
 }

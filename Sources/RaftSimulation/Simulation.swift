@@ -183,7 +183,7 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
     }
 }
 
-// For machines that need nothing from outside.
+// Convenience initializers for state machines that need no environment.
 extension Simulation where Machine: ~Copyable, Machine.Environment == Void {
     /// Creates a simulation with a profile generated from the seed. Add its clients afterwards.
     /// - Parameters:

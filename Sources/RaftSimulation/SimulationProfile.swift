@@ -33,7 +33,8 @@ public struct Delay: Hashable, Sendable {
             oddOneIn: oddOneIn, stretch: stretch)
     }
 
-    /// - Parameter isCalm: Whether nothing odd happens.
+    /// Returns a random delay from this distribution.
+    /// - Parameter isCalm: Whether to suppress outliers.
     func draw(_ random: inout SplitMix64, isCalm: Bool = false) -> Interval {
         let width = longest.nanoseconds - shortest.nanoseconds
         var time = shortest.nanoseconds + random.next(below: width + 1)

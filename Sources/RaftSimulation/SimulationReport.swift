@@ -29,13 +29,13 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     public let isUndecided: Bool
     /// The number of times each coverage point was reached, in the order of ``SimulationMark``.
     public let marks: [Int]
-    /// The same for each ``ValueMark``; empty in a run without value files.
+    /// The number of times each ``ValueMark`` was reached. It is empty in a run without value files.
     package var valueMarks: [Int] = []
-    /// The same for each ``CrashMark``; empty in a run without crashing commands.
+    /// The number of times each ``CrashMark`` was reached. It is empty in a run without crashing commands.
     package var crashMarks: [Int] = []
     /// How often each named coverage point was reached.
     package var points: [String: Int] = [:]
-    /// nil unless the workload is a script.
+    /// The script's result, or nil if the workload is not a script.
     package var script: ScriptResult?
     /// The group that ``recording`` shows.
     var failedGroup: UInt64 = 0
@@ -264,7 +264,8 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
 }
 
 extension SimulationMark {
-    /// Whether it takes thousands of seeds to reach it: a sweep of hundreds does not demand it, a scripted
-    /// test reaches it.
+    /// True if reaching this coverage point takes thousands of seeds.
+    ///
+    /// A sweep of a few hundred seeds does not require such a point. A scripted test reaches it instead.
     var isRare: Bool { self == .damageFoundReading }
 }

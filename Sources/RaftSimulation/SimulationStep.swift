@@ -55,7 +55,7 @@ extension Simulation where Machine: Copyable {
     }
 }
 
-/// Looks on while the log is applied once more, to a machine of its own.
+/// Applies the committed log to a separate copy of the state machine, and checks each step.
 protocol StepAudit: AnyObject {
     func begin(at origin: Origin)
     func follow(_ entry: LogEntry) throws(RaftError)
@@ -82,7 +82,7 @@ private final class Audit<Machine: StateMachine>: StepAudit {
     }
 }
 
-/// A machine that shows what it was before and after whatever is done to it.
+/// Wraps a state machine, and passes its state before and after each command or time step to `look`.
 private struct Audited<Machine: StateMachine>: StateMachine {
     private var machine: Machine
     var look: ((SimulationStep<Machine>) -> Void)?

@@ -15,7 +15,7 @@ public struct SimulationWorkload<Machine: StateMachine & ~Copyable>: Sendable {
     ///
     /// A client receives `nil` instead if it has proposed no command yet, or has read since then.
     public typealias Answer = Result<Machine.Output, ProposalError>
-    /// A client that remembers: gives its next call.
+    /// A stateful client, which returns its next call given the result of its previous command.
     typealias Mind = (_ answer: Answer?, _ random: inout SplitMix64) -> SimulatedCall<Machine>
     typealias MakeAudit =
         @Sendable (

@@ -8,7 +8,7 @@ package enum SimulatorCoveragePoint: String, CaseIterable, Sendable {
     case lateShutdown
     /// A snapshot covers entries that are not in the member's log files yet.
     case snapshotOvertookLog
-    // What a member has kept for holds, and what it has given up.
+    // For log holds: the entries and snapshots that a member has retained for them, and those that it has dropped.
     case heldEntriesShipped, heldStateShipped, heldThroughRestart, severalHoldsKept
     case heldEntriesLost, heldStateLost
 }

@@ -3,9 +3,9 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-// What can be left out of a case, one kind after the other.
+// The shrinking steps. Each tries to remove or simplify one kind of thing in the case.
 extension CaseShrinker {
-    /// What comes after the failure has no part in it.
+    /// Ends the run at the time of the failure, and drops later faults, which cannot have caused it.
     mutating func endAtFailure() {
         let end = report.virtualTime
         guard
@@ -53,7 +53,7 @@ extension CaseShrinker {
         }
     }
 
-    /// A limit first: it costs few runs; then single calls below it.
+    /// Lowers the call limit per client, which takes few runs, and then omits individual calls below that limit.
     mutating func dropCalls() {
         let limit = min(smallest.profile.clients.callLimit, report.callsMade)
         if limit < smallest.profile.clients.callLimit {
@@ -79,10 +79,12 @@ extension CaseShrinker {
         }
     }
 
-    /// Calls are many; when most of them matter, trying them one by one would take all the effort.
+    /// The most runs to spend on omitting individual calls.
+    ///
+    /// A case has many calls. If most of them are needed, trying each one would use up the whole search budget.
     private static var runsForCalls: Int { 200 }
 
-    /// Gives fields of the profile back the value that they have by default.
+    /// Resets as many profile fields as possible to their default values.
     mutating func simplifyProfile() {
         let ordinary = SimulationProfile()
         let fields = smallest.profile.fieldsOfItsOwn.filter {
@@ -100,7 +102,7 @@ extension CaseShrinker {
     }
 
     mutating func shortenRun() {
-        // Everything earlier, in proportion.
+        // Scale down the duration and the start times of all faults by the same factor.
         for (factor, divisor) in [(UInt64(1), UInt64(8)), (1, 4), (1, 2), (3, 4)] {
             let isShorter = fails { candidate in
                 func scaled(_ time: Interval) -> Interval {
@@ -121,7 +123,7 @@ extension CaseShrinker {
         }
     }
 
-    /// Rounds dates and halves times, as long as it goes.
+    /// Rounds each fault's times up to milliseconds, and halves its durations for as long as the case still fails.
     mutating func simplifyFaults() {
         for position in smallest.schedule.indices {
             let rounded = smallest.schedule[position].mapTimes(\.roundedUp)
@@ -141,19 +143,19 @@ extension CaseShrinker {
 }
 
 extension Interval {
-    /// The next whole millisecond.
+    /// This interval, rounded up to a whole number of milliseconds.
     fileprivate var roundedUp: Interval {
         .milliseconds((nanoseconds + 999_999) / 1_000_000)
     }
 
-    /// Half of it in whole milliseconds, but one at least.
+    /// Half of this interval in whole milliseconds. An interval of at most one millisecond is unchanged.
     fileprivate var half: Interval {
         nanoseconds <= 1_000_000 ? self : .milliseconds(max(1, nanoseconds / 2_000_000))
     }
 }
 
 extension Fault {
-    /// Whether it names no members but these.
+    /// Whether the fault refers only to the given members.
     fileprivate func concerns(only members: [MemberID]) -> Bool {
         arguments.allSatisfy { _, value in
             switch value {
@@ -167,13 +169,13 @@ extension Fault {
 }
 
 extension DatedFault {
-    /// The same with its date and all its times changed.
+    /// Returns this fault with `change` applied to its start time and to all of its durations.
     fileprivate func mapTimes(_ change: (Interval) -> Interval) -> DatedFault {
         let arguments = fault.arguments.map { name, value -> (String, (any JSONConvertible)?) in
             guard let time = value as? Interval else { return (name, value) }
             return (name, change(time))
         }
-        // By way of the stored form: so a new kind of fault needs nothing here.
+        // Rebuild the fault from its JSON form, so that a new kind of fault needs no code here.
         let json = Self.json(at: change(time), fault.kind, arguments)
         return (try? DatedFault(json: json)) ?? self
     }

@@ -2,14 +2,14 @@
 
 internal import Raft
 
-/// Makes a failing case small: fewer faults, members, clients and calls, less time, a plainer world.
+/// Minimizes a failing case: fewer faults, members, clients and calls, a shorter run, and more default settings.
 ///
-/// A candidate counts if it fails by the same property. The same case and code give the same result:
-/// the effort is bounded in simulated events, not in time.
+/// A candidate is accepted if it violates the same property. The search budget is counted in simulated events instead
+/// of real time, so the same case and code always give the same result.
 struct CaseShrinker {
     /// The smallest case found so far.
     private(set) var smallest: SimulationCase
-    /// What running it came to.
+    /// The report from running `smallest`.
     private(set) var report: SimulationReport
     /// How many candidates were run.
     private(set) var runs = 0
@@ -20,13 +20,14 @@ struct CaseShrinker {
     private let simulate: (SimulationCase) -> SimulationReport
     private let tell: (String) -> Void
 
+    /// Creates a shrinker for a failing case.
     /// - Parameters:
     ///   - failing: A case that fails.
-    ///   - report: What running it came to.
-    ///   - acceptsAny: Whether a candidate may fail by another property.
-    ///   - events: How many events may be simulated.
+    ///   - report: The report from running that case.
+    ///   - acceptsAny: Whether to accept a candidate that violates a different property.
+    ///   - events: The search budget, in simulated events.
     ///   - simulate: Runs a case.
-    ///   - tell: Gets a line after every step that made the case smaller.
+    ///   - tell: Called with a progress line after every step that made the case smaller.
     init(
         _ failing: SimulationCase, _ report: SimulationReport, acceptsAny: Bool, events: Int,
         simulate: @escaping (SimulationCase) -> SimulationReport,
@@ -41,10 +42,10 @@ struct CaseShrinker {
         self.tell = tell
     }
 
-    /// Whether there is no effort left.
+    /// Whether the search budget is used up.
     var isSpent: Bool { eventsLeft <= 0 }
 
-    /// Shrinks until nothing can be left out any more or the effort is spent.
+    /// Repeats all shrinking steps until none makes the case smaller, or the search budget is used up.
     mutating func shrink() {
         var size = ""
         // A later step may make an earlier one possible.
@@ -68,7 +69,7 @@ struct CaseShrinker {
         if before != measure { tell("\(name): \(measure) (run \(runs))") }
     }
 
-    /// How large the case is, in words.
+    /// A one-line summary of the size of the smallest case.
     var measure: String { smallest.measure }
 
     /// Runs a candidate; it becomes the smallest if it fails.
@@ -76,7 +77,7 @@ struct CaseShrinker {
         guard !isSpent else { return false }
         runs += 1
         var limited = candidate
-        // Smaller cases don't take longer; those which do lead nowhere.
+        // A smaller case should not need many more events. Cut off a candidate that does, to save the budget.
         limited.profile.eventLimit = min(candidate.profile.eventLimit, 2 * report.events + 10_000)
         let report = simulate(limited)
         eventsLeft -= report.events + 100
@@ -89,14 +90,14 @@ struct CaseShrinker {
         return true
     }
 
-    /// Runs the smallest case with something changed.
+    /// Runs a changed copy of the smallest case, which replaces it if it still fails.
     mutating func fails(with change: (inout SimulationCase) -> Void) -> Bool {
         var candidate = smallest
         change(&candidate)
         return fails(candidate)
     }
 
-    /// Finds the least value that fails, between one that may and one that does.
+    /// Binary-searches for the lowest value in `low...high` with which the case still fails. It must fail with `high`.
     mutating func lower(
         from high: Int, to low: Int, _ change: (inout SimulationCase, Int) -> Void
     ) {
@@ -109,7 +110,7 @@ struct CaseShrinker {
 }
 
 extension SimulationCase {
-    /// How large the case is, in words.
+    /// A one-line summary of the size of the case.
     var measure: String {
         let fields = profile.fieldsOfItsOwn.filter { !$0.isMeasuredApart }
         let clients = profile.clients
@@ -126,7 +127,7 @@ extension SimulationCase {
 }
 
 extension ProfileField {
-    /// Whether shrinking treats it by itself, not as one of many.
+    /// True if the field has its own shrinking step and its own figure in `measure`, unlike the other settings.
     var isMeasuredApart: Bool {
         ["members", "duration", "clients.count", "clients.callLimit"].contains(name)
     }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Finds a small part of a list that still fails, in order: without any one of its elements it passes.
+/// Finds a small subsequence of a list that still fails, and that passes if any one of its elements is removed.
 ///
 /// The algorithm ddmin of Zeller and Hildebrandt, *Simplifying and Isolating Failure-Inducing Input*,
 /// IEEE Transactions on Software Engineering 28(2), 2002.
 /// - Parameters:
-///   - items: What fails as a whole.
-///   - fails: Whether a part of it does; may answer false at any time to end the search.
-/// - Returns: The smallest part found; `items` if none.
+///   - items: A list that fails as a whole.
+///   - fails: Returns whether a subsequence fails. To end the search early, it can return false from any point on.
+/// - Returns: The smallest failing subsequence found, or `items` if there is no smaller one.
 /// - Complexity: O(n²) calls of `fails` at worst, O(log n) if one element is to blame.
 func minimalFailingPart<Element>(
     of items: [Element], fails: ([Element]) -> Bool

@@ -3,7 +3,7 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// What kinds of faults there are, by the names that stored cases give them.
+/// The kinds of fault, with the names that they have in stored cases.
 ///
 /// A new kind of fault needs a case here, a line in ``Fault/kind``, one in ``Fault/arguments`` and one in
 /// ``Fault/init(_:from:)``; the compiler asks for all of them.
@@ -46,7 +46,7 @@ extension Fault {
         }
     }
 
-    /// Its arguments, by name.
+    /// The fault's arguments, with the names that they have in stored cases.
     var arguments: [(String, (any JSONConvertible)?)] {
         switch self {
         case .crash(let target, let kind, let time):
@@ -192,7 +192,7 @@ extension DatedFault: JSONConvertible {
 
     var json: JSON { Self.json(at: time, fault.kind, fault.arguments) }
 
-    /// What `init(json:)` reads.
+    /// Encodes a fault, given as its kind and arguments, in the form that `init(json:)` reads.
     static func json(
         at time: Interval, _ kind: FaultKind, _ arguments: [(String, (any JSONConvertible)?)]
     ) -> JSON {

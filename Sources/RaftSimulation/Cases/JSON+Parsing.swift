@@ -3,9 +3,9 @@
 package import SwiftRaftJSON
 
 extension JSON {
-    /// How deep lists and objects may nest: garbage must not exhaust the stack.
+    /// The maximum nesting depth of lists and objects, which keeps malformed input from overflowing the stack.
     package static let maximumDepth = 32
-    /// How long a text may be, in bytes.
+    /// The maximum size of the input in bytes.
     package static let maximumBytes = 16 << 20
 
     /// Reads a text that holds one value and nothing else. All numbers must be integers.

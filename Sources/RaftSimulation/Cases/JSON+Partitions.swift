@@ -3,7 +3,7 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// What kinds of partitions there are, by the names that stored cases give them.
+/// The kinds of partition, with the names that they have in stored cases.
 enum PartitionKind: String, JSONNamed, CaseIterable {
     case isolate, halves, bridge, ring, quorumLoss, deaf, mute, oneWay
 }
@@ -48,7 +48,7 @@ extension Partition: JSONConvertible {
         jsonObject([("kind", kind)] + arguments)
     }
 
-    /// Whether it names no members but these.
+    /// Whether the partition refers only to the given members.
     func concerns(only members: [MemberID]) -> Bool {
         func knows(_ target: FaultTarget) -> Bool { target.isOne(of: members) }
         switch self {
@@ -63,7 +63,7 @@ extension Partition: JSONConvertible {
 }
 
 extension FaultTarget {
-    /// Whether it stands for one of these members, as the leader always does.
+    /// Whether the target is one of the given members. The target `leader` always counts as one.
     func isOne(of members: [MemberID]) -> Bool {
         switch self {
         case .member(let id): members.contains(id)

@@ -24,7 +24,7 @@ extension Interval: JSONConvertible {
 
     var json: JSON { shortText.json }
 
-    /// A whole number and the largest unit that fits: `20ms`.
+    /// The interval as an integer with the largest unit that represents it exactly, such as `20ms`.
     var shortText: String {
         let unit =
             nanoseconds == 0

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftJSON
 
-/// What can stand in a stored case.
+/// A type whose values can be written to and read from a stored case.
 protocol JSONConvertible: SendableMetatype {
     /// Reads a value.
     init(json: JSON) throws(JSONError)
@@ -10,9 +10,9 @@ protocol JSONConvertible: SendableMetatype {
     var json: JSON { get }
 }
 
-/// One of several things that are called by name.
+/// A type with a fixed set of values, each of which is stored as its name.
 protocol JSONNamed: JSONConvertible {
-    /// All of them.
+    /// All values of the type.
     static var named: [Self] { get }
 }
 
@@ -95,7 +95,7 @@ extension Array: JSONConvertible where Element: JSONConvertible {
     var json: JSON { .array(map(\.json)) }
 }
 
-/// Reads the members of an object by name; every member must be asked for.
+/// Reads the fields of a JSON object by name. `finish()` throws if a field was never read.
 struct JSONObject {
     private let value: JSON
     private var unread: [JSON.Member]
@@ -108,13 +108,13 @@ struct JSONObject {
         unread = members
     }
 
-    /// Reads a member that must be there.
+    /// Reads a required field.
     mutating func read<Value: JSONConvertible>(_ name: String) throws(JSONError) -> Value {
         guard let found = take(name) else { throw value.error("missing field \"\(name)\"") }
         return try Value(json: found)
     }
 
-    /// Reads a member, if it is there.
+    /// Reads an optional field.
     mutating func readIfPresent<Value: JSONConvertible>(
         _ name: String
     ) throws(JSONError) -> Value? {
@@ -127,14 +127,14 @@ struct JSONObject {
         return unread.remove(at: position).value
     }
 
-    /// Refuses what nobody asked for.
+    /// Throws if the object has a field that was not read.
     func finish() throws(JSONError) {
         guard let member = unread.first else { return }
         throw JSONError("unknown field \"\(member.name)\"", at: member.position)
     }
 }
 
-/// Makes an object, leaving out what is nil.
+/// Returns a JSON object with the given fields, omitting those whose value is nil.
 func jsonObject(_ members: [(String, (any JSONConvertible)?)]) -> JSON {
     .object(members.compactMap { name, value in value.map { (name, $0.json) } })
 }

@@ -86,7 +86,7 @@ public struct NamedProfile: Sendable {
         profile.duration = .seconds(20)
         profile.member.segmentBytes = min(profile.member.segmentBytes, 8 << 10)
         profile.options.snapshotLogBytes = min(profile.options.snapshotLogBytes, 16 << 10)
-        // The drills at the end need members that have lost nothing.
+        // Allow no destructive faults, because the drills at the end of the run need members that have lost no data.
         profile.faults.budget = .none
         profile.faults.rates.removeAll { [.membership, .kill, .powerCut].contains($0.kind) }
         profile.faults.rates += [

@@ -3,9 +3,9 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// A field of a profile, as stored cases name it.
+/// A field of a profile, with the name that it has in stored cases.
 struct ProfileField: Sendable {
-    /// The path to it, with dots.
+    /// The dotted path of the field, such as `network.delay`.
     let name: String
     /// The field's value.
     let json: @Sendable (SimulationProfile) -> JSON
@@ -22,7 +22,7 @@ struct ProfileField: Sendable {
         }
     }
 
-    /// Gives a field the value that it has elsewhere.
+    /// Copies this field's value from another profile.
     func copy(from other: SimulationProfile, to profile: inout SimulationProfile) {
         do throws(JSONError) {
             try set(json(other), &profile)

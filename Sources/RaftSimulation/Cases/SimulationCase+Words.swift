@@ -4,7 +4,7 @@ internal import Raft
 internal import SwiftRaftJSON
 
 extension SimulationCase {
-    /// The case in words: the world, then the faults by date.
+    /// A readable description of the case: its size, non-default settings, omitted calls and fault schedule.
     var words: String {
         var text = "\(measure)\n"
         for field in profile.fieldsOfItsOwn where !field.isMeasuredApart {

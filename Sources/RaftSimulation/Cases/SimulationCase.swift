@@ -105,7 +105,7 @@ extension SimulationCase {
     }
 }
 
-/// Calls of one client, one after the other, that are left out.
+/// A range of consecutive calls of one client that are omitted.
 struct OmittedCalls: JSONConvertible {
     let client: Int
     let first: Int
@@ -128,7 +128,7 @@ struct OmittedCalls: JSONConvertible {
         }
     }
 
-    /// How many calls one line may leave out.
+    /// The maximum number of calls in one range.
     private static var longest: Int { 1_000_000 }
 
     var json: JSON { jsonObject([("client", client), ("first", first), ("last", last)]) }

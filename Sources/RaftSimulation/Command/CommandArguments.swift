@@ -5,7 +5,7 @@
 /// `--name value` and `--name=value` mean the same; after `--` nothing is an option.
 struct CommandArguments {
     private var values: [(name: String, value: String)] = []
-    /// What is no option.
+    /// The positional arguments.
     private(set) var operands: [String] = []
 
     init(_ arguments: some Sequence<String>, options: [CommandOption]) throws(UsageError) {
@@ -76,7 +76,7 @@ struct CommandArguments {
         return first...last
     }
 
-    /// The one operand of a subcommand.
+    /// Returns the only positional argument, or throws unless there is exactly one.
     func operand(_ what: String) throws(UsageError) -> String {
         guard let operand = operands.first else { throw UsageError("missing argument: \(what)") }
         guard operands.count == 1 else {

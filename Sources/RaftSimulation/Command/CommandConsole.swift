@@ -2,11 +2,11 @@
 
 internal import SwiftRaftPlatform
 
-/// Where a command line writes; tests collect it instead.
+/// The output streams of the command line. Tests replace them to capture the output.
 struct CommandConsole: Sendable {
     let output: @Sendable (String) -> Void
     let error: @Sendable (String) -> Void
-    /// Whether somebody watches the errors: then progress is shown there.
+    /// Whether to show a progress line on standard error. It is true if that stream is a terminal.
     let showsProgress: Bool
 
     static let standard = CommandConsole(

@@ -3,7 +3,7 @@
 /// An option of the command line.
 struct CommandOption: Hashable {
     let name: String
-    /// What to write for the value in the help; nil for a switch.
+    /// The placeholder for the option's value in the help text, or nil for a flag without a value.
     let value: String?
     let summary: String
 

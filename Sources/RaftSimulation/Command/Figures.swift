@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Numbers as people read them.
+/// Formats numbers for the command line's output.
 enum Figures {
-    /// Digits in groups of three.
+    /// Formats a number with commas as thousands separators.
     static func grouped(_ number: UInt64) -> String {
         var text = ""
         for (position, digit) in "\(number)".reversed().enumerated() {
@@ -14,12 +14,12 @@ enum Figures {
 
     static func grouped(_ number: Int) -> String { grouped(UInt64(max(0, number))) }
 
-    /// Thousandths as a decimal number.
+    /// Formats a count of thousandths with three decimals, so that 1250 becomes `1.250`.
     static func decimal(thousandths: UInt64) -> String {
         "\(thousandths / 1000).\("\(1000 + thousandths % 1000)".dropFirst())"
     }
 
-    /// A quotient, rounded down; 0 if there is nothing to divide by.
+    /// Returns the rate per second of `count` events in the given time, rounded down, or 0 if the time is zero.
     static func rate(_ count: UInt64, perSecondIn nanoseconds: UInt64) -> UInt64 {
         guard nanoseconds > 0 else { return 0 }
         let (high, low) = count.multipliedFullWidth(by: 1_000_000_000)

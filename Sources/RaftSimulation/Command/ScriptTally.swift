@@ -5,7 +5,7 @@ struct ScriptTally: Sendable {
     private(set) var points: [(name: String, found: (count: Int, seeds: Int))]
     private var totals: [(name: String, count: Int)]
     private let features: [String]
-    /// The number of seeds that have exercised each two features.
+    /// For each pair of features, the number of seeds that have exercised both.
     private var pairs: [[Int]]
 
     init(like result: ScriptResult) {

@@ -2,33 +2,36 @@
 
 internal import SwiftRaftPlatform
 
-/// Runs many simulations on several threads and hands their results over in order.
+/// Runs many simulations on several threads, and delivers their results in order.
 ///
-/// Each simulation runs on one thread by itself. Items are begun in order, and what is handed over
-/// does not depend on how many threads there are or which of them is done first.
+/// Each simulation runs entirely on one thread. Items start in order, and the sequence of results does not depend on
+/// the number of threads or on which of them finishes first.
 struct SeedSweep<Result: Sendable>: Sendable {
     /// What to run, in order.
     let items: ClosedRange<UInt64>
-    /// How many threads.
+    /// The number of threads.
     let jobs: Int
-    /// Whether another item may begin; asked before each.
+    /// Called before each item starts. A thread that gets false starts no more items.
     let mayBegin: @Sendable () -> Bool
 
     private struct State {
         var next: UInt64?
-        /// The item whose result is handed over next.
+        /// The item whose result is delivered next.
         var due: UInt64
-        /// Results that came before their turn.
+        /// Finished results that wait for the results of earlier items.
         var early: [UInt64: Result] = [:]
         /// How many threads have not ended.
         var running: Int
         var isOver = false
     }
 
-    /// Runs until all are done, or `take` wants no more: then what is still running is left to itself.
+    /// Runs until all items are done or `take` returns false.
+    ///
+    /// In the second case, it returns without waiting for items that are still running, and their results are
+    /// discarded.
     /// - Parameters:
     ///   - body: Runs one item, on any thread.
-    ///   - take: Gets the results one after the other, in order; nothing more if it returns false.
+    ///   - take: Receives the results in order, one at a time. It returns false to end the sweep.
     func run(
         _ body: @escaping @Sendable (UInt64) -> Result,
         take: @escaping @Sendable (Result) -> Bool
@@ -39,9 +42,10 @@ struct SeedSweep<Result: Sendable>: Sendable {
             Thread.spawn(name: "simulation \(number)") {
                 while let item = begin(state) {
                     let result = body(item)
-                    // Simulations differ much in size: one should not have to live in another's holes.
+                    // Simulations vary widely in size. Release free memory so that the next does not inherit a
+                    // fragmented heap.
                     ProcessMemory.giveBack()
-                    // Taken under the lock: that is what keeps them in order.
+                    // `take` is called under the lock, which keeps the results in order.
                     let isOver = state.withLock { state in
                         hand(over: result, of: item, &state, take)
                         return state.isOver

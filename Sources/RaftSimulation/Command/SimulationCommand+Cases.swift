@@ -7,20 +7,20 @@ internal import SwiftRaftPlatform
 /// A run that the command line names, by seed or by file.
 struct NamedCase<Machine: StateMachine & ~Copyable> {
     let simulation: Simulation<Machine>
-    /// What a stored case says of itself.
+    /// The note of a stored case, or an empty string for a seed.
     let note: String
-    /// The arguments that name it.
+    /// The command-line arguments that select this run.
     let argument: String
 }
 
-// Runs by name: where they come from, where they go to.
+// Loading runs from seeds and case files, saving them, and formatting their results.
 extension SimulationCommand where Machine: ~Copyable {
     func simulation(_ seed: UInt64, _ profile: NamedProfile) -> Simulation<Machine> {
         Simulation(
             seed: seed, profile: profile.draw(seed), environment: environment, workload: workload)
     }
 
-    /// How to see one seed again.
+    /// Returns the command line that replays a seed.
     func replayCommand(_ seed: UInt64, _ profile: NamedProfile) -> String {
         "\(name) replay \(argument(seed, profile))"
     }
@@ -72,12 +72,12 @@ extension SimulationCommand where Machine: ~Copyable {
         }
     }
 
-    /// What to say if the code under test traps and takes the process with it.
+    /// Sets the message that is printed if the code under test traps and crashes the process.
     func leaveNote(_ what: String, _ replay: String) {
         LastWords.set("\nFAILED seed=\(what): the process trapped\n  replay:   \(replay) --trace\n")
     }
 
-    /// One line of figures.
+    /// Returns the statistics of a run as one line of `name=value` fields.
     func figures(of report: SimulationReport) -> String {
         let time = Figures.decimal(thousandths: report.virtualTime.nanoseconds / 1_000_000)
         let totals: String = (report.script?.totals ?? []).filter {
@@ -88,7 +88,8 @@ extension SimulationCommand where Machine: ~Copyable {
             + "faults=\(report.faults) " + totals + "trace_hash=\(hexadecimal(report.traceHash))"
     }
 
-    /// Everything about a run that failed: the property, both sides, how it came, how to see it again.
+    /// Describes a failed run: the property, the actual and expected results, the last trace lines and how to replay
+    /// it.
     func text(
         of failure: SimulationFailure, in report: SimulationReport, showsTrace: Bool,
         replay command: String? = nil
@@ -105,7 +106,7 @@ extension SimulationCommand where Machine: ~Copyable {
         return text + "\n"
     }
 
-    /// What is to be said of a run that is another one the second time; nothing if it is the same.
+    /// Runs the simulation again, and returns a warning if its trace hash differs, or else an empty string.
     func doubts(about simulation: Simulation<Machine>, _ report: SimulationReport) -> String {
         guard simulation.run().traceHash != report.traceHash else { return "" }
         return

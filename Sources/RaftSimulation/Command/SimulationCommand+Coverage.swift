@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-// `coverage`: what many seeds reached.
+// The `coverage` subcommand, which counts the coverage points that a range of seeds reaches.
 extension SimulationCommand where Machine: ~Copyable {
     func coverage(_ arguments: CommandArguments) throws(UsageError) -> Int32 {
         if let operand = arguments.operands.first {

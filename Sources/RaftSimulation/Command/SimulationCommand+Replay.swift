@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// `replay`: one run again, step by step.
+// The `replay` subcommand, which repeats one run, optionally with a trace or a timeline.
 extension SimulationCommand where Machine: ~Copyable {
     func replay(_ arguments: CommandArguments) throws(UsageError) -> Int32 {
         let wanted = try namedCase(arguments)
@@ -24,7 +24,7 @@ extension SimulationCommand where Machine: ~Copyable {
         } else {
             console.output("passed\n")
         }
-        // Last: what was found must not be lost to a file that cannot be written.
+        // Write files last, so that the result has been printed even if a file cannot be written.
         if let path = arguments.text(.html),
             let (shown, recording) = try timeline(of: group, in: report)
         {
@@ -43,7 +43,8 @@ extension SimulationCommand where Machine: ~Copyable {
         return report.failure == nil ? 0 : 1
     }
 
-    /// - Parameter wanted: nil for the group in which a property was violated.
+    /// Returns the number and the recording of the group to draw.
+    /// - Parameter wanted: The group's number, or nil for the group in which a property was violated.
     private func timeline(of wanted: UInt64?, in report: SimulationReport) throws(UsageError) -> (
         UInt64, SimulationRecording
     )? {
@@ -60,7 +61,7 @@ extension SimulationCommand where Machine: ~Copyable {
         _ simulation: Simulation<Machine>, _ limits: SimulationRecording.Limits?
     ) -> SimulationReport {
         console.output(TraceText.header + "\n")
-        // Line by line: should the code under test trap, what led there has been said.
+        // Print each line at once, so that the trace is not lost if the code under test traps.
         return simulation.run(observer: { console.output("\($0)\n") }, recording: limits)
     }
 }

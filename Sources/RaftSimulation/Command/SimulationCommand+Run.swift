@@ -3,9 +3,9 @@
 internal import Raft
 internal import SwiftRaftPlatform
 
-// `run`: many seeds, and what they came to.
+// The `run` subcommand, which runs a range of seeds or stored cases, and prints a summary.
 extension SimulationCommand where Machine: ~Copyable {
-    /// How many failures are shown in full; the others are named.
+    /// The number of failures that are printed in full. For further failures, only the seeds are listed.
     private static var shownFailures: Int { 3 }
 
     /// `run FILE…`: stored cases, one after the other.
@@ -87,7 +87,7 @@ extension SimulationCommand where Machine: ~Copyable {
         let start = SystemClock.threadNanoseconds()
         let report = simulation(seed, profile).run()
         let time = SystemClock.threadNanoseconds() - start
-        // One in twenty, drawn from the seed, is run twice.
+        // To check determinism, one in twenty passing runs is repeated. The seed decides which ones.
         var random = SplitMix64(seed: seed).split("repeat")
         let repeats = report.failure == nil && random.next(below: 20) == 0
         return SeedResult(
@@ -127,7 +127,7 @@ extension SimulationCommand where Machine: ~Copyable {
     }
 }
 
-/// One line that tells how far a sweep is, for a person at a terminal.
+/// The progress line of a sweep, which is shown only on a terminal.
 final class SweepProgress: Sendable {
     private let console: CommandConsole
     private let shown = Locked<UInt64>(0)

@@ -3,13 +3,13 @@
 internal import Raft
 internal import SwiftRaftPlatform
 
-// `shrink`: the smallest case that still fails.
+// The `shrink` subcommand, which minimizes a failing case.
 extension SimulationCommand where Machine: ~Copyable {
     func shrink(_ arguments: CommandArguments) throws(UsageError) -> Int32 {
         let wanted = try namedCase(arguments)
         let effort = try arguments.number(.effort, in: 1...1_000_000) ?? 15
         var report = wanted.simulation.run()
-        // What depends on chance fails now and then.
+        // A nondeterministic failure does not occur in every run, so try up to four more times.
         for _ in 0..<4 where report.failure == nil { report = wanted.simulation.run() }
         guard let failure = report.failure else {
             throw UsageError("\(wanted.argument) does not fail, so there is nothing to shrink")
@@ -24,7 +24,7 @@ extension SimulationCommand where Machine: ~Copyable {
         } tell: { line in
             console.output("  \(line)\n")
         }
-        // Before the work, so that a wrong path is not known only after it.
+        // Write the file once before shrinking, so that an invalid path is reported before the long search.
         let path =
             arguments.text(.out) ?? String(name.map { $0 == " " ? "-" : $0 })
             + "-\(report.seed).json"

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// What the command line can do.
+/// The subcommands of the command line.
 enum Subcommand: String, CaseIterable {
     case run
     case replay
@@ -20,7 +20,7 @@ enum Subcommand: String, CaseIterable {
         }
     }
 
-    /// What is no option, for the help.
+    /// The positional arguments, as the help text shows them.
     var operand: String {
         switch self {
         case .run: " [FILE.json…]"

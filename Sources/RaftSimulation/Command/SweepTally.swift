@@ -2,15 +2,15 @@
 
 internal import Raft
 
-/// What one seed came to, as far as a sweep keeps it.
+/// The result of one seed in a sweep.
 struct SeedResult: Sendable {
     let report: SimulationReport
     /// The hash of a second run of the same seed, if there was one.
     var repeatedHash: UInt64?
-    /// How much processor time one run of it took, in nanoseconds.
+    /// The CPU time of the first run, in nanoseconds.
     let processorNanoseconds: UInt64
 
-    /// The property that did not hold; running twice must give the same.
+    /// The run's failure, or a determinism failure if a second run had a different trace hash.
     var failure: SimulationFailure? {
         if let failure = report.failure { return failure }
         guard let repeatedHash, repeatedHash != report.traceHash else { return nil }
@@ -27,7 +27,7 @@ struct SeedResult: Sendable {
     }
 }
 
-/// The sum of a sweep, taken seed by seed.
+/// The totals of a sweep, to which the result of each seed is added.
 struct SweepTally: Sendable {
     private(set) var seeds = 0
     private(set) var events = 0
@@ -35,11 +35,11 @@ struct SweepTally: Sendable {
     /// How much processor time the runs took.
     private(set) var processorNanoseconds: UInt64 = 0
     private(set) var repeated = 0
-    /// In how many seeds the search for an order of what users saw was given up.
+    /// The number of seeds for which the checker gave up its search for a valid ordering of the users' history.
     private(set) var undecided = 0
     private(set) var failures: [UInt64] = []
     private(set) var traceHash: UInt64 = 0xCBF2_9CE4_8422_2325
-    /// How often each mark was reached, and in how many seeds.
+    /// For each `SimulationMark`, how often it was reached, and in how many seeds.
     private(set) var marks = Array(
         repeating: (count: 0, seeds: 0), count: SimulationMark.allCases.count)
     /// The same for each ``ValueMark``; empty unless a run had value files.
@@ -120,7 +120,7 @@ struct SweepTally: Sendable {
         profile.requiredPoints.filter { points[$0] == nil }
     }
 
-    /// Rare marks count only in a sweep of thousands of seeds.
+    /// The built-in coverage points that no seed has reached. Rare ones are required only from 2,000 seeds on.
     var missingMarks: [String] {
         if let script { return script.missing }
         let general: [String] = zip(SimulationMark.allCases, marks)
@@ -133,7 +133,7 @@ struct SweepTally: Sendable {
     var medianFaults: UInt64 { median { $0.faults } }
     var medianEvents: UInt64 { median { $0.events } }
 
-    /// The middle one; of an even number, the lower of the two in the middle.
+    /// Returns the median of a value over all seeds. For an even number of seeds, it is the lower middle value.
     private func median(_ value: (Sample) -> UInt32) -> UInt64 {
         let sorted = samples.map(value).sorted()
         return sorted.isEmpty ? 0 : UInt64(sorted[(sorted.count - 1) / 2])

@@ -5,7 +5,7 @@ internal import Raft
 /// Owns the connections between clients and a group's servers, and delivers what arrives on them.
 final class ClientConnections: GroupPart {
     var streams: ClientStreams
-    /// The handlers of the open sockets, by stream. Only looked up.
+    /// The handlers of the open sockets, by stream. The dictionary is never iterated, so its order cannot affect a run.
     private var sockets: [Int: (UserEvent) -> Void] = [:]
 
     override init(_ group: SimulatedGroup) {
@@ -98,7 +98,7 @@ final class ClientConnections: GroupPart {
             streams.closeAtServer(stream)
             guard streams.streams[stream].isOpenAtUser else { continue }
             if streams.losesTail() {
-                // What was on its way is lost, and the user learns at once.
+                // The bytes in flight are lost, and the user sees the disconnection at once.
                 end(stream, .disconnected)
             } else {
                 send(.endToUser, on: stream)

@@ -2,14 +2,16 @@
 
 internal import Raft
 
-/// The connections between users and servers: bytes in order, in pieces, until either end is gone.
+/// The connections between users and servers.
+///
+/// Each delivers bytes in order, possibly in fragments, until one of its ends closes.
 struct ClientStreams {
     /// One connection.
     struct Stream {
-        /// nil for a ``SimulatedSocket``.
+        /// The user's number, or nil for a ``SimulatedSocket``.
         let user: Int?
         let member: Int
-        /// Which life of the member it leads to.
+        /// The incarnation of the member that the connection leads to.
         let life: Int
         var isOpenAtUser = true
         var isOpenAtServer = false
@@ -17,7 +19,7 @@ struct ClientStreams {
         var lastDown = MonotonicTime.zero
     }
 
-    /// What is on its way on a connection.
+    /// A packet in flight on a connection.
     enum Parcel {
         case connect
         case accepted
@@ -39,7 +41,7 @@ struct ClientStreams {
     /// See ``ClientProfile/pieces``.
     private let pieces: UInt64
     private var scattering: SplitMix64
-    /// Whether bytes are neither cut in pieces nor held up beyond their delay.
+    /// True if writes are not fragmented, and delays have no outliers.
     var isCalm = false
 
     init(_ profile: ClientProfile, group: Int, random: SplitMix64) {
@@ -50,7 +52,7 @@ struct ClientStreams {
         self.random = random
     }
 
-    /// Begins a connection.
+    /// Creates a connection and returns its stream number.
     mutating func open(_ user: Int?, to member: Int, life: Int) -> Int {
         streams.append(Stream(user: user, member: member, life: life))
         return streams.count - 1
@@ -60,7 +62,7 @@ struct ClientStreams {
     mutating func closeAtUser(_ stream: Int) { streams[stream].isOpenAtUser = false }
     mutating func closeAtServer(_ stream: Int) { streams[stream].isOpenAtServer = false }
 
-    /// Sends something; bytes perhaps in two pieces, or in many.
+    /// Sends a parcel. A parcel of bytes may be split into two or more fragments.
     mutating func send(
         _ parcel: Parcel, on stream: Int, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -81,8 +83,9 @@ struct ClientStreams {
         }
     }
 
-    /// Sends bytes cut anywhere, with time for a few turns between the pieces: so commands of one pipeline come
-    /// while others of it are under way, or answered.
+    /// Splits bytes at random positions, and sends the fragments up to several event-loop iterations apart.
+    ///
+    /// So some commands of a pipeline arrive while earlier ones are still in progress, or have already been answered.
     private mutating func scatter(
         _ bytes: [UInt8], on stream: Int, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -123,7 +126,7 @@ struct ClientStreams {
         heap.push(.group(group, .parcel(slot: slot)), at: time)
     }
 
-    /// Takes something off its way.
+    /// Removes the parcel in a slot from those in flight, and returns it with its stream.
     mutating func arrive(_ slot: Int) -> (stream: Int, parcel: Parcel)? {
         defer {
             parcels[slot] = nil
@@ -140,6 +143,6 @@ struct ClientStreams {
         }
     }
 
-    /// Whether what is on its way when a process ends is lost; else it still arrives.
+    /// Decides at random whether the bytes in flight are lost when a server's process ends, or still arrive.
     mutating func losesTail() -> Bool { random.next(below: 2) == 0 }
 }

@@ -4,8 +4,8 @@ package import Raft
 
 /// A ``SimulatedServer`` that shares an event loop with its node, and calls it through ``SimulatedServer/node``.
 ///
-/// In each iteration the simulator calls `beginTurn`, delivers client input, calls ``collect()``, lets the member work and
-/// calls `flush()`.
+/// In each iteration, the simulator calls `beginTurn`, delivers client input, calls ``collect()``, runs the member, and
+/// then calls `flush()`.
 package protocol EventLoopServer: AnyObject {
     /// Called after the client input of an iteration, before the member works.
     func collect()
@@ -13,7 +13,9 @@ package protocol EventLoopServer: AnyObject {
     /// Called for each event that a `RaftNode` would report.
     func observe(_ event: NodeEvent)
 
-    /// The latest time of the next iteration on the member's clock, or nil. A time in the past asks for one at once.
+    /// The time on the member's clock by which the next iteration must run, or nil.
+    ///
+    /// A time in the past requests an iteration at once.
     var nextDeadline: MonotonicTime? { get }
 }
 
@@ -32,18 +34,18 @@ enum AdminCall {
         [MembershipChange], after: LogIndex?, (Result<MembershipOutcome, MembershipError>) -> Void)
 }
 
-/// Owns the calls of a ``SimulatedNode`` that have not ended, as far as they do not depend on the state machine type.
+/// Holds the pending calls of a ``SimulatedNode`` that do not depend on the state machine type.
 ///
-/// The dictionaries are only looked up.
+/// The dictionaries are never iterated, so their order cannot affect a run.
 final class NodeCalls {
-    /// A read that has been admitted. Its body returns true when it has seen enough.
+    /// A read that has been admitted. Its body returns true when it has finished, and false to be called again.
     struct Reader {
         let body: () -> Bool
         let failure: (ReadError) -> Void
     }
 
     weak var server: (any EventLoopServer)?
-    /// Plans an iteration of the event loop.
+    /// Schedules an iteration of the event loop.
     var wake: () -> Void = {}
     unowned var member: SimulatedMember?
     /// Requests that the member takes after the server's next `collect()`.
@@ -56,9 +58,9 @@ final class NodeCalls {
     /// A read that needs several iterations, and those behind it. The state does not change until they are done.
     var reading = Queue<Reader>()
     var operations: [UInt64: (Result<SessionID, ProposalError>) -> Void] = [:]
-    /// Callers that wait until an entry has been applied completely.
+    /// Status requests that wait until no entry is partly applied.
     var statuses: [(NodeStatus) -> Void] = []
-    /// The first of these is being read.
+    /// The pending reads of snapshot parts. Only the first is in progress.
     var snapshotReads = Queue<(job: LogReader.SnapshotJob, completion: ([UInt8]?) -> Void)>()
     var transfers: [UInt64: (Result<MemberID, TransferError>) -> Void] = [:]
     var memberships: [UInt64: (Result<MembershipOutcome, MembershipError>) -> Void] = [:]

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Runs the server in front of each member, and hands its requests to the member.
 final class ServerDriver: GroupPart {
-    /// Lets the server hand in its requests, and makes them due.
+    /// Lets the server submit its requests, and queues them for the member to take in this iteration.
     func collectNodeCalls(_ member: SimulatedMember, _ moment: Moment) {
         guard let calls = member.nodeCalls else { return }
         if !member.hasYetToServe, !member.hasActions {
@@ -46,8 +46,9 @@ final class ServerDriver: GroupPart {
             calls.snapshotReads.append((job, completion))
             if calls.snapshotReads.count == 1 { readNextSnapshotPart(member, calls) }
         case .transfer(let successor, let completion):
-            // A transfer is a fault. One that has waited in a socket must not disturb the liveness checks.
-            // A script has its own checks, and its program may need transfers to settle.
+            // A leadership transfer counts as a fault. A request that was delayed in a socket until the cluster is
+            // settling is refused, because it would disturb the liveness checks. Scripts are exempt: they have their
+            // own checks, and the code that they run may need transfers to converge.
             guard !world.isSettling || machines.isScripted else {
                 return completion(.failure(.overloaded))
             }
@@ -113,7 +114,7 @@ final class ServerDriver: GroupPart {
         }
     }
 
-    /// Plans the iteration that the server or its pending requests need.
+    /// Schedules the next event-loop iteration that the server or its pending requests need.
     func planForServer(_ member: SimulatedMember) {
         guard let calls = member.nodeCalls else { return }
         if !calls.queued.isEmpty || !calls.reading.isEmpty {
@@ -123,7 +124,7 @@ final class ServerDriver: GroupPart {
         }
     }
 
-    /// Fails the calls of a server that outlives its member, because its process goes on.
+    /// Fails the pending calls of a server whose member has stopped while the process keeps running.
     func failCalls(of member: SimulatedMember) {
         let moment: Moment = member.moment(now)
         beginServerTurn(member, moment)
@@ -133,7 +134,7 @@ final class ServerDriver: GroupPart {
         flushServer(member, moment)
     }
 
-    /// Has a member's server begin a turn.
+    /// Tells a member's server that an event-loop iteration begins.
     func beginServerTurn(_ member: SimulatedMember, _ moment: Moment) {
         guard machines.hasFront else { return }
         let time = member.replica?.glanceAtClock(at: moment) ?? .zero
@@ -142,8 +143,8 @@ final class ServerDriver: GroupPart {
             member.position, .turn(moment.monotonic, time, refusesGrowth: refusesGrowth))
     }
 
-    /// Hands the member what its server has gathered.
-    /// - Returns: Whether there was anything.
+    /// Passes the requests that a server has collected to its member.
+    /// - Returns: True if there was at least one request.
     func collectRounds(_ member: SimulatedMember, _ moment: Moment) -> Bool {
         guard machines.hasFront else { return false }
         var isAny = false
@@ -154,7 +155,7 @@ final class ServerDriver: GroupPart {
         return isAny
     }
 
-    // Not inlined: what it touches would be got ready before it is known that there is a round.
+    // If this were inlined, its setup code would run before the caller knows whether there is a request at all.
     @inline(never)
     func take(_ round: ServerRound, of member: SimulatedMember, _ moment: Moment) {
         switch round {
@@ -188,7 +189,7 @@ final class ServerDriver: GroupPart {
         }
     }
 
-    /// Sends what a member's server has for its clients.
+    /// Sends the pending output of a member's server to its clients.
     func flushServer(_ member: SimulatedMember, _ moment: Moment) {
         guard machines.hasFront else { return }
         // A snapshot may have replaced a partly applied entry.
@@ -204,7 +205,7 @@ final class ServerDriver: GroupPart {
                 group.connections.send(.endToUser, on: stream)
             }
         }
-        // Commands that waited for a reply to leave: the member takes them in the next turn.
+        // Flushing a reply can unblock further commands. Submit them, and wake the member to process them.
         if collectRounds(member, moment) {
             group.loops.wake(member)
         }

@@ -2,9 +2,9 @@
 
 package import Raft
 
-/// The simulated counterpart of `RaftNode`: one incarnation of a member, as its ``EventLoopServer`` calls it.
+/// The simulated `RaftNode`, through which an ``EventLoopServer`` calls one incarnation of its member.
 ///
-/// The methods mean what those of `RaftNode` mean. The member takes requests after the server's next `collect()`.
+/// The methods behave like those of `RaftNode`. The member takes requests after the server's next `collect()`.
 package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     private struct Proposal {
         var unanswered: Int
@@ -14,7 +14,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     let calls = NodeCalls()
     /// The owner of the state machine and of the server, which sets this before the first iteration.
     weak var station: Machines<Machine>.Station?
-    /// Only looked up.
+    /// The pending batches by token. The dictionary is never iterated, so its order cannot affect a run.
     private var proposals: [UInt64: Proposal] = [:]
     private var lastToken: UInt64 = 0
 
@@ -32,7 +32,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         ]
     }
 
-    /// What the host's wall clock shows; nil before the member has started.
+    /// The time on the host's wall clock, or nil before the member has started.
     package var wallTime: ClusterTime? { calls.member.map { $0.moment($0.group.now).wall } }
 
     package func hasRetryRecords(at time: ClusterTime) -> Bool {
@@ -76,6 +76,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         calls.queued.append(.operate(lastToken, operation))
     }
 
+    /// Starts a read whose body is called again in later iterations until it returns true.
     /// - Parameter atOnce: Whether a read that need not wait may run before this method returns.
     package func readInParts(
         _ consistency: ReadConsistency, timeout: Interval?, atOnce: Bool,

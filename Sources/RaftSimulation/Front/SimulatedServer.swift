@@ -53,8 +53,8 @@ open class SimulatedConnections {
 
     /// Called by ``beginTurn(at:clusterTime:refusesGrowth:)`` unless you override that.
     /// - Parameters:
-    ///   - now: By the member's own clock.
-    ///   - clusterTime: As the member knows it.
+    ///   - now: The time on the member's own clock.
+    ///   - clusterTime: The member's estimate of cluster time.
     @available(*, deprecated, message: "override beginTurn(at:clusterTime:refusesGrowth:)")
     open func beginTurn(at now: MonotonicTime, clusterTime: ClusterTime) {}
 
@@ -133,7 +133,7 @@ open class SimulatedFront<Machine: StateMachine & ~Copyable> {
 
     /// Called by ``makeUser(_:_:)`` unless you override that.
     /// - Parameters:
-    ///   - number: From 0.
+    ///   - number: The user's number, counted from 0.
     ///   - pipeline: The most calls that the user makes at once.
     @available(*, deprecated, message: "override makeUser(_:_:)")
     open func makeUser(_ number: Int, pipeline: Int) -> any SimulatedUser {

@@ -38,7 +38,7 @@ public struct UserTurn: ~Copyable {
     public let members: Int
     var tickets: CallTickets
     var actions: [Action] = []
-    /// Calls begun less calls ended.
+    /// The number of calls that began in this turn, minus the number that ended.
     var opened = 0
     var acknowledged = 0
 

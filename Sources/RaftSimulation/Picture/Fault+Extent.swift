@@ -2,23 +2,23 @@
 
 internal import Raft
 
-/// Whom a fault hits, and for how long.
+/// The members and links that a fault affects, and its duration.
 struct FaultExtent {
     typealias Link = SimulationRecording.FaultSpan.Link
 
     var members: [MemberID] = []
     var links: [Link] = []
-    /// Nil if until somebody mends it; zero if it is over at once.
+    /// The duration: nil if the fault lasts until it is repaired, and zero if it is instantaneous.
     var lasting: Interval?
-    /// Whether it does nothing to a member that is down.
+    /// True if the fault has no effect on a member that is down.
     var needsProcess = false
 }
 
 extension Fault {
-    /// Whom it hits if it comes now.
+    /// Returns the members and links that this fault affects if it is injected now, and its duration.
     /// - Parameters:
-    ///   - members: All there are.
-    ///   - leader: Whom ``FaultTarget/leader`` means.
+    ///   - members: All members of the group.
+    ///   - leader: The member that ``FaultTarget/leader`` currently refers to.
     func extent(members: [MemberID], leader: MemberID) -> FaultExtent {
         func id(_ target: FaultTarget) -> MemberID {
             switch target {
@@ -51,7 +51,7 @@ extension Fault {
         case .fallReading: return FaultExtent(members: [leader], lasting: none)
         case .upgrade(let target, _, let time):
             return FaultExtent(members: [id(target)], lasting: time, needsProcess: true)
-        // Whether and when the operation comes that fails is not known yet.
+        // These are drawn as instants. For a disk failure, it is not known yet if or when the failing operation runs.
         case .failDisk(let target, _, _, _), .stepClock(let target, _),
             .crashWriting(let target, _, _, _), .driftClock(let target, _),
             .damageDisk(let target, _), .wipe(let target, _), .startTwice(let target),

@@ -1,26 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The newest of what was added, by number: a list that forgets its beginning.
+/// An append-only list that keeps only its newest elements.
+///
+/// Elements are numbered in the order in which they were appended, and keep their numbers when older ones are dropped.
 struct Newest<Element> {
     private var elements: [Element] = []
     private let limit: Int
-    /// The number of the first that is kept.
+    /// The number of the oldest element that is still stored.
     private(set) var first = 0
 
-    /// - Parameter limit: How many are kept at least, if so many were added.
+    /// Creates an empty list.
+    /// - Parameter limit: The number of newest elements that are always kept.
     init(limit: Int) { self.limit = max(1, limit) }
 
-    /// The number of the next to be added.
+    /// The number that the next appended element will have.
     var next: Int { first + elements.count }
 
-    /// Those that are kept, oldest first; at most as many as the limit.
+    /// The newest elements, at most `limit` of them, oldest first.
     var all: ArraySlice<Element> { elements.suffix(limit) }
 
-    /// How many of those added are not among ``all``.
+    /// The number of appended elements that are not in ``all``.
     var omitted: Int { next - all.count }
 
     /// Adds an element.
-    /// - Returns: Those that are given up; now and then many, mostly none.
+    /// - Returns: The elements that were dropped. They are dropped in batches, so the result is usually empty.
     /// - Complexity: O(1) amortized.
     @discardableResult
     mutating func append(_ element: Element) -> ArraySlice<Element> {
@@ -38,7 +41,7 @@ struct Newest<Element> {
         body(&elements[number - first])
     }
 
-    /// An element, if it is still kept.
+    /// The element with the given number, or nil if it is not stored.
     subscript(number: Int) -> Element? {
         number >= first && number < next ? elements[number - first] : nil
     }

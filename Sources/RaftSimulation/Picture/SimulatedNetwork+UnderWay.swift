@@ -4,7 +4,7 @@ internal import Raft
 internal import RaftTransport
 
 extension SimulatedNetwork {
-    /// The frames that may still arrive: on their way, or in a sender's queue.
+    /// The frames that may still arrive, because they are in flight or in a sender's queue.
     var underWay: [(from: Int, to: Int, bytes: [UInt8])] {
         var frames = flights.compactMap { flight in
             flight.map { (from: $0.from, to: $0.to, bytes: $0.bytes) }
@@ -24,7 +24,7 @@ extension SimulatedNetwork {
 }
 
 extension SimulatedStream {
-    /// The frames that are not taken yet and can still arrive whole; none while the greeting is not taken.
+    /// Returns the unconsumed frames that can still arrive whole, or none until the handshake has been consumed.
     fileprivate func frames(on channel: Frame.Channel) -> [[UInt8]] {
         withUntaken { bytes in
             var frames: [[UInt8]] = []
@@ -38,7 +38,7 @@ extension SimulatedStream {
         }
     }
 
-    /// The same where there is a secret, by their lengths alone.
+    /// Like `frames(on:)`, for a connection with a secret. It splits frames by their lengths, without verifying them.
     fileprivate func sealedFrames() -> [[UInt8]] {
         withUntaken { bytes in
             let all = unsafe bytes.withUnsafeBytes { unsafe [UInt8]($0) }

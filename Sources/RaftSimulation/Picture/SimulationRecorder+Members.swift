@@ -2,9 +2,9 @@
 
 internal import Raft
 
-// What is seen by looking at the members.
+// Recording the members' roles, log positions and disk jobs.
 extension SimulationRecorder {
-    /// Looks at a member as it is after an event.
+    /// Records any change in a member's state and log positions after an event.
     func see(_ member: SimulatedMember, at now: MonotonicTime) {
         let time = since(now)
         seeState(of: member, at: time)
@@ -17,7 +17,7 @@ extension SimulationRecorder {
         endFaults(at: now) { $0.end == nil && $0.members == [member.id] }
     }
 
-    /// A member's process ends, and what its lanes are at with it.
+    /// Records that a member's process has ended, which also cuts off its disk jobs in progress.
     func goesDown(_ member: SimulatedMember, _ why: String, at now: MonotonicTime) {
         note(.crash, member.id, why, at: now)
         cutOff(&openWrites[member.position], at: since(now))
@@ -63,7 +63,7 @@ extension SimulationRecorder {
     }
 
     private func seeProgress(of member: SimulatedMember, at time: Interval) {
-        // Piece by piece: taking the replica out of its optional would copy all of it.
+        // Read each field separately: unwrapping the optional replica would copy all of it.
         guard member.isServing, let last = member.replica?.core.log.lastIndex,
             let durable = member.replica?.core.durability.durableIndex,
             let commit = member.replica?.core.commitIndex,
@@ -95,13 +95,13 @@ extension SimulationRecorder {
 
     // MARK: Disks
 
-    /// The log lane has taken jobs.
+    /// Records that the log thread has started a batch of jobs.
     func writes(_ member: SimulatedMember, at now: MonotonicTime) {
         openWrites[member.position] = diskJobs.next
         begin(member, isRead: false, text(of: member.logTaken, member.position), now)
     }
 
-    /// The log lane has done them, or failed.
+    /// Records that the log thread has finished its batch of jobs, or has failed.
     func wrote(
         _ member: SimulatedMember, _ done: [LogWriter.Done], at now: MonotonicTime
     ) {
@@ -114,7 +114,7 @@ extension SimulationRecorder {
         end(number, outcome, now)
     }
 
-    /// The reader lane begins a job.
+    /// Records that the reader thread has started a job.
     func reads(_ job: LogReader.Job, _ member: SimulatedMember, at now: MonotonicTime) {
         openReads[member.position] = diskJobs.next
         switch job {
@@ -142,7 +142,7 @@ extension SimulationRecorder {
         }
     }
 
-    /// The reader lane has done its job.
+    /// Records that the reader thread has finished its job.
     func hasRead(_ member: SimulatedMember, at now: MonotonicTime) {
         guard let number = openReads[member.position] else { return }
         openReads[member.position] = nil

@@ -2,9 +2,9 @@
 
 internal import Raft
 
-// What members say to each other. What arrives is known again by its bytes: the network keeps no names.
+// Recording the messages between members. Frames have no ids, so an arrival is matched to its send by its bytes.
 extension SimulationRecorder {
-    /// What a message is known again by.
+    /// The key that matches a received frame to a sent one.
     struct FlightKey: Hashable {
         let from: MemberID
         let to: MemberID
@@ -24,7 +24,7 @@ extension SimulationRecorder {
         var message: Recording.Message
     }
 
-    /// A member has handed a frame to the network.
+    /// Records a frame that a member has sent. It counts as lost until it arrives.
     func sent(_ frame: Frame, from: MemberID, at now: MonotonicTime) {
         let words = FrameWords(frame.bytes)
         add(
@@ -45,7 +45,7 @@ extension SimulationRecorder {
         }
     }
 
-    /// A frame has arrived.
+    /// Records the arrival of a frame. If all matching sends have arrived already, it is recorded as a duplicate.
     func arrived(_ frame: Frame, at member: MemberID, _ now: MonotonicTime) {
         let key = FlightKey(frame.peer, member, frame.bytes)
         guard let numbers = flightNumbers[key] else { return }
@@ -61,9 +61,9 @@ extension SimulationRecorder {
         add(Flight(key: key, message: copy))
     }
 
-    /// The messages, those that are on their way told from those that are lost.
+    /// Returns the recorded messages by send time, and marks those in `underWay` as in flight instead of lost.
     func messages(underWay: [FlightKey]) -> [Recording.Message] {
-        // Of equal ones the newest are those under way.
+        // Among identical frames that have not arrived, assume that the newest are the ones still in flight.
         var counts: [FlightKey: Int] = [:]
         for key in underWay { counts[key, default: 0] += 1 }
         var messages: [Recording.Message] = []
@@ -75,7 +75,7 @@ extension SimulationRecorder {
             }
             messages.append(message)
         }
-        // Copies were added when they arrived, not when their original was sent.
+        // Sort by send time, because a duplicate was appended when it arrived, not when its original was sent.
         return messages.reversed().enumerated()
             .sorted { ($0.element.sent, $0.offset) < ($1.element.sent, $1.offset) }
             .map(\.element)

@@ -3,7 +3,7 @@
 internal import Raft
 
 extension SimulationRecorder {
-    /// What was seen of a world so far.
+    /// Returns the recording of a group up to now.
     func recording(of group: SimulatedGroup, seed: UInt64) -> SimulationRecording {
         for member in group.members { see(member, at: group.now) }
         let end = since(group.now)
@@ -21,7 +21,7 @@ extension SimulationRecorder {
             return span
         }
         recording.progress = progress(from: begin)
-        // The frames of hosted groups travel in envelopes, so those still on their way show as lost.
+        // The frames of hosted groups are wrapped in envelopes and cannot be matched, so those in flight show as lost.
         let underWay = (group.isHosted ? [] : group.world.network.underWay).map {
             FlightKey(ids[$0.from], ids[$0.to], $0.bytes)
         }
@@ -47,7 +47,7 @@ extension SimulationRecorder {
         _ span: Recording.StateSpan, _ begin: Interval, _ end: Interval
     ) -> Bool { !isOpen(span) && span.end < begin }
 
-    /// The steps from a time on, and of every member the last before that.
+    /// Returns the samples from `begin` on, preceded by each member's last sample before that time.
     private func progress(from begin: Interval) -> [Recording.Progress] {
         var before: [Recording.Progress?] = Array(repeating: nil, count: ids.count)
         for sample in progress.all where sample.time < begin {

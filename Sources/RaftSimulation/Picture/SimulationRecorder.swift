@@ -2,10 +2,10 @@
 
 internal import Raft
 
-/// Looks on while a world runs, and keeps what a picture needs; changes nothing in it.
+/// Records the data for the HTML timeline of a run, without affecting the run.
 ///
-/// What members are and how far their logs are is seen by looking at them after every event; everything
-/// else the world says as it happens.
+/// The recorder samples the members' states and log positions after every event. The simulator reports everything else
+/// to it as it happens.
 final class SimulationRecorder {
     typealias Recording = SimulationRecording
 
@@ -21,19 +21,20 @@ final class SimulationRecorder {
     var notes: Newest<Recording.Note>
     var flights: Newest<Flight>
 
-    /// By member: what it is now, as the number of its open span.
+    /// For each member, the number of the span in `states` that describes its current state.
     var openStates: [Int?]
     var lastProgress: [Recording.Progress?]
-    /// By member: the jobs that its lanes are at.
+    /// For each member, the number of the job in `diskJobs` that its log thread is running. `openReads` has the same
+    /// for the reader thread.
     var openWrites: [Int?]
     var openReads: [Int?]
-    /// By member: the term and vote that were written last.
+    /// For each member, the term and vote that it wrote last.
     var hardStates: [HardState?]
-    /// The call with number 0 may be older than the recording.
+    /// The id of the first recorded call. It is not 0 if calls were made before the recording started.
     var firstCall: Int?
-    /// What the commands ask that are called next.
+    /// The descriptions of the commands of the next calls, which `called` consumes in order.
     var questions: [String] = []
-    /// Numbers of flights, oldest first; looked up only.
+    /// The numbers in `flights` for each key, oldest first. The dictionary is never iterated.
     var flightNumbers: [FlightKey: [Int]] = [:]
 
     /// Clients with sessions are numbered after the others.
@@ -79,7 +80,7 @@ final class SimulationRecorder {
         notes.append(Recording.Note(time: since(now), member: member, kind: kind, text: text))
     }
 
-    /// A fault comes.
+    /// Records an injected fault.
     func strikes(_ fault: Fault, leader: MemberID, at now: MonotonicTime) {
         let extent = fault.extent(members: ids, leader: leader)
         let isInVain = extent.needsProcess && !extent.members.contains(where: isUp)
@@ -97,14 +98,14 @@ final class SimulationRecorder {
         return states[number].map { $0.state != .down && $0.state != .ended } ?? false
     }
 
-    /// All faults are over; these members are mended.
+    /// Records that all faults have ended, and that the members in `core` were healed.
     func heals(_ core: [MemberID], at now: MonotonicTime) {
         endFaults(at: now) { _ in true }
         let names = core.count == ids.count ? "all" : core.map { "\($0)" }.joined(separator: ", ")
         note(.heal, nil, "heals \(names)", at: now)
     }
 
-    /// A member stays broken while others are mended.
+    /// Records that a member stays broken while the others are healed.
     func breaks(_ member: SimulatedMember, _ breakage: Breakage, at now: MonotonicTime) {
         let others = ids.filter { $0 != member.id }
         let out = others.map { Recording.FaultSpan.Link(from: member.id, to: $0) }
@@ -122,7 +123,7 @@ final class SimulationRecorder {
                 links: links, begin: since(now), end: nil))
     }
 
-    /// Ends faults that have no end yet, or a later one.
+    /// Ends the faults that are still in effect and for which `isOver` returns true.
     func endFaults(at now: MonotonicTime, _ isOver: (Recording.FaultSpan) -> Bool) {
         let time = since(now)
         for number in faults.first..<faults.next {
@@ -134,10 +135,10 @@ final class SimulationRecorder {
 
     // MARK: Calls
 
-    /// What the next calls ask.
+    /// Stores the descriptions of the commands that are about to be proposed.
     func asks(_ commands: [some Sendable]) { questions = commands.map { Self.short("\($0)") } }
 
-    /// What the next calls ask.
+    /// Decodes a batch that is about to be proposed, and stores the descriptions of its commands.
     func asks<Command>(
         _ batch: ProposalBatch, _ read: (inout ByteReader) throws(DecodingFailure) -> Command
     ) {

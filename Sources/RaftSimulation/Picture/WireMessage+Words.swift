@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// A frame in words.
+/// A short description of a frame for the timeline.
 struct FrameWords {
     let topic: SimulationRecording.Topic
     let text: String
@@ -24,7 +24,7 @@ struct FrameWords {
 }
 
 extension WireMessage {
-    /// The message in the words of the dissertation, as short as can be.
+    /// A short description of the message, in the terms of the Raft dissertation.
     var words: FrameWords {
         switch self {
         case .message(let message): message.words
@@ -94,7 +94,7 @@ extension WireMessage {
 }
 
 extension LogReader.SnapshotJob {
-    /// What the reader lane is at.
+    /// A short description of this job of the reader thread.
     var words: String {
         switch self {
         case .write(.begin(let origin, _)): "begin a snapshot after \(origin.last.words)"
@@ -186,6 +186,6 @@ extension BootstrapMessage {
 }
 
 extension LogEnd {
-    /// The index, and the term it stands in.
+    /// The index and its term, as text.
     var words: String { index == .zero ? "0" : "\(index) of term \(term)" }
 }

@@ -2,9 +2,9 @@
 
 internal import Raft
 
-/// What happened, newest last: a few lines to read, and a hash of everything.
+/// The trace of a run: a ring buffer of the most recent lines, and a hash of all lines.
 struct Trace {
-    /// What a line tells of.
+    /// The kind of event that a line records.
     enum Kind: UInt8 {
         case start, loaded, recovered, stored, founded
         case frame, connected, disconnected, refused
@@ -30,7 +30,7 @@ struct Trace {
     private var ring: [Line] = []
     private var next = 0
     private let capacity: Int
-    /// Gets every line, if somebody looks on.
+    /// If set, this is called with every line.
     var observer: ((Line) -> Void)?
     /// Gets the lines of free text, which are neither kept nor hashed.
     var noteObserver: ((MonotonicTime, String) -> Void)?

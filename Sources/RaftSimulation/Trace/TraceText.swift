@@ -2,23 +2,23 @@
 
 internal import Raft
 
-/// Lines of a trace in columns, for the eye: when, who, what, and its details.
+/// Formats trace lines in columns: time, member, event and details.
 ///
-/// Every member has a place of its own in the second column, so that one can be followed down the page.
+/// Each member has its own position within the second column, so that a reader can follow one member down the page.
 struct TraceText {
     let start: MonotonicTime
     let members: Int
-    /// nil for the primary group.
+    /// The hosted group, or nil for the primary group.
     let group: GroupID?
-    /// The fault of a number.
+    /// Returns the fault with the given number.
     let fault: (Int) -> Fault?
-    /// What a call asks, and what it was answered.
+    /// Returns the descriptions of a call's command and output, given the call's number.
     let call: (Int) -> (command: String?, output: String?)
 
-    /// What the columns are.
+    /// The column headings.
     static let header = "    seconds  member   event         details"
 
-    /// A line.
+    /// Formats one trace line.
     func line(_ line: Trace.Line) -> String {
         let (what, details) = words(line)
         let time = Self.seconds(line.time - start)
@@ -55,7 +55,7 @@ struct TraceText {
             return ("becomes", "\(Self.role(a)) in term \(b), \(leader)")
         case .logDone: return ("synced", "log jobs through \(a)")
         case .logRead: return ("read back", "")
-        // Most states are not hashed if the machine has no hash at hand.
+        // If the state machine provides no `stateHash`, most states are not hashed, and `b` is 0.
         case .applied: return ("applied", b == 0 ? "to \(a)" : "to \(a), state \(hexadecimal(b))")
         case .proposed: return ("proposes", proposal(Int(a), Int(b)))
         case .read: return ("reads", "call \(a)")
@@ -134,7 +134,7 @@ struct TraceText {
         }
     }
 
-    /// A time in seconds, in a column of its own.
+    /// Formats a time in seconds with six decimals, right-aligned for the first column.
     static func seconds(_ time: Interval) -> String {
         let micros = time.nanoseconds / 1000
         let fraction = "\(1_000_000 + micros % 1_000_000)".dropFirst()

@@ -3,10 +3,11 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// A recording as the page's script reads it: lists of numbers, each element a fixed count of them.
+/// Encodes a recording for the page's script, as flat lists of numbers in which each item is a run of fields.
 ///
-/// Times are nanoseconds, each counted from the one before it in its list; spans end so long after they
-/// began, -1 if never. Members are positions, -1 for none; texts and names are positions in tables.
+/// Times are in nanoseconds, and each is a delta from the previous item's time. The end of a span is given as its
+/// length, or -1 if it has not ended. A member is its index in the member list, or -1 for none. Texts and names are
+/// indexes into tables.
 struct PageData {
     private let recording: SimulationRecording
     private var texts = TextTable()
@@ -73,7 +74,7 @@ struct PageData {
 
     private mutating func text(_ text: String) -> Int64 { Int64(texts.number(of: text)) }
 
-    /// Counts times from one to the next.
+    /// Delta-encodes the times of one list.
     private struct Clock {
         var last: Int64 = 0
 
@@ -99,7 +100,7 @@ struct PageData {
 
     // MARK: Lists
 
-    /// Member, state, term, leader, begin, length.
+    /// Encodes each state span as: member, state, term, leader, begin, length.
     private func states() -> [Int64] {
         var clock = Clock()
         return recording.states.flatMap { span in
@@ -111,7 +112,7 @@ struct PageData {
         }
     }
 
-    /// Member, time, last, durable, commit, applied.
+    /// Encodes each sample as: member, time, last index, durable index, commit index, applied index.
     private func progress() -> [Int64] {
         var clock = Clock()
         return recording.progress.flatMap { sample in
@@ -123,7 +124,10 @@ struct PageData {
         }
     }
 
-    /// From, to, sent, flight (-1 lost, -2 under way), 1 if a copy, topic, text, term, bytes.
+    /// Encodes each message as nine numbers.
+    ///
+    /// They are: sender, recipient, send time, latency (-1 if lost, -2 if in flight), 1 if a duplicate, topic, text,
+    /// term, size in bytes.
     private mutating func messages() -> [Int64] {
         var clock = Clock()
         var numbers: [Int64] = []
@@ -143,7 +147,7 @@ struct PageData {
         return numbers
     }
 
-    /// Member, 1 if a read, text, begin, length, outcome, error text or -1.
+    /// Encodes each disk job as: member, 1 if a read, text, begin, length, outcome, error text or -1.
     private mutating func disk() -> [Int64] {
         var clock = Clock()
         var numbers: [Int64] = []
@@ -164,8 +168,10 @@ struct PageData {
         return numbers
     }
 
-    /// Number, kind of caller, its number, member, 1 if a read, text, begin, length, outcome, index,
-    /// answer or -1.
+    /// Encodes each call as eleven numbers.
+    ///
+    /// They are: call id, kind of caller, caller's number, member, 1 if a read, text, begin, length, outcome, log
+    /// index, answer text or -1.
     private mutating func calls() -> [Int64] {
         var clock = Clock()
         var numbers: [Int64] = []
@@ -195,7 +201,7 @@ struct PageData {
         return numbers
     }
 
-    /// Text, begin, length, how many members, they, how many links, they as from and to.
+    /// Encodes each fault as: text, begin, length, member count, the members, link count, each link's two ends.
     private mutating func faults() -> [Int64] {
         var clock = Clock()
         var numbers: [Int64] = []
@@ -211,7 +217,7 @@ struct PageData {
         return numbers
     }
 
-    /// Time, member or -1, kind, text.
+    /// Encodes each note as: time, member or -1, kind, text.
     private mutating func notes() -> [Int64] {
         var clock = Clock()
         var numbers: [Int64] = []
@@ -228,7 +234,7 @@ struct PageData {
 /// Numbers each distinct text.
 private struct TextTable {
     private(set) var texts: [String] = []
-    /// Looked up only.
+    /// The index of each text. The dictionary is never iterated, so its order cannot affect the page.
     private var numbers: [String: Int] = [:]
 
     mutating func number(of text: String) -> Int {

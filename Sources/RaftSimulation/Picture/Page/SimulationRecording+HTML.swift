@@ -62,13 +62,13 @@ extension SimulationRecording {
         "\(count) \(what)\(count == 1 ? "" : "s")"
     }
 
-    /// Seconds with milliseconds.
+    /// Formats a time as seconds with three decimals, such as `1.250 s`.
     static func seconds(_ time: Interval) -> String {
         let milliseconds = time.nanoseconds / 1_000_000
         return "\(milliseconds / 1000).\("\(1000 + milliseconds % 1000)".dropFirst()) s"
     }
 
-    /// Text as it may stand in an element or a quoted attribute.
+    /// Escapes text for use in an HTML element or a quoted attribute.
     static func escaped(_ text: String) -> String {
         var result = ""
         for character in text.unicodeScalars {
