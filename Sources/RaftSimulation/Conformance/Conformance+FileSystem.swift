@@ -44,7 +44,7 @@ extension Conformance {
             disk.stop(after: operation)
             var diary = Diary(files: make(disk))
             do throws(FileError) { try diary.write() } catch {
-                // The machine has stopped, as it was to.
+                // This error is expected: the disk has stopped at the chosen operation.
             }
             for policy in CrashPolicy.all {
                 let copy = disk.clone()
@@ -56,18 +56,18 @@ extension Conformance {
     }
 }
 
-/// What must be found of a file after a power cut.
+/// The contents that a file must have after a power failure.
 private enum Remains {
-    /// Exactly one of these; nil is no file.
+    /// The file has exactly one of these contents, where nil means that it does not exist.
     case oneOf([[UInt8]?])
-    /// At least this, and then anything.
+    /// The file starts with these bytes, and may continue with any others.
     case beginning([UInt8])
 }
 
-/// Writes as members do, and remembers what it may rely on.
+/// Writes files in the way that members do, and records what each must contain after a power failure.
 private struct Diary {
     let files: any FileSystem
-    /// By path, in order.
+    /// The required contents of each file, with the step that made them required. The latest update is last.
     private var remains: [(path: String, what: Remains, step: String)] = []
 
     init(files: any FileSystem) { self.files = files }
@@ -77,7 +77,7 @@ private struct Diary {
         if let what { remains.append((path, what, step)) }
     }
 
-    /// Blocks of 512 bytes that tell themselves from all others.
+    /// Returns `count` blocks of 512 bytes, filled with a pattern that differs for each `mark`.
     private func blocks(_ count: Int, _ mark: UInt8) -> [UInt8] {
         (0..<count * 512).map { mark &+ UInt8(truncatingIfNeeded: $0 * 7) }
     }
@@ -119,7 +119,7 @@ private struct Diary {
             after: "a file was renamed to it and the directory synced")
     }
 
-    /// Looks at what a power cut has left.
+    /// Checks that the files have the required contents after a power failure.
     func check(_ files: any FileSystem) throws(SimulationFailure) {
         for (path, what, step) in remains {
             let found: [UInt8]?

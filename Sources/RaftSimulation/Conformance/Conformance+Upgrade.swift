@@ -5,7 +5,8 @@ public import Raft
 extension Conformance {
     /// Checks that members with the old and the new state machine can form one cluster during a rolling upgrade.
     ///
-    /// Keep a copy of the released state machine in your tests for it. Both run under the old one's highest version.
+    /// For this check, keep a copy of the released state machine in your tests. Both state machines run under the
+    /// highest machine version that the old one supports.
     /// - Parameters:
     ///   - old: The released state machine's type, and its environment.
     ///   - new: The next state machine's type, and its environment.

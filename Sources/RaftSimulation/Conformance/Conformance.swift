@@ -55,7 +55,7 @@ public enum Conformance {
     }
 }
 
-/// A log made for a machine, and the machines that the simulated world would have for it.
+/// Generates a log for a state machine, and applies it to the same checked instances that a simulation uses.
 private struct MachineExamination<Machine: StateMachine & ~Copyable> {
     let docket = Docket()
     let machines: Machines<Machine>
@@ -66,7 +66,7 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
     private var version = Machine.machineVersions.lowerBound
     private var parts: (whole: [UInt8], written: ByteWriter)?
 
-    /// After how many ticks at one moment a machine is taken for one that is never done.
+    /// The number of consecutive ticks after which a state machine that still has a due deadline fails the check.
     private static var patience: Int { 10_000 }
 
     init(_ environment: Machine.Environment, seed: UInt64) {
@@ -84,7 +84,9 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
 
     private var deadline: ClusterTime? { machines.reference.applier.machine.nextDeadline }
 
-    /// Lets time pass before the so-manieth command, and has newer versions come into force.
+    /// Advances cluster time before the command batch with the given number.
+    ///
+    /// It also raises the machine version at even intervals, so that the run covers all supported versions.
     mutating func pass(_ number: Int, of count: Int) {
         let known = Machine.machineVersions
         let span = Int(known.upperBound.rawValue - known.lowerBound.rawValue) + 1
@@ -97,7 +99,7 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
         }
         let step = Int64(random.next(below: random.next(below: 32) == 0 ? 20_000 : 20))
         let moment = ClusterTime(milliseconds: time.milliseconds + step)
-        // A leader appends a tick when something is due and nobody writes, and may be late.
+        // Like a leader without writes, append a tick for each deadline that is due. A tick may be late.
         for _ in 0..<Self.patience {
             guard docket.failure == nil else { return }
             guard let deadline, deadline <= moment else {
@@ -115,7 +117,7 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
             expected: "a later deadline, or none")
     }
 
-    /// Applies some commands that came together.
+    /// Applies one entry with one to three generated commands.
     mutating func apply(_ next: (inout SplitMix64) -> Machine.Command) {
         var commands: [Machine.Command] = []
         for _ in 0...random.next(below: 3) { commands.append(next(&random)) }
@@ -145,7 +147,7 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
         }
     }
 
-    /// Compares what a machine writes in parts, while commands change it, with what it would have written at once.
+    /// Checks that an incremental snapshot, written while commands change the state, equals one written at once.
     private mutating func checkParts() {
         let reference = machines.reference
         guard var parts else {

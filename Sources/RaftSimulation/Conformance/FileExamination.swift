@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Tries one operation of a file system after the other.
+/// Checks each operation of a file system against its contract.
 struct FileExamination {
     let files: any FileSystem
 
@@ -22,7 +22,7 @@ struct FileExamination {
         throw SimulationFailure(property: property, found: found(), expected: expected)
     }
 
-    /// Does what must succeed.
+    /// Runs operations that must succeed, and turns an error into a failure of the check.
     private func done<Value>(
         _ body: () throws(FileError) -> Value
     ) throws(SimulationFailure) -> Value {
@@ -33,7 +33,7 @@ struct FileExamination {
         }
     }
 
-    /// Does what must fail.
+    /// Runs an operation that must fail with the given reason, or with any reason if that is nil.
     private func refused(
         _ what: String, _ reason: FileError.Reason?, _ body: () throws(FileError) -> Void
     ) throws(SimulationFailure) {
@@ -60,7 +60,7 @@ struct FileExamination {
         }
     }
 
-    /// What is in a file, read in one go.
+    /// Returns the contents of a file, using a single read.
     private func contents(of file: FileHandle) throws(SimulationFailure) -> [UInt8] {
         try done { () throws(FileError) in
             var bytes: [UInt8] = []
@@ -145,7 +145,7 @@ struct FileExamination {
     private func checkWriting() throws(SimulationFailure) {
         var bytes = pattern(5000)
         let file = try make("changed", bytes)
-        // The log is written and read by handles of their own.
+        // A member writes and reads its log through separate handles, so a second handle must see the writes.
         let reader = try done { () throws(FileError) in try files.open("changed", .read) }
         defer { files.close(reader) }
         let middle = pattern(1024, 90)

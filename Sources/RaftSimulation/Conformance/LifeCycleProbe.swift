@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Finds state machines that keep state outside their instance, or that take the log index for a command's identity.
+/// Detects state machines that keep state outside their instance, or that assume one command per log index.
 struct LifeCycleProbe<Machine: StateMachine & ~Copyable> {
     private let environment: Machine.Environment
     private var commands: [Machine.Command] = []
@@ -10,6 +10,7 @@ struct LifeCycleProbe<Machine: StateMachine & ~Copyable> {
 
     private static var commandCount: Int { 48 }
 
+    /// Creates a probe.
     /// - Parameter entries: The start of a log, whose commands the probe applies again.
     init(_ environment: Machine.Environment, entries: [LogEntry]) {
         (self.environment, now) = (environment, entries.last?.time ?? .zero)
@@ -67,9 +68,9 @@ struct LifeCycleProbe<Machine: StateMachine & ~Copyable> {
 }
 
 extension Machines where Machine: ~Copyable {
-    /// Runs the ``LifeCycleProbe`` after the last entry. What it finds is the cause of any earlier failure.
+    /// Runs the ``LifeCycleProbe`` after the last entry. Its failure replaces any earlier one, as the root cause.
     var lifeCycleFailure: SimulationFailure? {
-        // The probe could meet a command that the run has skipped.
+        // If the run has skipped a command, do not probe: the probe would apply that command.
         guard !isDurable, front == nil, workload.script == nil, log.docket.skipped.isEmpty else {
             return nil
         }

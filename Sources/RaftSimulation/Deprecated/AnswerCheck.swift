@@ -28,7 +28,7 @@ struct AnswerCheck<Machine: StateMachine & ~Copyable>: Sendable {
     let auditIndex: Int
 }
 
-/// Applies the log to a machine of its own. Unlike a step audit it never copies the machine.
+/// Checks command outputs on a separate instance of the state machine. Unlike a step audit, it never copies the state.
 private final class AnswerAudit<Machine: StateMachine & ~Copyable>: StepAudit {
     private var applier: Applier<Machine>
     private let docket: Docket

@@ -41,7 +41,7 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
         records.append(Record(entry: entry, outputs: outputs, footprint: footprint))
     }
 
-    /// Creates a state machine that has not begun yet. By default it never pauses within an entry.
+    /// Creates an applier on which `begin(at:)` has not been called yet. By default it never pauses within an entry.
     func makeApplier(steps: Int = 1 << 40) -> Applier<Machine> {
         Applier(
             environment, sessions: limits, abilities: Abilities(machine: versions), steps: steps)

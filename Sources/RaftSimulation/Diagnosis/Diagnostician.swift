@@ -29,12 +29,12 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         (try? instancesDiffer(failure) ?? firstRunDiffers(failure, reference)) ?? failure
     }
 
-    /// Explains why an instance differs that was restored from a snapshot.
+    /// Explains why an instance that was restored from a snapshot differs from the others.
     func explainRestore(_ failure: SimulationFailure, after index: LogIndex) -> SimulationFailure {
         (try? restoreDiffers(failure, after: index)) ?? failure
     }
 
-    /// Explains why an instance differs whose time was also advanced between entries.
+    /// Explains why an instance differs after its time was also advanced between entries.
     func explainAdvance(_ failure: SimulationFailure) -> SimulationFailure {
         (try? advanceDiffers(failure) ?? advanceChangesState(failure)) ?? failure
     }
@@ -59,7 +59,7 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         return (try? pauseDiffers(failure, steps) ?? memberDiffers(failure, members)) ?? failure
     }
 
-    /// Explains why an incremental capture has other bytes than one that was written at once.
+    /// Explains why an incremental capture has different bytes from one that was written at once.
     func explainParts(
         _ failure: SimulationFailure, parts: [UInt8], whole: [UInt8]
     ) -> SimulationFailure {

@@ -2,9 +2,9 @@
 
 internal import Raft
 
-// The causes that lie in how a state, command or output is encoded.
+// Diagnoses for bugs in how a state, command or output is encoded.
 extension SimulationFailure.Diagnosis {
-    /// For two values that look equal but have different bytes.
+    /// Returns the diagnosis for two values that look equal but have different bytes.
     static func unstableEncoding(of name: String) -> Self {
         Self(
             evidence: "Reflection shows no difference between the two values, but their bytes "
@@ -16,7 +16,7 @@ extension SimulationFailure.Diagnosis {
                 + "whole collection to a container, which sorts it.")
     }
 
-    /// For a value that changes when it is encoded and decoded.
+    /// Returns the diagnosis for a value that changes when it is encoded and decoded.
     /// - Parameters:
     ///   - original: The value and its encoding.
     ///   - decoded: The value that was decoded from those bytes.
@@ -50,8 +50,9 @@ extension SimulationFailure.Diagnosis {
 
     /// The first property on a path, as `Type.name`, that the encoding evidently lacks.
     ///
-    /// Its name must be absent from the bytes. Because not all encodings have names, the bytes must
-    /// also name another property of its type, or the property must be back at its initial value.
+    /// The property's name must be absent from the bytes. That alone proves nothing, because some encodings contain no
+    /// names. So the bytes must also name another property of the same type, or the property must be back at its
+    /// initial value.
     private static func omittedProperty(
         on path: [String], _ original: Sample, _ decoded: ValueTree, _ initial: ValueTree?
     ) -> String? {

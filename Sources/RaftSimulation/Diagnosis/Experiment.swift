@@ -7,7 +7,7 @@ internal import Raft
 struct Experiment<Machine: StateMachine & ~Copyable> {
     /// How the last instance is treated differently from the first.
     enum Variation: Equatable {
-        /// Not at all. There are enough instances to see a pattern in their results.
+        /// No difference. This uses 16 instances, which is enough to see a pattern in their results.
         case identical
         /// It is replaced by its own snapshot after this entry.
         case restored(after: LogIndex)
@@ -27,7 +27,8 @@ struct Experiment<Machine: StateMachine & ~Copyable> {
     func firstMismatch() throws -> Mismatch? {
         let entries = log.entries
         guard var mismatch = try run(entries, exact: 0..<Self.interval) else { return nil }
-        // A replay of a random state machine can differ at another entry, so this may repeat.
+        // Rerun with exact comparisons around that entry. A nondeterministic state machine can then diverge at another
+        // entry, so try up to four times.
         for _ in 0..<4 {
             guard !mismatch.isExact, let entry = mismatch.entry else { break }
             let end = Int(entry.index.rawValue)
@@ -66,7 +67,8 @@ struct Experiment<Machine: StateMachine & ~Copyable> {
         return shortest
     }
 
-    /// - Parameter exact: The positions of the entries around which the states are compared.
+    /// Replays the entries on new instances, and returns the first mismatch.
+    /// - Parameter exact: The positions of the entries before and after which the states are always compared.
     private func run(_ entries: [LogEntry], exact: Range<Int>) throws -> Mismatch? {
         var others: [ReplayInstance<Machine>] = []
         for _ in 0..<(variation == .identical ? 15 : 1) { others.append(try log.makeInstance()) }

@@ -5,11 +5,12 @@ internal import Raft
 extension Machines where Machine: ~Copyable {
     /// Explains why a member's state or output is not that of the reference.
     ///
-    /// If the state machine is not deterministic by itself, that failure is returned instead.
+    /// If replays show that the state machine is nondeterministic even without members, that failure is returned
+    /// instead.
     func diagnose(_ failure: SimulationFailure) -> SimulationFailure {
         if let replayed = try? twins?.replayFailure(&reference.applier, look) { return replayed }
         var members: [Diagnostician<Machine>.MemberState] = []
-        // Reading a state on disk would be an operation of the simulated disk, and change the run.
+        // Skip states on disk: reading one would count as operations of the simulated disk, and change the run.
         for (id, station) in zip(ids, stations) where !staysOnDisk && !station.applier.hasValueFiles
         {
             let index = station.applier.index

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Infers why instances that were treated alike had different results, from the pattern in them.
+/// Infers why identically treated instances had different results, from the pattern in those results.
 struct NondeterminismCause {
     typealias Diagnosis = SimulationFailure.Diagnosis
 
@@ -79,7 +79,7 @@ struct NondeterminismCause {
         return nil
     }
 
-    /// Looks for a number that follows the order in which the instances ran.
+    /// Looks for a number that changes with the order in which the instances ran, which suggests a counter or a clock.
     private func trend(at difference: ValueDifference) -> Diagnosis? {
         let values = results.compactMap { $0.tree[difference.path] }
         let numbers = ValueTree.varyingNumbers(in: values)
@@ -101,7 +101,7 @@ struct NondeterminismCause {
                 evidence: evidence, cause: "\(machine) probably reads a system clock.",
                 fix: Self.clockFix)
         }
-        // A single step could be chance.
+        // One or two increases could be a coincidence.
         guard steps.count(where: { $0 > 0 }) > 2 else { return nil }
         return Diagnosis(
             evidence: evidence,
@@ -127,7 +127,8 @@ struct NondeterminismCause {
                     + "A system clock, a temporary Set or Dictionary or a static variable can look "
                     + "the same.", fix: fix)
         }
-        // A partial list could leave out the cause. So could one without the state before the entry.
+        // Name the suspects only if the list is complete, because a partial list could omit the real cause. The list is
+        // also incomplete if the state before the entry is unknown.
         let isComplete = mismatch.isExact && suspects.count <= Self.maximumSuspects
         let names = isComplete ? suspects.joined(separator: ", ") : "some of their collections"
         return Diagnosis(
@@ -150,7 +151,7 @@ struct NondeterminismCause {
         return Set(paths.map { machine + $0.joined() }).sorted()
     }
 
-    /// For replays that agree with each other, but not with the original run.
+    /// Returns the diagnosis for replays that agree with each other, but not with the original run.
     static func changedSinceFirstRun(
         _ first: Sample, replay: Sample, machine: String
     ) -> Diagnosis {
@@ -171,6 +172,6 @@ struct NondeterminismCause {
             fix: "\(sharingFix) \(clockFix)")
     }
 
-    /// Whether a number is as large as the seconds since 1970 or 2001, in any smaller unit too.
+    /// Whether a number is large enough to be a timestamp since 1970 or 2001, in seconds or any smaller unit.
     private static func isTimestamp(_ number: Double) -> Bool { number >= 1e8 }
 }

@@ -6,7 +6,7 @@ struct ValueDifference {
     /// The two values at the path; nil for an element that one side lacks.
     let left: ValueTree?
     let right: ValueTree?
-    /// What each side has in place of the other's: two values, or two keys of a collection.
+    /// The two alternatives at the difference, as text: two values, or two keys that each occur on only one side.
     private(set) var alternatives: (left: String, right: String)?
     /// Whether the path leads through an array that has the same elements on both sides.
     private(set) var isReordering = false

@@ -95,7 +95,7 @@ extension ValueTree {
         self = reflector.tree(of: value, depth: 0)
     }
 
-    /// A command or output for a message: its own description if it has one, and not too long.
+    /// Describes a command or output for a failure message, using its own description if it has one. Long text is cut.
     static func summary(of value: Any) -> String {
         let tree = ValueTree(reflecting: value)
         let isDescribed =
@@ -156,7 +156,8 @@ private struct Reflector {
                 node.children.append(Self.child(child, label, of: node))
             }
         }
-        // Which elements fit into the limit depends on their order, so a part says nothing.
+        // Treat a truncated set or dictionary as opaque. Which elements fit within the node limit depends on the
+        // iteration order, so equal collections could appear to differ.
         return node.isUnordered && remainingNodes <= 0 ? Self.opaque : node
     }
 

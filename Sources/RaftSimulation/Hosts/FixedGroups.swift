@@ -2,7 +2,9 @@
 
 internal import Raft
 
-/// The program of the hosts for ``SimulationProfile/hostedGroups``: it runs every stored replica, and restarts those that fail.
+/// The program that hosts run for ``SimulationProfile/hostedGroups``.
+///
+/// It starts every stored replica, and restarts those that stop.
 enum FixedGroups {
     /// Creates the groups, each on up to three consecutive hosts.
     static func create<Machine: StateMachine & ~Copyable>(
@@ -44,7 +46,7 @@ enum FixedGroups {
 
     private static func run(_ member: SimulatedMember, in process: HostProcess) {
         guard !member.isLost else { return }
-        // It fails only if the process is shutting down.
+        // `start` throws only if the process is shutting down, so the error can be ignored.
         try? process.start(member) { [unowned process] _ in
             process.after(.milliseconds(100)) { [unowned process] in run(member, in: process) }
         }

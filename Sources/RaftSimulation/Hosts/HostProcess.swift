@@ -2,16 +2,16 @@
 
 package import Raft
 
-/// Owns one incarnation of a host's process: its running replicas, and the shipped router and outbox of `RaftHost`.
+/// One incarnation of a host's process, with its running replicas and the production router and outbox of `RaftHost`.
 ///
 /// It is `Sendable` only for the closures of those types. The simulator has one thread.
 package final class HostProcess: @unchecked Sendable {
     package unowned let host: SimulatedHost
-    /// Called in place of ``stop()`` when the process is asked to shut down. It must call that method in the end.
+    /// Called instead of ``stop()`` when the process is asked to shut down. It must eventually call that method.
     package var onShutDown: (() -> Void)?
     /// Called when the process has ended, in any way.
     package var onEnd: () -> Void = {}
-    /// The hosts that have been connected, and whether they still are. Only looked up.
+    /// For each host that has ever been connected, whether it still is. The dictionary is never iterated.
     package private(set) var contacts: [MemberID: Bool] = [:]
 
     private unowned let world: World
@@ -22,7 +22,7 @@ package final class HostProcess: @unchecked Sendable {
     private var running: [(member: SimulatedMember, onEnd: (RaftError?) -> Void)] = []
     /// The jobs that change the volume. The first is in progress.
     private var volumeJobs: [() -> Void] = []
-    /// When the frame was sent that the router is distributing.
+    /// The send time of the frame that the router is currently delivering.
     private var sentAt: MonotonicTime?
     private(set) var isStopping: Bool = false
 
@@ -78,7 +78,7 @@ package final class HostProcess: @unchecked Sendable {
         member.group.supervisor.start(member)
     }
 
-    /// Takes the end of a replica that has stopped by itself.
+    /// Removes a replica whose member has stopped while the process keeps running, and calls its `onEnd`.
     func ended(_ member: SimulatedMember, because error: RaftError?) {
         guard let index = running.firstIndex(where: { $0.member === member }) else { return }
         router.remove(member.group.profile.options.group)
@@ -96,7 +96,7 @@ package final class HostProcess: @unchecked Sendable {
         }
     }
 
-    /// Ends the process in the middle of its work.
+    /// Ends the process abruptly. A volume job in progress performs only a random number of its operations.
     func end(_ kind: CrashKind) {
         host.process = nil
         if let job = volumeJobs.first {
@@ -125,8 +125,8 @@ package final class HostProcess: @unchecked Sendable {
             expected: "at most \(RaftHost.maximumPacketBytes)")
     }
 
-    /// Distributes an event of the host's transport.
-    /// - Returns: True if the member of the primary group gets it too.
+    /// Routes an event of the host's transport to the hosted groups.
+    /// - Returns: True if the event must also be delivered to the member of the primary group.
     func route(_ event: TransportEvent, sent: MonotonicTime) -> Bool {
         switch event {
         case .connected(let peer, _): contacts[peer] = true

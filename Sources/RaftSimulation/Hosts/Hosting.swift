@@ -2,7 +2,7 @@
 
 package import Raft
 
-/// Owns what a run with hosted groups adds: the hosts' processes, and the share of the faults that their replicas get.
+/// The state that hosted groups add to a run: hooks for the hosts' processes, and the routing of faults to replicas.
 package final class Hosting {
     /// Something that one host sends to another.
     package enum Message {
@@ -11,7 +11,7 @@ package final class Hosting {
         case packet
     }
 
-    /// Returns true for the messages that a scripted test wants lost.
+    /// A filter that a scripted test can set. A message for which it returns true is dropped.
     package var drops: ((_ from: MemberID, _ to: MemberID, Message) -> Bool)?
     /// Called when a process has started its member of the primary group.
     var onStart: (HostProcess) -> Void = { _ in }
@@ -36,14 +36,15 @@ package final class Hosting {
         return victim == host
     }
 
-    /// Draws the host that a fault for the leader hits: that of any group's leader.
+    /// Chooses the host for a fault that targets the leader: the host of a random group's leader.
     func drawLeader() -> SimulatedMember? {
         random.pick(world.groups.compactMap(\.leader))?.primary
     }
 
-    /// Passes a fault that hits a single member on to one of its host's replicas, in most cases.
-    /// - Parameter group: The group whose member it must hit; nil to draw one.
-    /// - Returns: Whether the fault had an effect; nil if it is left for the host and its member of the primary group.
+    /// Redirects a fault that targets a single member to one of the replicas on that member's host, in most cases.
+    /// - Parameter group: The group whose member the fault must hit, or nil to choose a group at random.
+    /// - Returns: Whether the fault had an effect, or nil if it was not redirected. The caller then injects it into the
+    ///   host or its member of the primary group.
     func passOn(_ fault: Fault, to group: SimulatedGroup?) -> Bool? {
         guard let (target, aim) = Self.aim(fault) else {
             record(fault)
@@ -57,7 +58,8 @@ package final class Hosting {
             } ?? false
         }
         let replicas: [SimulatedMember] = host.process?.replicas ?? []
-        // A host that loses its member of the primary group loses all replicas, which needs an operator.
+        // Always redirect a destructive fault. A host that loses its member of the primary group loses all of its
+        // replicas, and only an operator could repair that.
         guard fault.isDestroying || random.below(replicas.count + 1) > 0 else { return nil }
         guard let replica = random.pick(replicas) else { return false }
         if fault.isDestroying, !(replica.group.losses.mayDestroy(replica) && takeLoss(on: host.id))
@@ -70,7 +72,8 @@ package final class Hosting {
         return replica.group.faults.inject(aimed)
     }
 
-    /// The target of a fault that hits a single member, and the same fault for another target.
+    /// For a fault that hits a single member, returns its target and a function that retargets it. Otherwise returns
+    /// nil.
     private static func aim(_ fault: Fault) -> (FaultTarget, (FaultTarget) -> Fault)? {
         switch fault {
         case .failDisk(let target, let operation, let reason, let time):
@@ -88,7 +91,7 @@ package final class Hosting {
         }
     }
 
-    /// Shows a fault of hosts in the timelines of the groups that have members there.
+    /// Copies a host-level fault into the timeline of each hosted group, mapping hosts to that group's members.
     private func record(_ fault: Fault) {
         guard let span = world.primary.recorder?.faults.all.last else { return }
         for group in world.groups.dropFirst() {

@@ -8,9 +8,9 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Use each element to call and inspect the members of one group. All groups share virtual time, the trace and the
     /// first failure. A ``CallID`` is valid only in the group that returned it.
     ///
-    /// The ids in a fault and in ``start(_:)`` always name hosts: convert a member's id with ``host(of:)``. In
-    /// ``inject(_:)``, the leader is that of the group that you call, and so is the member that a disk error or damage hits.
-    /// A scheduled fault draws the group.
+    /// The ids in a fault and in ``start(_:)`` always name hosts: convert a member's id with ``host(of:)``. If you call
+    /// ``inject(_:)`` on a group, the leader means that group's leader, and a disk error or damage hits that group's
+    /// member. A scheduled fault chooses the group at random.
     public var hostedGroups: [SimulatedCluster] { world.groups.dropFirst().compactMap(view) }
 
     /// Returns the host of a member, which is the id of the primary group's member in the same process.

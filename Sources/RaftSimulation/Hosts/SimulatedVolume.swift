@@ -2,20 +2,20 @@
 
 package import Raft
 
-/// Owns the folder in which a host keeps the data directories of its replicas.
+/// The folder in which a host keeps the data directories of its replicas.
 ///
 /// Creating, renaming and removing a directory are durable only after ``sync()``.
 package final class SimulatedVolume {
     private typealias Listing = [String: SimulatedDisk]
 
-    /// The operations that still succeed in a process that is about to die; nil in any other.
+    /// The number of operations that still succeed before the process crashes, or nil if no crash is imminent.
     var remainingOperations: Int?
     var fullness: FullDisk? {
         didSet { for disk in disks { disk.fill(fullness) } }
     }
 
     private var visible: Listing = [:]
-    /// The states before each unsynced change, to any of which a power cut can return.
+    /// The listing before each unsynced change. A power failure can roll back to any of them.
     private var earlier: [Listing] = []
     private var unmounted: Listing?
 
@@ -58,8 +58,10 @@ package final class SimulatedVolume {
         (unmounted, visible, earlier) = (visible, [:], [])
     }
 
-    /// Brings the folder back, which hides what was stored in the meantime. Call it only while the process is down.
-    /// - Parameter isMoved: Whether the operator first moves such a directory into the folder.
+    /// Restores the unmounted folder, which hides the directories that were created in the meantime.
+    ///
+    /// Call it only while the process is down.
+    /// - Parameter isMoved: Whether the operator first moves the new directory with this name into the restored folder.
     package func mount(moving isMoved: (String) -> Bool = { _ in false }) {
         guard var listing = unmounted.take() else { return }
         for name in names where isMoved(name) { listing[name] = visible[name] }
@@ -67,7 +69,7 @@ package final class SimulatedVolume {
         for disk in disks { disk.fill(fullness) }
     }
 
-    /// Loses a directory for good.
+    /// Removes a directory permanently, to simulate its loss.
     func lose(_ disk: SimulatedDisk) {
         (visible, earlier) = (visible.filter { $0.value !== disk }, [])
     }

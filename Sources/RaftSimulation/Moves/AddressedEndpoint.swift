@@ -3,7 +3,9 @@
 internal import Raft
 internal import RaftTransport
 
-/// The transport of one process on an ``AddressedNetwork``. It runs the handshake and the roster of `TCPEndpoint`, in the same order.
+/// The transport of one process on an ``AddressedNetwork``.
+///
+/// It drives the production handshake and peer roster in the same order as `TCPEndpoint` does.
 final class AddressedEndpoint {
     typealias Connection = AddressedNetwork.Connection
 
@@ -17,7 +19,7 @@ final class AddressedEndpoint {
 
     let address: String
     private unowned let network: AddressedNetwork
-    /// Gets each event, and for a frame the address of the process that has sent it. nil once the endpoint has stopped.
+    /// Receives each event, and for a frame also its sender's real address. It is nil once the endpoint has stopped.
     private var deliver: ((TransportEvent, _ sender: String?) -> Void)?
     private var doorkeeper: Doorkeeper
     private var roster: PeerRoster = PeerRoster()
@@ -211,7 +213,7 @@ final class AddressedEndpoint {
         case .refuse(_, let bytes, _):
             if let bytes { answer(bytes, on: connection) }
             remove(connection)
-        // These need a secret, or frames as bytes.
+        // These actions are not expected, because this network uses no secret and does not send frames as bytes.
         case .wait, .answer, .receive, .abort: remove(connection)
         }
     }

@@ -11,7 +11,7 @@ final class AddressedNetwork {
     final class Connection {
         unowned let dialer: AddressedEndpoint
         let target: Peer
-        /// The process that has taken the connection, and its side of the handshake.
+        /// The endpoint that has accepted the connection. `inbound` is its side of the handshake.
         weak var acceptor: AddressedEndpoint?
         var inbound: InboundLink?
         /// The packets in flight to the dialer, and to the acceptor.
@@ -30,11 +30,12 @@ final class AddressedNetwork {
 
     let scheduler: Scheduler
     var random: SplitMix64
-    /// The running endpoints by address. Only looked up.
+    /// The running endpoints by address. The dictionary is never iterated, so its order cannot affect a run.
     var listeners: [String: AddressedEndpoint] = [:]
-    /// Every endpoint of the run, because packets outlive their senders.
+    /// Keeps every endpoint of the run alive, because packets in flight refer to their senders after those have
+    /// stopped.
     var endpoints: [AddressedEndpoint] = []
-    /// The addresses that are cut off from the others. Only looked up.
+    /// The addresses that are cut off from the others. The set is never iterated.
     private var separated: Set<String> = []
     private var held: [(connection: Connection, end: ConnectionEnd)] = []
 

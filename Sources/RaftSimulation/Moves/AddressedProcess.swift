@@ -9,11 +9,13 @@ final class AddressedProcess {
     let disk: SimulatedDisk
     /// The options of its next start.
     var options: ReplicaOptions
-    /// The address that it advertises from its next start. It can be another name for ``peer``'s address, which no log has.
+    /// The address that the process advertises from its next start on.
+    ///
+    /// It can be an alias of ``peer``'s address, which appears in no log.
     var advertisedAddress: String
     /// nil while the process does not run.
     private(set) var member: Member?
-    /// Why it has exited by itself, if so.
+    /// The error with which the process stopped itself, if it did.
     private(set) var exit: RaftError?
     /// The last entry that it has applied since its start, and the members of the last configuration among those.
     private(set) var applied: (index: LogIndex, members: [Peer]) = (.zero, [])
@@ -39,6 +41,7 @@ final class AddressedProcess {
                 milliseconds: SimulatedClock.epoch + Int64(now.nanoseconds / 1_000_000)))
     }
 
+    /// Creates a stopped process.
     /// - Parameter group: Provides only the options.
     init(
         _ peer: Peer, among initialMembers: [Peer], disk: SimulatedDisk,
@@ -77,14 +80,14 @@ final class AddressedProcess {
         disk.kill()
     }
 
-    /// The term in which it leads and would answer a read under its lease, if it would.
+    /// Returns the process's term if it is a leader that would answer a read under its lease now, or else nil.
     func leaseTerm() -> Term? {
         let now: Moment = moment
         guard member?.replica?.glanceAtLease(at: now) != nil else { return nil }
         return member?.replica?.glance().hardState.term
     }
 
-    /// Has a leader append an entry.
+    /// Makes the process append an entry if it is the leader.
     func write() {
         change { member, now in
             guard member.takesPart, let time = member.replica?.clusterTime(at: now) else { return }
@@ -206,7 +209,7 @@ final class AddressedProcess {
             checker.received(
                 from: Peer(id: frame.peer, address: sender), by: peer, after: applied.members)
         }
-        // As in a node, an event that the transport reports during a turn belongs to the next one.
+        // As in `RaftNode`, an event that the transport reports during an iteration is handled in the next one.
         after(Interval(nanoseconds: 0)) { $0.change { $0.take(event, at: $1) } }
     }
 

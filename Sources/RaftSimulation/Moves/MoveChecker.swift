@@ -2,9 +2,9 @@
 
 internal import Raft
 
-/// Checks that the processes of a ``MoveRun`` have one history. It knows each process by its real address.
+/// Checks that the processes of a ``MoveRun`` agree on one history. It identifies each process by its real address.
 ///
-/// The dictionaries are only looked up.
+/// The dictionaries are never iterated, so their order cannot affect a run.
 final class MoveChecker {
     /// Called when a process has new addresses in its log.
     var onAddresses: ((_ process: Peer, _ members: [Peer]) -> Void)?
@@ -61,6 +61,7 @@ final class MoveChecker {
         (members, history, moveCount) = (new, history + moved, moveCount + moved.count)
     }
 
+    /// Checks that a frame does not come from an old address of a member whose move the receiver has applied.
     /// - Parameter applied: The members in the last configuration that the receiver has applied.
     func received(from sender: Peer, by receiver: Peer, after applied: [Peer]) {
         guard let logged = applied.first(where: { $0.id == sender.id }),

@@ -15,11 +15,13 @@ package final class MoveRun {
     private var processes: [AddressedProcess] = []
     private var hasFaults: Bool = true
     private var counts: (oldProcessStopped: Int, moveOverwritten: Int) = (0, 0)
-    /// The addresses that each process has last had in its log. Only looked up.
+    /// For each process, the latest member addresses in its log. The dictionary is never iterated.
     private var books: [Peer: [Peer]] = [:]
-    /// The addresses that an entry has replaced in some log, whether or not it was committed. Only looked up.
+    /// The addresses that an entry has replaced in some log, whether or not it was committed. The set is never
+    /// iterated.
     private var replaced: Set<Peer> = []
 
+    /// Creates a run.
     /// - Parameter cluster: Provides the seed, the options and the scheduler. Its own members never start.
     package init<Machine: ~Copyable>(on cluster: SimulatedCluster<Machine>) {
         (group, scheduler) = (cluster.group, cluster.scheduler)
@@ -59,7 +61,7 @@ package final class MoveRun {
         return process
     }
 
-    /// Clients use every process that considers itself leader.
+    /// Every 40 ms, checks the leases and writes through every process that considers itself the leader.
     private func write() {
         for process in processes {
             if let term = process.leaseTerm() { checker.holdsLease(process.peer, in: term) }
@@ -70,7 +72,9 @@ package final class MoveRun {
 
     // MARK: The operator
 
-    /// Copies a stopped member's directory. The old machine usually starts it again, and the copy may start before the move.
+    /// Stops a random member, copies its directory to a new address, and requests the move.
+    ///
+    /// The old process usually restarts as well, and the copy may start before the move has been requested.
     private func moveMember(to address: String) {
         guard let original = random.pick(processes.filter { checker.members.contains($0.peer) })
         else { return }
@@ -101,7 +105,9 @@ package final class MoveRun {
 
     // MARK: Faults
 
-    /// Aims a fault at the moment when only some logs have a move.
+    /// Records a change of the addresses in a process's log.
+    ///
+    /// It sometimes injects a fault right afterwards, while only some of the logs contain the move.
     private func observe(_ members: [Peer], of process: Peer) {
         guard let old = books.updateValue(members, forKey: process), old != members else { return }
         replaced.formUnion(old.filter { !members.contains($0) })
@@ -121,7 +127,7 @@ package final class MoveRun {
                 process?.start()
             }
         }
-        // The processes of one member are on alternating sides, where each could complete a majority.
+        // Put the processes of one member on alternating sides, so that each could complete a majority on its side.
         let sides: [Bool] = initialMembers.map { _ in random.next(below: 2) == 0 }
         network.separate(
             zip(initialMembers, sides).flatMap { member, side in
@@ -141,7 +147,7 @@ package final class MoveRun {
             expected: "it keeps running")
     }
 
-    // MARK: The end
+    // MARK: Healing
 
     private func heal() {
         hasFaults = false

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Raises and lowers the election timeout by rolling restarts, and cuts off the holder of the lease meanwhile.
+/// Raises and then lowers the election timeout by rolling restarts, and isolates the leaseholder during each change.
 struct TimeoutChange {
     /// How often a leader was cut off while it held a lease.
     private(set) var leaseCount: Int = 0
@@ -13,6 +13,7 @@ struct TimeoutChange {
         (self.network, self.random) = (network, random)
     }
 
+    /// Performs both rolling restarts.
     /// - Parameter usual: The options that all processes have afterwards.
     mutating func run(on processes: [AddressedProcess], ending usual: ReplicaOptions) {
         var raised: ReplicaOptions = usual

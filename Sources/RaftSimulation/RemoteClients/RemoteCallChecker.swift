@@ -3,7 +3,7 @@
 internal import Raft
 internal import RaftTransport
 
-/// Compares what remote clients were told with what the committed log did.
+/// Checks the results that remote clients received against the committed log.
 final class RemoteCallChecker {
     fileprivate struct Stamp: Hashable {
         let session: SessionID
@@ -60,6 +60,7 @@ final class RemoteCallChecker {
         return history
     }
 
+    /// Records the results of a call that has ended.
     /// - Returns: Whether the whole call succeeded.
     func ended(_ history: History, _ call: RemoteCall) -> Bool {
         var hasSucceeded = true

@@ -20,7 +20,7 @@ final class RemoteClientUser: SimulatedUser {
     private let checker: RemoteCallChecker
     private let generate: Generate
     private var random: SplitMix64
-    /// Created at the first event, which tells the number of members.
+    /// The engine is created at the first event, because the number of members is not known earlier.
     private var engine: ClientEngine?
     private var pending: [(request: Request, history: RemoteCallChecker.History)] = []
 

@@ -13,15 +13,17 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The group's last committed configuration.
     package var configuration: Configuration { group.checks.memberships.configuration }
 
-    /// Reports how the group's cluster time differs from true time, in milliseconds, and whether an election explains a step.
+    /// Calls `body` with each reading of cluster time on the group's newest leader.
+    ///
+    /// `error` is cluster time minus true time, in milliseconds. `mayStep` is true if an election explains a step.
     package func watchClock(_ body: @escaping (_ error: Int64, _ mayStep: Bool) -> Void) {
         group.checks.times.onReading = body
     }
 
-    /// How long the group's two slowest frames took together.
+    /// The sum of the delivery times of the group's two slowest frames.
     package var frameAgeMilliseconds: Int64 { Int64(group.checks.times.frameAges / 1_000_000) }
 
-    /// What each host's wall clock shows now, less true time, in milliseconds.
+    /// For each host, its wall clock minus true time, in milliseconds.
     package var wallClockErrors: [Int64] {
         let now: MonotonicTime = scheduler.now
         return hosts.map {
@@ -29,7 +31,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
-    /// What each host's boot clock has counted, less true time, in milliseconds.
+    /// For each host, how far its boot clock has drifted ahead of true time, in milliseconds.
     package var driftErrors: [Int64] {
         let now: MonotonicTime = scheduler.now
         return hosts.map { $0.clock.driftError(at: now) }
@@ -104,7 +106,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Ends a pause early.
     package func resume(_ host: MemberID) { world.healer.resume(member(host)) }
 
-    /// Ends all faults for good, and makes members with hidden damage notice it.
+    /// Ends all faults permanently, and makes members detect any damage that they have not noticed yet.
     package func endFaults() {
         world.isSettling = true
         world.healer.exposeDamage()

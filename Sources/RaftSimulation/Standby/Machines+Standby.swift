@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Log shipping, for a world that is not generic.
+// The log shipping operations that the non-generic simulator core needs from the state machines.
 extension Machines where Machine: ~Copyable {
     func standby(_ member: Int) -> (state: StandbyState, copy: CompletedCopy?) {
         (stations[member].applier.standby, stations[member].applier.completedCopy)
@@ -12,8 +12,8 @@ extension Machines where Machine: ~Copyable {
         Applier<Machine>.initialState(environment, at: origin)
     }
 
-    /// Keeps the parts of a copy, and replaces the reference's state when an entry installs it.
-    /// - Returns: Whether it has replaced the state.
+    /// Collects the entries that carry a copy of the source's state, and installs it in the reference once complete.
+    /// - Returns: True if this entry replaced the reference's state.
     func followCopy(_ entry: LogEntry) throws(RaftError) -> Bool {
         guard let action = entry.standbyAction else { return false }
         if action == .copy { copyParts.append(entry) }

@@ -3,7 +3,7 @@
 package import Raft
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// The group's record of following another cluster, after the last committed entry.
+    /// The group's standby state, which records how it follows another cluster, after the last committed entry.
     package var standby: StandbyState { machines.reference.applier.standby }
 
     /// Creates a cluster with its own hosts and network, in the same virtual time. Traces and failures use its name.
@@ -23,6 +23,6 @@ extension SimulatedCluster where Machine: ~Copyable {
         return other
     }
 
-    /// Names the cluster whose sessions and tokens this one continues when it is promoted.
+    /// Sets the cluster whose sessions and tokens this cluster takes over when it is promoted.
     package func setSource(_ source: SimulatedCluster) { world.peer = source.world }
 }

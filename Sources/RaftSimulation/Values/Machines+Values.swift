@@ -2,14 +2,14 @@
 
 internal import Raft
 
-/// What a member's state was when it began a snapshot.
+/// The parts of a member's state that a finished snapshot is checked against, recorded when the snapshot began.
 struct CapturedState {
     let machineHash: UInt64?
     /// The sessions, which precede the state machine in a snapshot.
     let sessions: [UInt8]
 }
 
-// Value files, for a world that is not generic.
+// The value file operations that the non-generic simulator core needs from the state machines.
 extension Machines where Machine: ~Copyable {
     func hasValueFiles(_ member: Int) -> Bool { stations[member].applier.hasValueFiles }
 
@@ -27,7 +27,7 @@ extension Machines where Machine: ~Copyable {
         -> ValueWork
     {
         let station: Station = stations[member]
-        // Deferred frees hold addresses, so they cannot wait for the next entry.
+        // Deferred frees still refer to values in the files, so run them now instead of waiting for the next entry.
         let hasLeftovers: Bool =
             !isBeingRead && station.applier.clearLeftovers() && !station.applier.isHalfway
         var work: ValueWork = station.applier.serveValues(

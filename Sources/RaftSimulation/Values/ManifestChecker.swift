@@ -2,7 +2,9 @@
 
 internal import Raft
 
-/// Checks the manifests and value files of all members. The dictionaries are only looked up.
+/// Checks the manifests and value files of all members.
+///
+/// The dictionaries are never iterated, so their order cannot affect a run.
 struct ManifestChecker {
     private let docket: Docket
     /// The first snapshot that any member wrote at each index.
@@ -66,7 +68,9 @@ struct ManifestChecker {
         }
     }
 
-    /// Checks that no file is missing that a manifest names, even if only a power failure would bring that manifest back.
+    /// Checks that every value file that a manifest names exists.
+    ///
+    /// This includes a deleted manifest whose deletion is not synced yet, because a power failure would bring it back.
     func checkFiles(of member: SimulatedMember) {
         let disk: SimulatedDisk = member.disk
         let directory: SimulatedDirectory? = disk.state.directories["snapshots"]
@@ -86,7 +90,8 @@ struct ManifestChecker {
         }
     }
 
-    /// Reads a manifest in parts as a backup does, and checks that the result is either its content or refused.
+    /// Reads a manifest in parts as a backup does, and checks that the read returns its exact content or reports
+    /// damage.
     func checkBackup(
         of index: LogIndex, partBytes: Int, by reader: inout LogReader, in files: SnapshotFiles,
         on member: MemberID
@@ -99,7 +104,7 @@ struct ManifestChecker {
             guard case .snapshotLent(let part?)? = done, !part.isEmpty else { break }
             backup += part
         }
-        // The disk has failed a read.
+        // A disk read has failed, so there is nothing to check.
         if case .snapshotLent(nil)? = done { return }
         let isRefused: Bool = if case .snapshotDamaged? = done { true } else { false }
         guard content.map({ $0 != backup }) ?? (!isRefused && !SnapshotFiles.isIntact(backup))

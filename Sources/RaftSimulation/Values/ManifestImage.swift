@@ -2,21 +2,21 @@
 
 internal import Raft
 
-/// A manifest file, decoded without the member's code.
+/// A manifest file, decoded independently of the production code so that checkers can verify that code.
 struct ManifestImage {
     private enum Piece {
         case literal(ArraySlice<UInt8>)
         case value(ValueAddress, isContent: Bool)
     }
 
-    /// The first is the snapshot's head, and the last its trailer.
+    /// The manifest's blocks. The first holds the snapshot's header, and the last its trailer.
     private var blocks: [[Piece]] = []
 
     static func isManifest(_ bytes: [UInt8]) -> Bool {
         bytes.starts(with: Array("RaftSnap".utf8) + [3, 0, 0, 0])
     }
 
-    /// - Returns: nil unless the bytes are an intact manifest.
+    /// Decodes a manifest, or returns nil unless the bytes are an intact manifest.
     init?(_ bytes: [UInt8]) {
         guard Self.isManifest(bytes), bytes.count > 36, SnapshotFiles.isIntact(bytes) else {
             return nil
@@ -31,7 +31,7 @@ struct ManifestImage {
         }
     }
 
-    /// Reads four bytes. No simulated file needs more for an offset.
+    /// Reads a 32-bit little-endian number. Simulated files are small, so the low 32 bits of an offset are enough.
     private static func number(_ bytes: [UInt8], at offset: Int) -> Int {
         bytes[offset..<offset + 4].reversed().reduce(0) { $0 << 8 | Int($1) }
     }
@@ -61,7 +61,7 @@ struct ManifestImage {
         return pieces + [.literal(bytes[next..<local.upperBound])]
     }
 
-    /// Every address, as often as the manifest has it.
+    /// All value addresses in the manifest, including duplicates.
     var addresses: [ValueAddress] {
         blocks.joined().compactMap { if case .value(let address, _) = $0 { address } else { nil } }
     }
@@ -69,7 +69,8 @@ struct ManifestImage {
     /// The paths of the value files that it names, sorted.
     var paths: [String] { Set(addresses.map(\.file)).sorted().map { ValueDirectory.path($0) } }
 
-    /// The snapshot that the manifest stands for, and where its sessions and state machine are.
+    /// Rebuilds the full snapshot from the manifest and its value files. `body` is the range of the sessions and the
+    /// state.
     /// - Returns: nil if a value is missing or damaged.
     func content(on disk: SimulatedDisk) -> (bytes: [UInt8], body: Range<Int>)? {
         var bytes: [UInt8] = []
@@ -97,7 +98,7 @@ extension ValueAddress {
 
     var offsets: Range<Int> { Int(offset)..<Int(offset) + Int(length) }
 
-    /// The value in the contents of its file; nil if it is missing or damaged.
+    /// Returns this value from the given contents of its file, or nil if it is missing or damaged.
     func value(in image: [UInt8]?) -> ArraySlice<UInt8>? {
         guard let image, offsets.upperBound <= image.count,
             CRC32C.checksum(image, in: offsets) == checksum
@@ -107,7 +108,7 @@ extension ValueAddress {
 }
 
 extension SnapshotFiles {
-    /// nil unless the snapshot is an intact manifest.
+    /// Returns the manifest at an index, or nil unless that snapshot is an intact manifest.
     func manifest(at index: LogIndex) -> ManifestImage? {
         bytes(at: index).flatMap(ManifestImage.init)
     }

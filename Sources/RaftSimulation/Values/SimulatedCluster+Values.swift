@@ -5,7 +5,8 @@ internal import Raft
 extension SimulatedCluster where Machine: ~Copyable {
     /// Requires that idle members free the memory and the disk space that they no longer need.
     ///
-    /// Only a snapshot frees files, and a transfer that was given up keeps its files for two more.
+    /// Only a snapshot frees value files, and an abandoned snapshot transfer keeps its files for two more snapshots. So
+    /// this requests up to 20 snapshots from each member.
     func demandFreedValues(of members: [SimulatedMember]) {
         guard failure == nil, group.profile.valueFiles.isEnabled else { return }
         var waiting: [SimulatedMember] = members
@@ -31,7 +32,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "a cache within its limit, and files of at most twice the live values")
     }
 
-    /// What a member that has just taken a snapshot has too much of; nil if nothing.
+    /// Describes the memory or disk space that a member still wastes after a snapshot, or returns nil if there is none.
     private func excess(of member: SimulatedMember) -> String? {
         guard member.replica?.isTakingSnapshot == false else {
             return "its snapshot does not finish"

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Damage to value files. Nobody notices it until the value is read.
+// Damage to value files. A member notices it only when it reads the value.
 extension SimulatedDisk {
     /// Corrupts durable bytes of a value file.
     /// - Returns: The affected files; none if there are no such bytes.
@@ -26,7 +26,7 @@ extension SimulatedDisk {
     /// Whether a manifest refers to a value that cannot be read.
     var hasDamagedValues: Bool { hasDamagedValues(in: SnapshotFiles(disk: self).indexes) }
 
-    /// The same for some of the snapshots.
+    /// Whether a manifest at one of the given indexes refers to a value that cannot be read.
     func hasDamagedValues(in indexes: some Sequence<LogIndex>) -> Bool {
         let files: SnapshotFiles = SnapshotFiles(disk: self)
         return indexes.contains { index in
@@ -38,7 +38,8 @@ extension SimulatedDisk {
         }
     }
 
-    /// Leaves the marker of a failed read beside a value file, so that the next start verifies its values.
+    /// Creates the marker file that a failed read leaves beside a value file, so that the next start verifies its
+    /// values.
     package func markAsSuspect(_ path: String) {
         guard visibleImage(path) != nil else { return }
         let name: String = SimulatedDiskState.split(path).name.prefix(16) + ".suspect"

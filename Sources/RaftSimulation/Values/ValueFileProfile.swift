@@ -12,7 +12,7 @@ public struct ValueFileProfile: Hashable, Sendable {
     public var cacheBytes: [Int] = []
     /// One in this many members draws no budget, and keeps its whole state in memory. Zero disables this.
     public var withoutBudgetOneIn: UInt64 = 6
-    /// A member draws again at one in this many restarts. Zero disables this.
+    /// At one in this many restarts, a member gets new random settings. Zero disables this.
     public var redrawOneIn: UInt64 = 3
     /// The largest size at which a value file is sealed, in bytes. Buffers and compaction rates follow from it.
     public var fileBytes: Int = 4096
@@ -45,13 +45,14 @@ public struct ValueFileProfile: Hashable, Sendable {
     /// Whether some members may have a budget.
     package var isEnabled: Bool { !cacheBytes.isEmpty }
 
-    /// Draws the settings of one process, with a budget of its own; nil if it has none.
+    /// Returns random settings for one process, with its own memory budget, or nil if the process has no budget.
     package func drawOptions(_ random: SplitMix64) -> ValueOptions? {
         var random: SplitMix64 = random
         guard let cache = random.pick(cacheBytes),
             withoutBudgetOneIn == 0 || random.next(below: withoutBudgetOneIn) > 0
         else { return nil }
-        // With a small total, the cache gets what the fixed memory leaves.
+        // Sometimes use a small total budget. The cache then gets only what the memory that cannot be evicted leaves
+        // over.
         let total: Int = random.below(4) == 0 ? (16 << 10) << random.below(6) : 1 << 30
         var options: ValueOptions = ValueOptions(MemoryBudget(bytes: total, cacheBytes: cache))
         let largest: Int = min(max(256, fileBytes), 64 << 20)

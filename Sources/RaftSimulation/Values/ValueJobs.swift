@@ -4,8 +4,8 @@ internal import Raft
 
 /// Runs the members' jobs for value files, as `ValueLane` does.
 final class ValueJobs: GroupPart {
-    /// Sends two thirds of the scheduled damage to logs and snapshots into value files, if the member has any.
-    /// - Returns: False if the damage is left to hit its own place.
+    /// Redirects two thirds of the damage that is scheduled for logs and snapshots to the member's value files, if any.
+    /// - Returns: False if the damage was not redirected, so that the caller applies it to its original target.
     func strikeValues(of member: SimulatedMember, _ damage: DiskDamage) -> Bool {
         var random: SplitMix64 = SplitMix64(seed: damage.choice).split("values")
         let isMajority: Bool = profile.valueFiles.damagesMajority
@@ -27,7 +27,10 @@ final class ValueJobs: GroupPart {
         return profile.valueFiles.damagesMajority ? members[random.below(profile.members)] : nil
     }
 
-    /// Damages the values of all members but the ``intactMember``, if that has them or can compute them.
+    /// Damages the values of the members other than the ``intactMember``.
+    ///
+    /// A member is spared unless the intact member has stored and applied all that it has committed, so that the intact
+    /// member has the values or can compute them.
     private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
         guard let intactMember, intactMember.takesPart, let safe = intactMember.replica?.glance()
         else {
@@ -86,7 +89,7 @@ final class ValueJobs: GroupPart {
         return true
     }
 
-    /// Does the value files' share of an iteration.
+    /// Does the value file work of one event-loop iteration, and starts the jobs that it produces.
     func serveValues(_ member: SimulatedMember, _ moment: Moment) {
         guard member.values.isActive || member.process.hasValueMessages else { return }
         let work: ValueWork = machines.serveValues(
@@ -101,13 +104,16 @@ final class ValueJobs: GroupPart {
         member.values.deadline = work.deadline
         if work.hasMore { group.loops.wake(member) }
         if member.hasActions { _ = group.actions.carryOut(member, moment) }
-        // A member that takes no part starts no loads. They end with its state or its process.
+        // A member that is not serving starts no loads. Reads that wait for values then stay pending until its state is
+        // replaced or its process ends.
         member.nodeCalls?.awaitsValues =
             work.hasMore || !member.values.jobs.isEmpty || member.process.hasDamagedValues
             || member.values.isActive && !member.takesPart
     }
 
-    /// Ends the only member for good, because the reference machine has applied the command that it would skip.
+    /// Permanently stops a sole member that is about to skip a command because of a lost value.
+    ///
+    /// The reference state machine has applied that command, so the member would diverge from it.
     private func stop(_ member: SimulatedMember, beforeSkipping error: RaftError) {
         if error.code != .inputOutput { requireDamage(of: member, toExplain: error.message) }
         member.trouble.hasLostValue = true
@@ -179,7 +185,7 @@ final class ValueJobs: GroupPart {
         _ = write.job.run()
     }
 
-    /// The member has begun with a new state.
+    /// Resets the simulator's value file state after a member has started with a new state machine.
     func beginValues(_ member: SimulatedMember, at origin: Origin, isRestored: Bool) {
         guard let directory = member.values.directory else { return }
         member.values.replaceState(hasValueFiles: machines.hasValueFiles(member.position))
@@ -202,7 +208,9 @@ final class ValueJobs: GroupPart {
         member.process.couldNotApply(error)
     }
 
-    /// Fails unless a fault has damaged the value file that a message names, so that repairs hide no bugs.
+    /// Fails the run unless an injected fault has damaged the value file that an error message names.
+    ///
+    /// Otherwise, a successful repair could hide a bug that corrupts values.
     func requireDamage(of member: SimulatedMember, toExplain message: String) {
         guard !member.trouble.damagedValues.contains(where: { message.contains($0) }) else {
             return

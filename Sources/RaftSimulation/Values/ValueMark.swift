@@ -18,17 +18,18 @@ package enum ValueMark: Int, CaseIterable, Sendable {
     case manifestSent
     /// A part of a snapshot referred to blocks that its receiver had.
     case snapshotDeltaSent
-    /// A member deleted the snapshot before a manifest, because it kept too many files alive.
+    /// A member deleted the snapshot that preceded its newest manifest, because that snapshot kept too many files
+    /// alive.
     case previousSnapshotDropped
     case startedFromManifest
     case manifestReadWithoutBudget
     case valueFileDamaged
     /// A running member could not read a value, and began to rebuild its state.
     case valueDamageFound
-    /// A member had an intact state again after that.
+    /// A member had an intact state again after it had found a damaged value.
     case valueDamageRepaired
     /// A member has written a value over its damaged copy.
     case valueRepairedInPlace
-    /// A member has found a snapshot from which the log derives a lost value.
+    /// A member has found a snapshot from which it can recompute a lost value by replaying the log.
     case valueRebuiltFromLog
 }

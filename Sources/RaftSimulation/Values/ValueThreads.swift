@@ -6,7 +6,7 @@ internal import Raft
 struct ValueThreads {
     struct Job {
         let job: ValueJob
-        /// Set if the job ran when it began, so that only its report is late.
+        /// The result, if the job ran as soon as it began and only its completion is delayed. Otherwise nil.
         let done: ValueJob.Done?
         /// The ``ValueThreads/stateNumber`` when it began.
         let stateNumber: Int
@@ -23,7 +23,7 @@ struct ValueThreads {
     private(set) var isActive: Bool = false
     /// Counts the states that the member has had.
     private(set) var stateNumber: Int = 0
-    /// True if entries wait for a job, and no event is planned that would apply them.
+    /// True if entries wait for a job, and no event that would apply them is scheduled.
     var holdsEntries: Bool = false
     /// When the value files need the next iteration, on the member's clock.
     var deadline: MonotonicTime?
@@ -51,7 +51,7 @@ struct ValueThreads {
         directory = primary.directory.map { ValueDirectory(disk, options: $0.options) }
     }
 
-    /// What another process with the member's current settings would have.
+    /// Returns a value directory on the given disk, with the member's current settings.
     func makeDirectory(on disk: SimulatedDisk, _ profile: ValueFileProfile) -> ValueDirectory {
         ValueDirectory(disk, options: profile.drawOptions(settings.split("draw", drawCount)))
     }

@@ -60,7 +60,9 @@ extension Conformance {
     }
 }
 
-/// Compares an instance that is interrupted in every way with one that commits each command and never stops.
+/// Compares an instance that goes through crashes, restarts and snapshots with a reference instance.
+///
+/// The reference commits each command separately and never stops.
 private final class DurableExamination<Machine: DurableStateMachine, State: Equatable> {
     private let root: String
     private let environment: Machine.Environment
@@ -118,7 +120,7 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
         }
     }
 
-    /// Ends an instance within a transaction, both by a crash and by releasing it.
+    /// Interrupts an open transaction in two ways, by a crash and by releasing the instance, and checks both results.
     private func crash(in directory: String, after start: Int) throws -> (String, Int) {
         let copy: String = try makeDirectory()
         let done: Int = try interrupt(in: directory, after: start, copyingTo: copy)
@@ -206,7 +208,8 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
         return end
     }
 
-    /// Overwrites one key, and by turns adds and deletes another.
+    /// Returns the metadata to commit. It always overwrites one key, and sets or deletes another by the parity of
+    /// `count`.
     private static func metadata(after count: Int) -> [(key: Int64, value: [UInt8]?)] {
         [(0, bytes(of: count)), (1 << 40, count % 2 == 0 ? [0, 255] + bytes(of: count) : nil)]
     }

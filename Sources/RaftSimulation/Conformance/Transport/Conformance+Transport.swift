@@ -40,7 +40,7 @@ extension Conformance {
     }
 }
 
-/// Has three members talk to each other, one of which leaves its cluster for a while, and then goes.
+/// Exchanges frames among three transports. One of them joins another cluster for a while, returns, and then stops.
 private struct TransportExamination {
     let transports: [any Transport]
     let peers: [Peer]
@@ -49,7 +49,7 @@ private struct TransportExamination {
 
     private static let home = ClusterID(high: 1, low: 1)
     private static let elsewhere = ClusterID(high: 2, low: 2)
-    /// How many frames go each way on each channel before all is taken for well.
+    /// The number of frames that are sent in each direction on each channel in the main round of the check.
     private static let rounds = 200
 
     func run() async throws(SimulationFailure) {
@@ -64,7 +64,7 @@ private struct TransportExamination {
                     expected: "it listens at \(peer.address)")
             }
         }
-        // What is sent before they are connected gets lost.
+        // Frames that are sent before the transports have connected are lost, so wait for a first round to arrive.
         try await talk(among: peers[...], rounds: 1)
         try await talk(among: peers[...], rounds: Self.rounds)
         try await wait(for: "a member is told when it is connected to another one") { notes in
@@ -77,7 +77,7 @@ private struct TransportExamination {
         try await leave()
     }
 
-    /// The last member belongs to another cluster for a while.
+    /// Moves the last member to another cluster and back, and checks that the others refuse it in between.
     private func visitElsewhere() async throws(SimulationFailure) {
         let (others, leaver) = (peers.dropLast(), peers[peers.count - 1].id)
         let transport = transports[peers.count - 1]
@@ -91,7 +91,7 @@ private struct TransportExamination {
         try await talk(among: peers[...], rounds: 1)
     }
 
-    /// The last member stops.
+    /// Stops the last member, and checks that the others see the disconnection and can still reach each other.
     private func leave() async throws(SimulationFailure) {
         let (others, leaver) = (peers.dropLast(), peers[peers.count - 1].id)
         let before = witness.notes.endings
@@ -106,7 +106,10 @@ private struct TransportExamination {
         try await talk(among: others, rounds: 1)
     }
 
-    /// Sends until everybody has got something of everybody. What is lost is not missed, as long as more is sent.
+    /// Sends `rounds` frames between all peers, and waits until the last frame of each channel, or a later one,
+    /// arrives.
+    ///
+    /// A transport may lose frames, so more are sent whenever none is arriving.
     private func talk(
         among peers: ArraySlice<Peer>, rounds: Int
     ) async throws(SimulationFailure) {
@@ -149,7 +152,7 @@ private struct TransportExamination {
             })
     }
 
-    /// Waits until nothing is missing any more.
+    /// Waits until `missing` returns nil, and fails after `patience` has passed without any frame arriving.
     private func wait(
         for property: String, _ missing: (TransportWitness.Notes) -> String?,
         whenQuiet: () -> Void = {}
@@ -165,13 +168,14 @@ private struct TransportExamination {
                     property: property, found: found,
                     expected: "the property holds within \(patience)")
             }
-            // What is missed may stand behind frames that are still arriving, and more of them would not help.
+            // While frames still arrive, the awaited event may be queued behind them. Do not send more or count the
+            // time.
             guard witness.notes.arrived == notes.arrived else { continue }
             if waited >= nextAttempt {
                 whenQuiet()
                 nextAttempt = waited + .milliseconds(50)
             }
-            // Where others take all of the processor, it is not the transport that is slow.
+            // Count at most 20 ms per sleep, so that an overloaded CPU is not blamed on the transport.
             waited += min(ContinuousClock.now - start, .milliseconds(20))
         }
     }

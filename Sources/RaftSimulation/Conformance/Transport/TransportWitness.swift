@@ -3,9 +3,9 @@
 internal import Raft
 internal import SwiftRaftPlatform
 
-/// Knows what was sent, and judges what arrives, on whatever thread.
+/// Records the frames that are sent, and checks the events that transports deliver. It is thread-safe.
 final class TransportWitness: Sendable {
-    /// From whom, to whom, on which channel.
+    /// One direction of one channel between two members.
     struct Way: Hashable {
         let from: MemberID
         let to: MemberID
@@ -18,18 +18,18 @@ final class TransportWitness: Sendable {
         }
     }
 
-    /// What has happened so far. Frames are counted from 1, each way by itself.
+    /// The events so far. Frames are numbered from 1, separately for each `Way`.
     struct Notes {
         var failure: SimulationFailure?
         var sent: [Way: UInt64] = [:]
-        /// The latest.
+        /// The highest frame number that has arrived.
         var arrived: [Way: UInt64] = [:]
         /// Frames that must not arrive, and why.
         var vain: [Way: [UInt64: String]] = [:]
         var connected: Set<Way> = []
-        /// Who was told, of whom.
+        /// The reported refusals, each as the pair of the notified member and the refused peer.
         var refused: Set<[MemberID]> = []
-        /// How often who was told of whom.
+        /// The number of reported disconnections, by the pair of the notified member and the peer.
         var endings: [[MemberID]: Int] = [:]
         var isDelivering: Set<MemberID> = []
         var stopped: MemberID?
@@ -48,13 +48,13 @@ final class TransportWitness: Sendable {
 
     var notes: Notes { state.withLock { $0 } }
 
-    /// From now on nothing may be delivered there.
+    /// Makes any later delivery to this member a failure.
     func expectNothing(at member: MemberID) { state.withLock { $0.stopped = member } }
 
-    // MARK: What is sent
+    // MARK: Sending
 
-    /// The next frame on each channel.
-    /// - Parameter reason: Why they must not arrive, if so.
+    /// Creates the next frame for each channel, and records both as sent.
+    /// - Parameter reason: Why the frames must not arrive, or nil if they may.
     func frames(from: MemberID, to: MemberID, inVainBecause reason: String?) -> [Frame] {
         [Frame.Channel.control, .bulk].map { channel in
             let way = Way(from, to, channel)
@@ -75,7 +75,9 @@ final class TransportWitness: Sendable {
         return writer.bytes
     }()
 
-    /// The contents of a frame: of all lengths, on the bulk channel one in so many as long as a long command.
+    /// Returns the contents of a frame, whose length varies with its number.
+    ///
+    /// On the bulk channel, one in 150 frames has over 4 MiB, like a large command.
     private static func bytes(_ way: Way, _ number: UInt64) -> [UInt8] {
         var writer = ByteWriter()
         writer.write(UInt64(way.from.rawValue))
@@ -91,7 +93,7 @@ final class TransportWitness: Sendable {
         return writer.bytes
     }
 
-    // MARK: What arrives
+    // MARK: Receiving
 
     func take(_ events: [TransportEvent], at member: MemberID) {
         state.withLock { notes in
