@@ -2,15 +2,15 @@
 
 /// Admits the commands that other members forward to a leader, and queues them until they are appended.
 ///
-/// It is reset with each leadership. Within one, every message of a stream is taken at most once,
-/// in order and without a gap.
+/// It is reset whenever a leadership begins or ends. During one leadership, it admits the messages of each stream at
+/// most once, in order and without gaps.
 struct Admissions: Sendable {
-    /// What one member has sent.
+    /// The admission state of one forwarding member.
     private struct Entry: Sendable {
         let member: MemberID
         var stream: StreamID
         var position: UInt64
-        /// Where its last commands stand, until it has been told that they are committed.
+        /// The index of the entry with the member's latest commands; nil once that entry is committed.
         var awaited: LogIndex?
     }
 
@@ -21,7 +21,7 @@ struct Admissions: Sendable {
         let bytes: [UInt8]
     }
 
-    /// In order of member ids.
+    /// Sorted by member id.
     private var entries: [Entry] = []
     private var queue: Queue<Forwarded> = Queue()
     private let isCommand: CommandCheck
@@ -59,12 +59,12 @@ struct Admissions: Sendable {
         return ForwardAdmitted(term: term, stream: entry.stream, position: entry.position)
     }
 
-    /// Whether a message is the next of its stream; if so, it counts as taken.
+    /// Returns whether a message is the next of its stream, and if so, advances the stream's position.
     private mutating func admit(_ forward: Forward, from member: MemberID) -> Bool {
         guard forward.stream.member == member else { return false }
         let index = position(of: member)
         if entries[index].stream < forward.stream {
-            // The member has been restarted; nothing more comes from its former life.
+            // The member has restarted. Messages from its previous incarnation are no longer admitted.
             entries[index].stream = forward.stream
             entries[index].position = 0
         }
@@ -75,17 +75,17 @@ struct Admissions: Sendable {
         return true
     }
 
-    /// Notes where the commands just admitted from a member stand.
+    /// Records the index of the entry that holds a member's latest commands.
     mutating func placed(_ member: MemberID, at index: LogIndex) {
         entries[position(of: member)].awaited = index
     }
 
-    /// The members that wait for a commit, each with the entry of its last commands.
+    /// The members whose forwarded commands are not committed yet, each with the index of its latest commands.
     var uncommitted: [(MemberID, LogIndex)] {
         entries.compactMap { entry in entry.awaited.map { (entry.member, $0) } }
     }
 
-    /// Takes the members whose commands are committed by now and who do not know it yet.
+    /// Returns the members whose latest commands are now committed, and stops tracking those commands.
     mutating func committed(through index: LogIndex) -> [(MemberID, LogIndex)] {
         var members: [(MemberID, LogIndex)] = []
         for position in entries.indices {
@@ -106,8 +106,8 @@ struct Admissions: Sendable {
 }
 
 extension Forward {
-    /// Checks that the bytes are as many commands of the stream as the count says.
-    /// - Returns: Whether this program can decode all of them. The sender may run a newer one.
+    /// Checks that the bytes hold exactly `count` command records of the sender's stream.
+    /// - Returns: Whether this program can decode all of them. The sender may run a newer release.
     fileprivate func check(_ isCommand: CommandCheck) throws(DecodingFailure) -> Bool {
         var isDecodable: Bool = true
         var reader = ByteReader(bytes)

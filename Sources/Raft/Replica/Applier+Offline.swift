@@ -3,7 +3,7 @@
 // Blocking use of a state machine outside a member.
 extension Applier where Machine: ~Copyable {
     mutating func applyAtOnce(_ entry: LogEntry, _ precautions: Precautions?) throws(RaftError) {
-        // Nobody waits for the outputs.
+        // No member has stream 0, so no outputs are kept.
         var applied: Applied? = try apply(entry, awaiting: StreamID(rawValue: 0), precautions)
         while applied == nil {
             try settleValues()

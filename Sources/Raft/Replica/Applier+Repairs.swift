@@ -2,22 +2,23 @@
 
 // Passes repairs between a member and its state machine.
 extension Applier where Machine: ~Copyable {
-    /// Whether all members run a program that answers requests for values, and understands a logged skip.
+    /// True if the active machine version guarantees that all members answer value requests and understand a logged
+    /// skip.
     private var isRepairVersionActive: Bool {
         tiering?.repairs.map { versions.machine >= $0.version } ?? false
     }
 
-    /// Has damage repaired value by value, if the state machine can, and a running member uses the directory.
+    /// Enables the repair of single values, if the state machine supports it and a running member uses the directory.
     static func enableRepairs(in directory: ValueDirectory) {
         directory.damage.isEnabled =
             Machine._tiering?.repairs != nil && directory.options?.writesManifests == true
     }
 
-    /// Takes other members' requests and replies, and answers the requests.
-    /// - Returns: Whether more can be done at once.
+    /// Processes other members' value requests and replies, and answers the requests.
+    /// - Returns: Whether more work can be done without waiting.
     @inline(never)
     mutating func exchangeValues(with member: inout Member, at now: Moment) -> Bool {
-        // Without value files, the donor answers at once.
+        // Without value files, the donor answers immediately, so the number of messages per call is limited.
         let messages = member.damage.inbox.prefix(values == nil ? ValueDonor.maximumAnswers : .max)
         member.damage.inbox.removeFirst(messages.count)
         for (peer, message) in messages {
@@ -76,6 +77,9 @@ extension Applier where Machine: ~Copyable {
         return work
     }
 
+    /// Tries to log a decision to skip the paused command, which needs a lost value.
+    ///
+    /// If the command cannot be skipped, the member fails.
     /// - Returns: Whether the decision has been logged.
     private mutating func decideToSkip(
         needing value: DamagedValue, _ member: inout Member, at now: Moment

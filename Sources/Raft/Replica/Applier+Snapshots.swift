@@ -1,39 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A part of a state that is captured, on its way into a snapshot.
+/// One part of the state, captured to be written to a snapshot.
 package struct CapturedPart: Sendable {
-    /// Whether the state was frozen for it.
+    /// True for the first part of a snapshot, at which the state was frozen.
     let isFirst: Bool
-    /// Makes the bytes; not called on the loop, as it may take long.
+    /// Produces the bytes. It can be slow, so it is not called on the event loop.
     let bytes: @Sendable () throws(EncodingFailure) -> [UInt8]
     package let progress: CaptureProgress
-    /// How many bytes come before the machine's, if it will read these on disk.
+    /// The number of metadata bytes before the state machine's bytes; nil unless the machine reads its state from disk.
     var preamble: Int?
     /// If the snapshot is a manifest, the ``ManifestMark`` values of the bytes.
     var marks: [UInt8]?
 }
 
-/// A capture under way.
+/// The state of a snapshot capture that is in progress.
 struct Capturing {
-    /// What is written and not taken yet.
+    /// The bytes that have been written but not yet returned in a part.
     var written = ByteWriter()
-    /// Makes the rest, if the machine is frozen in one go.
+    /// Encodes the state machine's bytes; nil if the capture is incremental.
     var rest: (@Sendable () throws(EncodingFailure) -> [UInt8])?
     var isFirst = true
-    /// The next part will be about as long.
+    /// The size of the previous part, which is used to reserve capacity for the next.
     var lastPartBytes = 0
-    /// How many bytes come before the machine's.
+    /// The number of metadata bytes before the state machine's bytes.
     var preamble = 0
-    /// Whether the machine could not keep what it would take.
+    /// True if the capture must be abandoned, because too much has changed since it began or the disk is full.
     var isOverrun = false
     /// True once the machine has written all of a manifest, whose values may not be durable yet.
     var awaitsValues = false
 }
 
 extension Applier where Machine: ~Copyable {
-    /// Does what is to be done for a snapshot.
-    /// - Parameter isEnough: Asked after every slice, with the bytes that there are.
-    /// - Returns: What is ready to be written.
+    /// Begins, continues or ends the capture of a snapshot, as `need` requests.
+    /// - Parameter isEnough: Called after each slice with the number of bytes written so far. Return true to end the
+    ///   part.
+    /// - Returns: The next part to write; nil if there is none.
     package mutating func capture(
         _ need: SnapshotNeed, until isEnough: (_ byteCount: Int) -> Bool
     ) -> CapturedPart? {
@@ -43,7 +44,8 @@ extension Applier where Machine: ~Copyable {
             return nil
         case .room: guard capturing?.isOverrun == true else { return nil }
         case .begin:
-            // What one that has failed leaves over is cleared in parts, too.
+            // End a capture that is left from a failed snapshot. Its cleanup is deferred work, which can delay the new
+            // one.
             if capturing != nil { endCapture() }
             guard !isHalfway, machine.canBeginCapture else { return nil }
             guard values?.canBeginSnapshot ?? true else { return nil }
@@ -65,7 +67,7 @@ extension Applier where Machine: ~Copyable {
                 progress = machine.writeCapture(steps, to: &capturing.written)
             } while progress == .more && !isEnough(capturing.written.bytes.count)
                 && values?.files.isBackedUp != true
-            // What it could not read is not what it has written.
+            // If the state machine could not read part of its state, it has written wrong bytes. Abandon the snapshot.
             if stateFailure != nil { progress = .overrun }
             if progress == .done, let values, values.files.manifest != nil {
                 machine.endCapture()
@@ -91,7 +93,9 @@ extension Applier where Machine: ~Copyable {
         return part
     }
 
-    /// Gives a capture up that takes too much, however slow the disk is that it is written to.
+    /// Abandons the capture if the state machine reports an overrun.
+    ///
+    /// This is checked after every entry, so that a slow disk cannot make the capture retain unbounded memory.
     @inline(never)
     mutating func checkCapture() {
         guard var capturing = capturing.take() else { return }
@@ -130,9 +134,9 @@ extension Applier where Machine: ~Copyable {
     }
 }
 
-/// A state machine and its sessions as a snapshot has them, built by the lane that reads it.
+/// A state machine and its sessions, restored from a snapshot by the thread that reads the file.
 ///
-/// Handed over as a whole, once: nobody else has it.
+/// It is safe to send between threads because it has one owner at a time, and its applier is taken only once.
 package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, @unchecked Sendable
 {
     private var applier: Applier<Machine>?
@@ -145,7 +149,7 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
         self.applier = consume applier
     }
 
-    /// Gives the machine away.
+    /// Transfers ownership of the applier to the caller. Call it only once.
     package func take() -> Applier<Machine> {
         guard let applier = applier.take() else {
             preconditionFailure("a restored state is taken twice")
@@ -155,7 +159,7 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
 }
 
 extension Applier where Machine: ~Copyable {
-    /// What builds a machine from a snapshot.
+    /// Returns a restoration that builds a state machine of this type from a snapshot.
     package static func restoration(
         _ environment: Machine.Environment, sessions: SessionLimits = SessionLimits(),
         abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256,
@@ -173,8 +177,8 @@ extension Applier where Machine: ~Copyable {
         }
     }
 
-    /// The machine and its sessions as a snapshot that was taken now would have them.
-    /// - Throws: If the machine can't read what it writes.
+    /// Returns a copy of this applier, made by writing a snapshot in memory and restoring it.
+    /// - Throws: If the state machine cannot encode its state, or cannot read what it wrote.
     package mutating func restored(
         _ environment: Machine.Environment, sessions limits: SessionLimits
     ) throws(DecodingFailure) -> Applier {
@@ -188,7 +192,7 @@ extension Applier where Machine: ~Copyable {
         return try restored(from: writer.bytes, environment, sessions: limits)
     }
 
-    /// An applier at the same entry, with the sessions and the machine that the body of a snapshot holds.
+    /// Returns an applier at the same index, with the sessions and the state machine decoded from a snapshot body.
     package func restored(
         from body: [UInt8], _ environment: Machine.Environment, sessions limits: SessionLimits
     ) throws(DecodingFailure) -> Applier {
@@ -204,9 +208,10 @@ extension Applier where Machine: ~Copyable {
         return copy
     }
 
-    /// Creates the machine as a snapshot has it.
-    /// - Throws: `undecodableEntry` if this program cannot read it, `unsupportedMachineVersion` if it cannot run the
-    ///   version that is in force there, `logDamaged` or `inputOutput` if the file has become unreadable.
+    /// Restores an applier from a snapshot.
+    /// - Throws: `undecodableEntry` if this program cannot decode the snapshot, `unsupportedMachineVersion` if it
+    ///   cannot run the version that is active in the snapshot, and `logDamaged` or `inputOutput` if the file has
+    ///   become unreadable.
     static func restore(
         _ saved: SavedState, _ environment: Machine.Environment, sessions: SessionLimits,
         abilities: Abilities, steps: Int, values directory: ValueDirectory?,
@@ -249,7 +254,7 @@ extension Applier where Machine: ~Copyable {
         return applier
     }
 
-    /// Builds the sessions and the machine, without holding the snapshot in memory beside them.
+    /// Decodes the sessions and the state machine from a stream, so that the whole snapshot need not be in memory.
     private static func load(
         _ state: StoredState, _ environment: Machine.Environment, sessions limits: SessionLimits,
         abilities: Abilities, steps: Int, values: ValueService?, location: DurableLocation?
@@ -281,12 +286,15 @@ extension Applier where Machine: ~Copyable {
         var stream = state.stream()
         let applier = try decode(ByteReader(streaming: stream))
         if isKnownUniquelyReferenced(&stream) { return applier }
-        // The machine has kept its reader to decode later, when a disk error could not be reported.
+        // The state machine has kept its reader to decode later, when a disk error could no longer be reported. So
+        // decode again, from a copy of the whole snapshot in memory.
         _ = consume applier
         return try decode(ByteReader(try stream.read(0..<stream.count)))
     }
 
-    /// Has a machine that stays on disk read its last capture there, as soon as it stands between two entries.
+    /// Tells a disk-backed state machine that it can now read its latest capture from the snapshot file.
+    ///
+    /// If an entry is partly applied, this is postponed until the entry is finished.
     package mutating func rest(on state: StoredState) {
         guard let disk else { return }
         guard !isHalfway else { return awaited = state }
@@ -294,7 +302,7 @@ extension Applier where Machine: ~Copyable {
         disk.rest(&machine, state)
     }
 
-    /// Why some of the state could not be read where it lies.
+    /// The error, if part of the state could not be read from disk.
     package var stateFailure: RaftError? {
         stored?.failure ?? values?.files.failure ?? durable?.failure
     }

@@ -24,13 +24,13 @@ extension Applier where Machine: ~Copyable {
     /// Whether the next entry, or the rest of the current one, has to wait until a ``ValueJob`` finishes.
     package var waitsForValues: Bool { values?.holds(index.next) ?? false }
 
-    /// Takes the outcome of a job, which may belong to an earlier state.
+    /// Records the result of a job. The job may belong to a state that has since been replaced.
     package func finish(_ done: ValueJob.Done, at now: Moment) {
         values?.finish(done, at: now.monotonic)
     }
 
-    /// Does the value files' share of an event-loop iteration. Call it last, and then take the member's actions.
-    /// - Parameter isBeingRead: Whether a read is paused, which may point into cached values.
+    /// Does the value file work of one event-loop iteration. Call it last, and then take the member's actions.
+    /// - Parameter isBeingRead: Whether a read is paused. Such a read may hold pointers into cached values.
     package mutating func serveValues(
         of member: inout Member, isBeingRead: Bool, at now: Moment
     ) -> ValueWork {

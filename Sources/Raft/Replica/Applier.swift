@@ -1,45 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A state machine, the versions in force, the sessions of its clients, and how far all have come: the
-/// half of a member that is generic.
+/// Applies committed entries to a state machine, and holds the sessions, the active versions and the applied index.
 ///
-/// Owned by whoever applies; ``Replica`` hands out the entries and is told of the results.
+/// This is the part of a member that is generic over the state machine. The thread that applies entries owns it.
+/// ``Replica`` hands out the entries and is told the results.
 package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
-    /// What clients have had carried out.
+    /// The table of client sessions, which records the commands that have been executed.
     package var sessions: SessionTable { holder.table }
     /// See ``ReplicatedMetadata/skipped``.
     package var skipped: [CommandPosition] { holder.skipped }
     let holder: ApplierState
-    /// What is in force.
+    /// The active versions.
     package internal(set) var versions = Versions()
-    /// What this program can run.
+    /// The versions that this program can run.
     package let abilities: Abilities
     /// The last entry applied.
     package internal(set) var index: LogIndex = .zero
     /// The cluster time of the last entry applied.
     package internal(set) var now: ClusterTime = .zero
-    /// Made once: generic code has to look types up to make an array.
+    /// A shared empty array. Generic code would need a type metadata lookup to create one for each entry.
     private let noOutputs: [AppliedCommand<Machine.Output>] = []
-    /// After how many steps applying an entry pauses, see ``ApplyContext/steps``.
+    /// The number of steps after which applying an entry pauses. See ``ApplyContext/steps``.
     let steps: Int
-    /// An entry of which a part is applied.
+    /// The entry that is partly applied, if any.
     var begun: Begun?
-    /// A standby's step of which a part is applied.
+    /// The standby step that is partly applied, if any.
     var standbyWork: StandbyApplier<Machine>?
-    /// Whether a part of the entry after ``index`` is applied: the machine shows what no index stands for.
+    /// True while the entry after ``index`` is partly applied, so that the state corresponds to no log index.
     ///
-    /// It is stored, because generic code would copy ``begun`` to look at it.
+    /// It is stored, because generic code would copy ``begun`` to test it.
     package internal(set) var isHalfway: Bool = false
-    /// A snapshot of the state on its way out.
+    /// The snapshot capture in progress, if any.
     var capturing: Capturing?
-    /// What the machine can do if it stays on disk.
+    /// The hooks of a state machine that keeps its state on disk; nil for other state machines.
     let disk = Machine._disk
-    /// Where it reads then, if there is a snapshot.
+    /// The snapshot from which a disk-backed state machine reads; nil if there is none.
     var stored: StoredState?
-    /// Where it will when the entry is done that was begun.
+    /// The snapshot that replaces `stored` when the partly applied entry is finished.
     var awaited: StoredState?
 
-    /// What the machine can do if it has value files.
+    /// The hooks of a state machine that supports value files; nil for other state machines.
     let tiering = Machine._tiering
     /// nil unless the machine has value files.
     var values: ValueService?
@@ -53,7 +53,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// nil if the member records no crashes.
     var cursor: CommandCursor?
 
-    /// The state machine. It comes last, so that generic code knows where the other properties are.
+    /// The state machine. It is declared last, so that the other properties have fixed offsets in generic code.
     package var machine: Machine
 
     struct Begun {
@@ -61,29 +61,30 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         var batch: ApplyBatch<Machine>
     }
 
-    /// What applying an entry gave.
+    /// The result of applying one entry.
     package struct Applied: Sendable {
-        /// The outcomes of this life's own commands, in log order.
+        /// The outcomes of the awaited commands, normally those of this incarnation, in log order.
         package let outputs: [AppliedCommand<Machine.Output>]
         /// The sequence of the last of the outputs, if any.
         let lastSequence: UInt64?
-        /// Whether some of the entry's commands had to do with clients' sessions.
+        /// Whether any of the entry's commands involved client sessions.
         package let hasSessions: Bool
-        /// When the machine wants to be woken.
+        /// The state machine's next timer, if any.
         package let deadline: ClusterTime?
-        /// The machine version in force from here on.
+        /// The machine version that is active after the entry.
         package let version: MachineVersion
-        /// Whether the machine holds much that it could read in a snapshot.
+        /// Whether the state machine holds much data in memory that it could read from a snapshot instead.
         package let wantsSnapshot: Bool
         /// The executed commands of all members, if the entry was recorded.
         let recorded: RecordedEntry?
     }
 
-    /// Creates the machine as it is before the first entry.
+    /// Creates an applier with the initial state, before the first entry.
     /// - Parameters:
-    ///   - abilities: What this program can run.
-    ///   - steps: After how many of them applying an entry pauses, see ``ApplyContext/steps``.
-    ///   - directory: The member's value files, which the machine uses if it can and they have options.
+    ///   - abilities: The versions that this program can run.
+    ///   - steps: The number of steps after which applying an entry pauses. See ``ApplyContext/steps``.
+    ///   - directory: The member's value files. They are used if the machine supports them and the directory has
+    ///     options.
     package init(
         _ environment: Machine.Environment, sessions: SessionLimits = SessionLimits(),
         abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256,
@@ -117,8 +118,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         { Machine.canApply($0, keepsOutput: $1) }
     }
 
-    /// Puts in force what holds where the group begins; before the first entry.
-    /// - Throws: `unsupportedMachineVersion` if this program cannot run the version there.
+    /// Activates the versions with which the group was bootstrapped. Call it before the first entry.
+    /// - Throws: `unsupportedMachineVersion` if this program cannot run those versions.
     package mutating func begin(at origin: Origin) throws(RaftError) {
         precondition(index == .zero, "entries up to \(index) are applied")
         precondition(origin.last == .zero, "there is no state that stands for \(origin.last)")
@@ -129,7 +130,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         machine.adopt(versions.machine)
     }
 
-    /// Goes on from the origin that the machine was restored at.
+    /// Sets the versions, index and time from the metadata of the snapshot that the state machine was restored from.
     mutating func begin(restored origin: Origin) {
         versions = origin.versions
         index = origin.last.index
@@ -138,15 +139,15 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         Machine._standby?.restore(&machine, exchange(&holder.standby.localState, with: []))
     }
 
-    /// Applies the next entry, or begins to.
+    /// Applies the next entry, or its first slice.
     /// - Parameters:
-    ///   - entry: Committed; the one after ``index``.
-    ///   - stream: Whose commands' outputs are wanted; nil for everybody's.
+    ///   - entry: The committed entry after ``index``.
+    ///   - stream: The stream whose commands' outputs are returned; nil for all streams.
     ///   - precautions: From ``Replica/precautions(for:)``.
-    /// - Returns: nil if there is more of it to do: see ``proceed()``.
-    /// - Throws: `undecodableEntry` if this version of the machine cannot read the entry,
-    ///   `unsupportedMachineVersion` if it raises the machine version to one that this program cannot run. The
-    ///   member must stop: skipping what others apply would make its state another.
+    /// - Returns: nil if the entry is only partly applied. Continue it with ``proceed()``.
+    /// - Throws: `undecodableEntry` if this version of the state machine cannot decode the entry, or
+    ///   `unsupportedMachineVersion` if the entry raises the machine version to one that this program cannot run. The
+    ///   member must then stop, because its state would diverge if it skipped an entry that others apply.
     package mutating func apply(
         _ entry: LogEntry, awaiting stream: StreamID?, _ precautions: Precautions? = nil
     ) throws(RaftError) -> Applied? {
@@ -158,7 +159,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return try execute(entry, awaiting: stream, precautions)
     }
 
-    /// Begins or continues an entry. It is one call, because generic code looks this type up for each.
+    /// Begins or continues an entry.
+    ///
+    /// These steps are combined, because generic code looks up this type's metadata for each call.
     @inline(never)
     mutating func applyOrProceed(
         _ entry: LogEntry, awaiting stream: StreamID, _ precautions: Precautions?,
@@ -214,9 +217,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return try finish(entry, noOutputs, through: nil, hasSessions: false)
     }
 
-    /// Applies more of the entry that was begun.
-    /// - Returns: nil if there is still more to do.
-    /// - Throws: As ``apply(_:awaiting:)`` does.
+    /// Applies the next slice of the partly applied entry.
+    /// - Returns: nil if the entry is still not finished.
+    /// - Throws: The same errors as ``apply(_:awaiting:)``.
     package mutating func proceed() throws(RaftError) -> Applied? {
         if let standbyWork { return try standbyWork.proceed(&self) }
         return try proceedWithEntry()
@@ -253,8 +256,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         holder.skipped.removeAll { $0 == command }
     }
 
-    /// Does some of what no command waits for.
-    /// - Returns: Whether there is more.
+    /// Does one slice of the state machine's deferred work, such as freeing memory.
+    /// - Returns: Whether deferred work remains.
     package mutating func clearLeftovers() -> Bool {
         guard machine.hasLeftovers else { return false }
         if !isHalfway { _ = machine.proceed(steps) }
@@ -266,7 +269,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     private mutating func carryOut(
         _ batch: inout ApplyBatch<Machine>, of entry: LogEntry
     ) throws(RaftError) -> Bool {
-        // Lent, not copied: a second reference would have them copied at the first change.
+        // Swap the streams instead of copying them. A second reference would cause a copy on the first write.
         swap(&batch.streams, &holder.table.streams)
         machine.applyBatch(&batch)
         if batch.skipped != nil { skipCommands(of: &batch) }
@@ -276,8 +279,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             throw durable?.failure ?? Self.undecodable(entry, "\(failure)")
         }
         values?.files.failedValue?.requiredBy = entry.index
-        // The commands behind one that waits for the disk are likely to wait too. During a repair, their values would be
-        // loaded and evicted over and over.
+        // If a command waits for the disk, the commands after it probably will too, so preload their values. Do not
+        // preload during a repair, because the values would be loaded and evicted repeatedly.
         if let files = values?.files, files.isSuspended, files.damaged.isEmpty,
             batch.precautions == nil
         {
@@ -329,7 +332,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             recorded: recorded)
     }
 
-    /// What is in force after an entry.
+    /// Returns the versions that a `versions` entry names, or the active versions for any other entry.
     func risenVersions(_ entry: LogEntry) throws(RaftError) -> Versions {
         guard entry.kind == .versions else { return versions }
         let risen: Versions

@@ -27,7 +27,7 @@ struct ApplyQueue: Sendable {
     /// The entries after `dispatched` that were read from disk.
     private(set) var readBack: Queue<LogEntry> = Queue()
     private var isReadingBack: Bool = false
-    /// The index at which the member has caught up; nil until it follows a leader.
+    /// The index that must be applied for the member to count as caught up; nil until it follows a leader.
     private var goal: LogIndex?
 
     init(_ recovered: RecoveredLog) {
@@ -43,8 +43,8 @@ struct ApplyQueue: Sendable {
 
     /// The latest cluster time at which no timer of the state machine is due.
     ///
-    /// A read at a later time must wait for a tick. Otherwise it would see data that its leader considers
-    /// expired. Hiding that data without a log entry would let it reappear under another leader.
+    /// A read at a later time must wait for a tick. Otherwise it would see data that the leader considers expired. If
+    /// that data were hidden without a log entry, it could reappear under another leader.
     var settledTime: ClusterTime {
         guard let deadline = machineDeadline else { return ClusterTime(milliseconds: .max) }
         // A client may have chosen a deadline that is arbitrarily far in the past.

@@ -16,7 +16,7 @@ struct AwaitedBatches {
         fileprivate var givenUp: [Range<UInt64>] = []
         let caller: Caller
 
-        /// The end of the commands from `sequence` on that are all given up, or all awaited.
+        /// Returns the end of the run of commands that starts at `sequence` and is either all failed or all awaited.
         func run(from sequence: UInt64) -> (end: UInt64, isGivenUp: Bool) {
             var end: UInt64 = first + UInt64(count)
             for part in givenUp {
@@ -54,7 +54,9 @@ struct AwaitedBatches {
         finish(sequences.count, in: slot)
     }
 
-    /// The unfinished batch that holds a sequence. Outcomes come nearly in order, so that is usually the first.
+    /// Returns the slot of the unfinished batch that holds a sequence number, if any.
+    ///
+    /// Outcomes arrive nearly in order, so the first batch is checked before the binary search.
     func slot(of sequence: UInt64) -> Int? {
         var (low, high): (Int, Int) = (0, batches.count)
         if high == 0 { return nil }

@@ -8,10 +8,12 @@ struct CommitAnnouncer: Sendable {
     /// When to announce that the last entry is committed; nil if the followers know, or will with a newer entry.
     private(set) var deadline: MonotonicTime?
 
-    /// A client that writes sequentially is back sooner, and so costs no extra message.
+    /// A client that writes sequentially sends its next command within this time, so it causes no extra message.
     private static var delay: Interval { .milliseconds(2) }
 
-    /// Announces an entry's commit without delay. Reads wait for a tick, and commands for the first entry of a term.
+    /// Requests that an entry's commit be announced without delay.
+    ///
+    /// This is for entries that followers wait for: reads wait for a tick, and commands for the first entry of a term.
     mutating func expedite(_ index: LogIndex) { urgentEntry = index }
 
     /// Cancels the delayed announcement, because a new entry carries the commit index.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Numbers of what waits, by when it is given up: a binary heap.
+/// A binary min-heap of request numbers, ordered by deadline.
 ///
-/// What does not wait any more is not looked for in it: its number is dropped when its time comes, or
-/// when there are more of such than of others.
+/// A request that finishes early is not searched for and removed. Its number stays until its deadline passes, or until
+/// stale numbers outnumber live ones.
 struct DeadlineQueue: Sendable {
     private struct Item: Sendable {
         let time: MonotonicTime
@@ -12,7 +12,7 @@ struct DeadlineQueue: Sendable {
 
     private var heap: [Item] = []
 
-    /// The earliest of all times; nil if there is none.
+    /// The earliest deadline; nil if the queue is empty.
     var next: MonotonicTime? { heap.first?.time }
 
     /// Adds a number.
@@ -26,7 +26,7 @@ struct DeadlineQueue: Sendable {
         }
     }
 
-    /// Takes the number whose time is the earliest, if it has come.
+    /// Removes and returns the number with the earliest deadline, if that deadline has passed.
     /// - Complexity: O(log n)
     mutating func popDue(at now: MonotonicTime) -> UInt64? {
         guard let first = heap.first, first.time <= now else { return nil }
@@ -36,11 +36,11 @@ struct DeadlineQueue: Sendable {
         return first.number
     }
 
-    /// Forgets what waits no more once that is most of it.
+    /// Removes the numbers of finished requests, once they make up most of the heap.
     /// - Parameters:
-    ///   - waiting: How many numbers wait at most.
-    ///   - waits: Whether one does.
-    /// - Complexity: O(1), amortised over the insertions.
+    ///   - waiting: An upper bound for the number of requests that still wait.
+    ///   - waits: Returns whether the request with a given number still waits.
+    /// - Complexity: O(1), amortized over the insertions.
     mutating func forget(allBut waiting: Int, waits: (UInt64) -> Bool) {
         guard heap.count > 2 * waiting + 64 else { return }
         heap.removeAll { !waits($0.number) }

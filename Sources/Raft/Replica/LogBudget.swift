@@ -10,7 +10,9 @@ public enum LogSpace: UInt8, Sendable {
     case critical
 }
 
-/// Keeps the log of a full disk out of the space that the next snapshot needs. Only a snapshot lets the log shrink again.
+/// Limits log growth on a full disk, so that the log does not use the space that the next snapshot needs.
+///
+/// Only a snapshot lets the log shrink again.
 struct LogBudget: Sendable {
     /// The disk space that the log has taken while the disk was full, and that no snapshot has freed.
     var usedBytes: Int = 0
@@ -29,7 +31,9 @@ struct LogBudget: Sendable {
 
     var needsSnapshot: Bool { usedBytes > levelBytes / 2 }
 
-    /// The free space that is needed besides that for a snapshot. Data grows by up to two segments before a disk counts as full.
+    /// The free space to keep in addition to the space for a snapshot.
+    ///
+    /// It includes two segments, because data can grow by that much before the disk counts as full.
     var reserve: Int { 2 * levelBytes + 2 * segmentBytes }
 
     mutating func fit(toStateBytes byteCount: Int) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Tracks which members' disks are full and whether this member's disk is stalled, and decides what follows from that.
+/// Tracks which members' disks are full and whether this member's disk is stalled.
+///
+/// From that, it decides when to refuse writes and when to transfer leadership.
 struct MemberDisks: Sendable {
     /// True while this member's disk has not responded for a long time.
     var isStalled: Bool = false
@@ -8,10 +10,11 @@ struct MemberDisks: Sendable {
     var isFull: Bool = false
     /// How often the commit index has passed this member's durable index since its last sync.
     private var commitsWithoutSync: Int = 0
-    /// The peers whose last frame said that they are full. A leader says so for the whole group.
+    /// The peers whose last frame reported a full disk. A leader's frame reports the state of the whole group.
     private var fullMembers: [MemberID] = []
 
-    /// Those of them whose ``LogSpace`` is not sufficient, and since when. Only looked up.
+    /// The full peers whose ``LogSpace`` is not sufficient, and since when. Never iterated, so hash order does not
+    /// matter.
     private var shortMembers: [MemberID: (space: LogSpace, since: MonotonicTime)] = [:]
     var logBudget: LogBudget = LogBudget()
 
@@ -24,9 +27,10 @@ struct MemberDisks: Sendable {
 
     mutating func synced() { commitsWithoutSync = 0 }
 
-    /// Whether to transfer leadership because this disk is stalled while those of a majority work.
+    /// Returns whether to transfer leadership because this disk is stalled while a majority's disks work.
     ///
-    /// If all disks are slow, the others rarely commit first, and another leader would be no better.
+    /// If all disks are slow, entries are rarely committed before this member has synced them. No transfer is requested
+    /// then, because another leader would be no faster.
     mutating func takeTransferRequest() -> Bool {
         guard isStalled, commitsWithoutSync >= 8 else { return false }
         commitsWithoutSync = 0
@@ -58,10 +62,12 @@ struct MemberDisks: Sendable {
         return !core.configuration.quorumSatisfies { $0 == core.id || hasSpace($0, core, at: now) }
     }
 
-    /// What the leader and a majority can take, and while the group refuses growth, also the other members.
+    /// Returns the group's log space: the best level that both the leader and a majority have.
     ///
-    /// A member whose log has taken the space for its next snapshot cannot recover by itself. So the group waits for a slow
-    /// one, but not for one whose snapshots keep failing.
+    /// While the group refuses growth, the other responsive members count too, because a member whose log has used the
+    /// space for its next snapshot cannot recover by itself. Each counts only for `snapshotWait`, so the group waits
+    /// for a slow snapshot but not for one that keeps failing. A follower returns the level that its leader has
+    /// reported.
     func logSpace(_ core: RaftCore, at now: MonotonicTime) -> LogSpace {
         func space(of id: MemberID) -> LogSpace {
             if id == core.id { return isFull ? logBudget.space : .sufficient }

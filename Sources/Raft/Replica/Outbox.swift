@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Commands of one batch on their way into the log, back to back as ``CommandRecord`` reads them.
+/// Consecutive commands of one batch, encoded back to back in the format that ``CommandRecord`` reads.
 struct OutboxChunk: Sendable {
-    /// The sequence of the first command; the others follow.
+    /// The sequence number of the first command. The others are numbered consecutively.
     let first: UInt64
     let count: Int
     let bytes: [UInt8]
@@ -11,15 +11,18 @@ struct OutboxChunk: Sendable {
     var sequences: Range<UInt64> { first..<first + UInt64(count) }
 }
 
-/// The commands accepted by this member whose fate is not known yet, in the order accepted.
+/// Holds the commands that this member has accepted and whose outcome is not known yet, in order of acceptance.
 ///
-/// A command is *queued* until it is handed to the leader of one term, and *sent* from then on. It may
-/// then enter the log in that term or never: only that leader takes it, in order and without gaps, each
-/// once (see ``Admissions``). So its fate is known when the command itself is applied, or when an entry
-/// of a later term is: terms never fall along the log, and what of an earlier term is not there by
-/// then never will be. In the second case it is queued again, ahead of everything newer. An election
-/// thus becomes latency rather than an error, commands take effect at most once and in the order they
-/// were accepted in, and no session is needed for it as long as this member lives.
+/// A command is *queued* until it is handed to the leader of some term, and *sent* from then on. A sent command enters
+/// the log in that term or not at all. Only that leader admits it, and the leader admits commands in order, without
+/// gaps and at most once (see ``Admissions``).
+///
+/// So the outcome is known when either the command itself or an entry of a later term is applied. Terms never decrease
+/// along the log, so in the second case the command can no longer appear. It is then queued again, ahead of all newer
+/// commands.
+///
+/// As a result, an election causes latency instead of an error. Commands take effect at most once and in order of
+/// acceptance. This needs no session, as long as this member keeps running.
 ///
 /// Invariant: sent chunks precede queued ones, and all sent chunks were sent in the same term.
 struct Outbox: Sendable {
@@ -27,13 +30,13 @@ struct Outbox: Sendable {
         let chunk: OutboxChunk
         let accepted: MonotonicTime
         var state: State
-        /// The caller was told that the outcome is unknown, and waits no more.
+        /// True if the caller has stopped waiting. For a sent chunk, it is told that the outcome is unknown.
         var isAbandoned = false
     }
 
     private enum State: Sendable {
         case queued
-        /// Position in the stream of messages to the leader of the term, from 1; and when it was last sent.
+        /// Sent to the leader, with the message's position in this term (starting at 1) and the time of the last send.
         case sent(position: UInt64, at: MonotonicTime)
     }
 
@@ -42,13 +45,13 @@ struct Outbox: Sendable {
     private var lastPosition: UInt64 = 0
     /// The term in which the sent chunks were sent.
     private(set) var sentTerm = Term.zero
-    /// How many bytes of commands wait.
+    /// The total size of all queued and sent commands, in bytes.
     private(set) var byteCount = 0
-    /// How many bytes of commands were sent and are not resolved.
+    /// The size of the sent commands whose outcome is not known yet, in bytes.
     private(set) var sentBytes = 0
-    /// Deadlines of callers, by the first sequence of a chunk.
+    /// The callers' deadlines, keyed by the first sequence number of each chunk.
     private var deadlines = DeadlineQueue()
-    /// First sequences of chunks whose callers have given them up since the last turn.
+    /// The first sequence numbers of the chunks that callers have withdrawn in this event-loop iteration.
     private var withdrawn: [UInt64] = []
     /// The sequence of the next command in this incarnation's stream.
     private(set) var nextSequence: UInt64 = 1
@@ -64,8 +67,8 @@ struct Outbox: Sendable {
         return first..<nextSequence
     }
 
-    /// Accepts a chunk.
-    /// - Parameter deadline: When its caller gives it up, if that is earlier than all are given up.
+    /// Queues a chunk.
+    /// - Parameter deadline: The caller's own deadline, if any. The member's timeouts apply as well.
     mutating func accept(
         _ chunk: OutboxChunk, at now: MonotonicTime, deadline: MonotonicTime? = nil
     ) {
@@ -77,7 +80,7 @@ struct Outbox: Sendable {
         deadlines.forget(allBut: waiting.count) { Self.position(of: $0, in: waiting) != nil }
     }
 
-    /// Whether queued chunks may be sent in a term: not while older ones are unresolved in another.
+    /// Whether queued chunks may be sent in a term. They may not while chunks sent in another term are unresolved.
     func maySend(in term: Term) -> Bool { sentCount == 0 || sentTerm == term }
 
     /// Takes the next queued chunk to send it in a term.
@@ -97,7 +100,7 @@ struct Outbox: Sendable {
         return (waiting[sentCount - 1].chunk, lastPosition)
     }
 
-    /// The sent chunks after a position, to be sent again in the same term, at most about `byteCount`.
+    /// Returns the sent chunks after a position, up to about `byteCount` bytes, and marks them as sent again now.
     mutating func sentAgain(
         after position: UInt64, byteCount: Int, at now: MonotonicTime
     ) -> [(chunk: OutboxChunk, position: UInt64)] {
@@ -115,9 +118,9 @@ struct Outbox: Sendable {
         return again
     }
 
-    /// When the first of the sent chunks after a position was last sent; nil if there is none.
+    /// When the first sent chunk after a position was last sent; nil if there is none.
     ///
-    /// Of that one, not of any: newer ones may leave all the time behind one that was lost.
+    /// Only the first chunk counts. Newer chunks may be sent continuously after a lost one, and would hide the loss.
     func lastSent(after position: UInt64) -> MonotonicTime? {
         for index in 0..<sentCount {
             if case .sent(let chunkPosition, let time) = waiting[index].state,
@@ -129,23 +132,25 @@ struct Outbox: Sendable {
         return nil
     }
 
-    /// Notes that this member applied its own commands up to a sequence.
+    /// Removes this member's commands through a sequence number, because they have been applied.
     mutating func applied(through sequence: UInt64) {
         while let first = waiting.first, first.chunk.first <= sequence {
             precondition(sentCount > 0, "a command was applied that was never sent")
-            // A chunk is one part of one entry: it is applied whole.
+            // A chunk never spans entries, so all of its commands have been applied.
             remove(1)
         }
     }
 
-    /// Notes that an entry of a term was applied: whatever was sent in an earlier one is not in the log.
+    /// Records that an entry of a term was applied, and queues the chunks that were sent in an earlier term again.
+    ///
+    /// Those chunks were not applied before this entry, so they can no longer appear in the log.
     mutating func applied(term: Term) {
         guard sentCount > 0, term > sentTerm else { return }
         var requeued: [Waiting] = []
         for index in 0..<sentCount {
             var item = waiting[index]
             if item.isAbandoned {
-                // Nobody waits for it any more.
+                // The caller has stopped waiting, so drop the chunk instead of sending it again.
                 byteCount -= item.chunk.bytes.count
                 continue
             }
@@ -159,10 +164,10 @@ struct Outbox: Sendable {
         sentBytes = 0
     }
 
-    /// Gives up what has waited too long.
+    /// Fails the chunks that have waited too long.
     /// - Parameters:
-    ///   - queuedBefore: Queued chunks accepted before this are rejected: certainly not executed.
-    ///   - sentBefore: The caller of sent chunks accepted before this is told that it is unknown; nil for nobody.
+    ///   - queuedBefore: Queued chunks accepted by this time are rejected. They are certainly not executed.
+    ///   - sentBefore: Sent chunks accepted by this time are reported as unknown; nil to keep waiting for all of them.
     mutating func expire(
         queuedBefore: MonotonicTime, sentBefore: MonotonicTime?
     ) -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
@@ -175,19 +180,19 @@ struct Outbox: Sendable {
                 unknown.append(waiting[index].chunk.sequences)
             }
         }
-        // Chunks are in the order accepted, so the expired ones are the first of the queued.
+        // Chunks are in order of acceptance, so no queued chunk has expired unless the first one has.
         if hasQueued, waiting[sentCount].accepted <= queuedBefore {
             rejected = takeBack { $0.accepted <= queuedBefore }
         }
         return (rejected, unknown)
     }
 
-    /// Notes that the caller has given up the chunk that begins with a sequence.
+    /// Records that a caller has withdrawn the chunk that begins with a sequence number.
     mutating func withdraw(_ first: UInt64) {
         withdrawn.append(first)
     }
 
-    /// Gives up what was withdrawn since the last time.
+    /// Fails the chunks withdrawn since the last call. Queued ones are rejected, and sent ones have an unknown outcome.
     mutating func giveUpWithdrawn() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         guard !withdrawn.isEmpty else { return ([], []) }
         defer { withdrawn.removeAll() }
@@ -206,7 +211,7 @@ struct Outbox: Sendable {
         return (takesBack ? takeBack { $0.isAbandoned } : [], unknown)
     }
 
-    /// Gives up what has passed its caller's deadline.
+    /// Fails the chunks whose caller's deadline has passed.
     mutating func giveUpOverdue(
         at now: MonotonicTime
     ) -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
@@ -220,7 +225,7 @@ struct Outbox: Sendable {
         !withdrawn.isEmpty || deadlines.next.map { $0 <= now } == true
     }
 
-    /// When ``expire(queuedBefore:sentBefore:)`` may have something to do; nil for never.
+    /// The earliest time at which ``expire(queuedBefore:sentBefore:)`` or a caller's deadline may fail a chunk, if any.
     func nextExpiry(queuedFor: Interval, sentFor: Interval?) -> MonotonicTime? {
         var next: MonotonicTime?
         if hasQueued { next = waiting[sentCount].accepted + queuedFor }
@@ -233,7 +238,7 @@ struct Outbox: Sendable {
         return next
     }
 
-    /// Gives up everything: the member stops.
+    /// Fails all chunks, because the member is stopping.
     mutating func close() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         let sent = waiting.elements.prefix(sentCount)
         let queued = waiting.elements.dropFirst(sentCount)
@@ -246,7 +251,7 @@ struct Outbox: Sendable {
         )
     }
 
-    /// Takes queued chunks back: they are certainly not executed.
+    /// Removes the queued chunks that match a condition, and returns their sequences. They are certainly not executed.
     private mutating func takeBack(where condition: (Waiting) -> Bool) -> [Range<UInt64>] {
         var taken: [Range<UInt64>] = []
         var kept: [Waiting] = []
@@ -263,7 +268,7 @@ struct Outbox: Sendable {
         return taken
     }
 
-    /// Where the chunk that begins with a sequence waits; chunks are in the order of sequences.
+    /// Finds the chunk that begins with a sequence number by binary search. Chunks are sorted by sequence number.
     private static func position(of first: UInt64, in waiting: Queue<Waiting>) -> Int? {
         var low = 0
         var high = waiting.count

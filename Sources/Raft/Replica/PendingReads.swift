@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads that wait: for a leader, for its confirmation, for the state machine to be far enough.
+/// Holds the reads that wait for a leader, for a read index, or for the state machine to reach that index.
 ///
-/// All reads of one turn form one round that asks once.
+/// The reads of one event-loop iteration form a *round*, which needs only one read index request.
 struct PendingReads: Sendable {
     private struct Round: Sendable {
         let id: UInt64
@@ -14,33 +14,33 @@ struct PendingReads: Sendable {
     }
 
     private enum State: Sendable {
-        /// Nobody has been asked, or nobody answered.
+        /// The round needs a request: none has been sent, or the last one was refused or lost.
         case unasked
         case asked(Term, at: MonotonicTime)
-        /// By a leader whose clock showed the time.
+        /// The leader has confirmed this read index, at this cluster time on its clock.
         case confirmed(LogIndex, ClusterTime)
     }
 
     private var rounds = Queue<Round>()
     private var nextID: UInt64
     private(set) var count = 0
-    /// When the latest read was accepted that was then confirmed, and answered: the state is no older.
+    /// When the latest confirmed and answered read was accepted. The state was current at that time or later.
     var lastFresh: MonotonicTime?
-    /// Deadlines of callers, and whose they are among the reads that wait.
+    /// The callers' deadlines. `limited` holds the tokens of the waiting reads that have one.
     private var deadlines = DeadlineQueue()
     private var limited: Set<UInt64> = []
-    /// Still in their rounds, but not to be answered any more.
+    /// The tokens of cancelled reads that are still in their rounds. They must not be reported.
     private var withdrawn: Set<UInt64> = []
 
-    /// No reads yet.
-    /// - Parameter boot: Which of the member's lives this is. It is part of every id, so that an answer
-    ///   to a question of an earlier life, come late, answers nothing in this one.
+    /// Creates an empty set of reads.
+    /// - Parameter boot: The member's incarnation number. It is part of every request id, so that a late reply to an
+    ///   earlier incarnation cannot confirm a read of this one.
     init(boot: UInt64) { nextID = boot << 40 | 1 }
 
     var isEmpty: Bool { rounds.isEmpty }
 
-    /// Accepts a read into the round of this turn.
-    /// - Parameter deadline: When its caller gives it up, if that is earlier than all are given up.
+    /// Adds a read to the round of this event-loop iteration.
+    /// - Parameter deadline: The caller's own deadline, if any. The member's read timeout applies as well.
     mutating func accept(
         _ token: UInt64, _ consistency: ReadConsistency = .linearizable, at now: MonotonicTime,
         deadline: MonotonicTime? = nil
@@ -53,7 +53,7 @@ struct PendingReads: Sendable {
             deadlines.forget(allBut: limited.count) { limited.contains($0) }
         }
         if consistency == .stale {
-            // Any index will do: it waits only for the state machine to stand at one.
+            // A stale read needs no read index. It only waits until the state machine is between entries.
             return begin(with: token, .confirmed(.zero, .zero), at: now)
         }
         if let last = rounds.last, case .unasked = last.state, last.accepted == now {
@@ -74,9 +74,9 @@ struct PendingReads: Sendable {
         return nextID
     }
 
-    /// Takes the ids of the rounds that have to ask now.
-    /// - Parameter retry: How long an answer is waited for before asking again; nil for as long as it
-    ///   takes, because this member asks itself and nothing can get lost.
+    /// Returns the rounds that must request a read index now, and marks them as asked.
+    /// - Parameter retry: How long to wait for a reply before asking again. It is nil on a leader, whose requests to
+    ///   itself cannot be lost.
     mutating func toAsk(in term: Term, at now: MonotonicTime, retry: Interval?) -> [(
         id: UInt64, hasOffer: Bool
     )] {
@@ -94,14 +94,16 @@ struct PendingReads: Sendable {
         return ids
     }
 
-    /// Notes that a round may be answered once an index is applied, and whatever was due by `clock`.
+    /// Records a round's read index.
+    ///
+    /// The round may be answered once `index` is applied and all timers that are due by `clock` have fired.
     mutating func confirmed(_ id: UInt64, at index: LogIndex, clock: ClusterTime) {
         for position in 0..<rounds.count where rounds[position].id == id {
             rounds[position].state = .confirmed(index, clock)
         }
     }
 
-    /// The same for a read index from a ``SyncNotice``.
+    /// Records a tentative read index from a ``SyncNotice``. Only a round's first offer is kept.
     mutating func offer(_ index: LogIndex, to id: UInt64, clock: ClusterTime) {
         for position in 0..<rounds.count
         where rounds[position].id == id && rounds[position].offer == nil {
@@ -109,14 +111,14 @@ struct PendingReads: Sendable {
         }
     }
 
-    /// A round was not taken: it asks again in the next turn.
+    /// Records that a round's request was refused, so that it is sent again.
     mutating func refused(_ id: UInt64) {
         for position in 0..<rounds.count where rounds[position].id == id {
             rounds[position].state = .unasked
         }
     }
 
-    /// This member leads no more: whatever it had asked itself has to be asked again.
+    /// Marks all outstanding requests to be sent again, because this member has lost leadership.
     mutating func lost() {
         for position in 0..<rounds.count {
             if case .asked = rounds[position].state { rounds[position].state = .unasked }
@@ -149,7 +151,7 @@ struct PendingReads: Sendable {
         return index <= applied && clock <= settled
     }
 
-    /// Whether a read could be answered at an applied index, were it not for the time.
+    /// Whether a confirmed read has reached its read index, so that only a due timer can still hold it back.
     func awaitTime(appliedThrough applied: LogIndex) -> Bool {
         rounds.elements.contains { round in
             guard case .confirmed(let index, _) = round.state else { return false }
@@ -162,7 +164,7 @@ struct PendingReads: Sendable {
         take { $0.accepted <= time }
     }
 
-    /// The same for those that a leader has confirmed.
+    /// Takes the confirmed reads that were accepted before a time.
     mutating func take(confirmedAndAcceptedBefore time: MonotonicTime) -> [UInt64] {
         take { round in
             guard case .confirmed = round.state else { return false }
@@ -173,12 +175,12 @@ struct PendingReads: Sendable {
     /// Takes all reads.
     mutating func close() -> [UInt64] { take { _ in true } }
 
-    /// Takes a read that waits out of its round.
+    /// Cancels a waiting read, so that its token is not reported.
     mutating func withdraw(_ token: UInt64) {
         withdrawn.insert(token)
         limited.remove(token)
         count -= 1
-        // Few of many cost nothing until their rounds are taken; many are cleared away at once.
+        // Tokens are normally removed when their round is taken. Purge them now only if they outnumber the live reads.
         guard withdrawn.count > count + 64 else { return }
         var gone: Set<UInt64> = []
         swap(&gone, &withdrawn)
@@ -213,8 +215,8 @@ struct PendingReads: Sendable {
         return taken
     }
 
-    /// When a round has to ask again or is given up; nil if none waits.
-    /// - Parameter extended: Until when reads wait beyond the timeout.
+    /// The next time at which a round must ask again or times out; nil if no read waits.
+    /// - Parameter extended: A time before which the read timeout does not expire.
     func deadline(timeout: Interval, retry: Interval?, extended: MonotonicTime = .zero)
         -> MonotonicTime?
     {

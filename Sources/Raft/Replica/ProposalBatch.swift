@@ -26,7 +26,7 @@ public struct ProposalBatch: Sendable {
     /// encode.
     public private(set) var longestCommand = 0
 
-    /// Whether ``examine(by:)`` has found something that is no command.
+    /// True if ``examine(by:)`` has found a record that is not a valid command, or a token was invalid.
     private(set) var isMalformed = false
 
     /// Creates an empty batch.
@@ -113,7 +113,7 @@ public struct ProposalBatch: Sendable {
         }
     }
 
-    /// A batch of its own for an operation on sessions: its outcome is not a command's.
+    /// Creates a batch that holds one session operation. It needs its own batch, because its result is not an output.
     package init(_ operation: SessionOperation) {
         self.init()
         append(.operation) { operation.write(to: &$0) }
@@ -145,12 +145,12 @@ public struct ProposalBatch: Sendable {
         openCount += 1
         count += 1
         longestCommand = writer.failure != nil ? .max : max(longestCommand, length)
-        // A growing chunk would copy a long command.
+        // Close the chunk after a long command too. Otherwise growing the buffer would copy that command.
         if writer.bytes.count >= chunkBytes || length > LogEntry.longLength { close() }
         return count - 1
     }
 
-    /// The bytes of each record behind its length, by ordinal.
+    /// The bytes of each record after its header, indexed by ordinal.
     package var commands: [ArraySlice<UInt8>] {
         var commands: [ArraySlice<UInt8>] = []
         for chunk in chunks + [Chunk(count: openCount, writer: writer)] {
@@ -164,7 +164,7 @@ public struct ProposalBatch: Sendable {
         return commands
     }
 
-    /// Reads all commands back, as the members will who apply them.
+    /// Decodes all commands as the members will when they apply them, and sets `isMalformed` if one is invalid.
     mutating func examine(by isCommand: CommandCheck) {
         close()
         isMalformed = !chunks.allSatisfy { chunk in
@@ -176,7 +176,7 @@ public struct ProposalBatch: Sendable {
         }
     }
 
-    /// The length of the command whose record starts here.
+    /// Returns the length of the command whose record starts at an offset.
     private static func length(of bytes: [UInt8], at start: Int) -> Int {
         let header = unsafe bytes.span.bytes.unsafeLoadUnaligned(
             fromByteOffset: start + 16, as: UInt32.self)
@@ -190,14 +190,14 @@ public struct ProposalBatch: Sendable {
         openCount = 0
     }
 
-    /// Takes the batch apart, each command stamped with its stream and its place in it.
-    /// - Parameter first: The sequence of the first command; the others follow.
+    /// Splits the batch into chunks, and writes the stream id and sequence number into each command.
+    /// - Parameter first: The sequence number of the first command. The others are numbered consecutively.
     consuming func stamped(stream: StreamID, first: UInt64) -> [OutboxChunk] {
         close()
         var sequence = first
         var stamped: [OutboxChunk] = []
         for place in chunks.indices {
-            // Taken out, so that what may be long is not copied.
+            // Move the chunk out of the array, so that writing to it does not copy its buffer.
             var chunk = Chunk()
             swap(&chunk, &chunks[place])
             let chunkFirst = sequence

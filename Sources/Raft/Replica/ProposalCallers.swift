@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Whom to tell what became of commands, by their sequence in this life's stream.
+/// Holds the completion handlers of proposed commands, by their sequence numbers in this incarnation's stream.
 package struct ProposalCallers<Output: Sendable> {
     package typealias Completion = @Sendable (Outcomes<Output>) -> Void
     package typealias SessionCompletion = @Sendable (Result<SessionID, ProposalError>) -> Void
@@ -14,31 +14,31 @@ package struct ProposalCallers<Output: Sendable> {
 
     private var batches: AwaitedBatches = AwaitedBatches()
 
-    /// Nobody waits.
+    /// Creates a value with no waiting callers.
     package init() {}
 
-    /// Whether nobody waits.
+    /// True if no caller waits for an outcome.
     @inline(__always)
     package var isEmpty: Bool { batches.isEmpty }
 
-    /// Notes a batch whose commands follow those of the last one.
+    /// Registers the completion of a batch. Its sequence numbers must follow those of the previous batch.
     package mutating func add(_ sequences: Range<UInt64>, _ completion: @escaping Completion) {
         batches.append(sequences, .commands(Caller(completion)))
     }
 
-    /// Notes an operation on a session, which follows the last batch.
+    /// Registers the completion of a session operation. Its sequence number must follow those of the previous batch.
     mutating func add(_ sequence: UInt64, _ completion: @escaping SessionCompletion) {
         batches.append(sequence..<sequence + 1, .operation(completion))
     }
 
-    /// Tells what an entry's commands came to.
+    /// Passes the outcomes of an entry's commands to their callers.
     package mutating func finish(_ outputs: [AppliedCommand<Output>], at index: LogIndex) {
         let count: Int = outputs.count
         var position: Int = 0
         while position < count {
             let sequence: UInt64 = outputs[position].sequence
             guard let slot = batches.slot(of: sequence) else {
-                // Nobody waits for it any more; somebody may wait for the next.
+                // No caller waits for this command any more, but one may wait for the next.
                 position += 1
                 continue
             }
@@ -51,7 +51,8 @@ package struct ProposalCallers<Output: Sendable> {
                 completion(result)
             case .commands(let caller):
                 let run = batch.run(from: sequence)
-                // Sequences rise, and nearly always by one: no others need be looked at.
+                // Sequence numbers increase, nearly always by one. So compute the end of the run, and step back for
+                // gaps.
                 var end = min(count, position + Int(run.end - sequence))
                 while end > position + 1, outputs[end - 1].sequence >= run.end { end -= 1 }
                 let told = position..<end
@@ -64,7 +65,7 @@ package struct ProposalCallers<Output: Sendable> {
         }
     }
 
-    /// Tells that commands have no output.
+    /// Reports an error to the callers of a range of commands.
     package mutating func fail(_ sequences: Range<UInt64>, _ error: ProposalError) {
         var sequence = sequences.lowerBound
         while sequence < sequences.upperBound, let slot = batches.slot(of: sequence) {
@@ -84,14 +85,16 @@ package struct ProposalCallers<Output: Sendable> {
     }
 }
 
-/// What became of some commands of a batch.
+/// The outcomes of some commands of a batch.
 ///
-/// The caller makes the results, as it knows the type of the outputs: code that does not takes ten times as long for each.
+/// The caller converts them to results, because it knows the concrete output type. Unspecialized generic code takes ten
+/// times as long for each result.
 @usableFromInline
 package enum Outcomes<Output: Sendable>: Sendable {
-    /// They were in an entry; the batch begins with the sequence `first`.
+    /// The commands were applied in the entry at the index. `first` is the sequence number of the batch's first
+    /// command.
     case applied(ArraySlice<AppliedCommand<Output>>, first: UInt64, at: LogIndex)
-    /// Those of these ordinals have no output.
+    /// The commands with these ordinals have failed.
     case failed(Range<Int>, ProposalError)
 
     @inlinable
@@ -109,8 +112,8 @@ package enum Outcomes<Output: Sendable>: Sendable {
 }
 
 extension CommandOutcome {
-    /// What whoever proposed a command is told.
-    /// - Parameter index: Where it stands in the log.
+    /// Returns the result to report to the caller that proposed the command.
+    /// - Parameter index: The index of the entry that holds the command.
     @inlinable
     package func result(at index: LogIndex) -> Result<Applied<Output>, ProposalError> {
         switch self {
@@ -121,7 +124,7 @@ extension CommandOutcome {
         }
     }
 
-    /// What whoever asked for an operation on a session is told.
+    /// The result to report to the caller of a session operation.
     package var session: Result<SessionID, ProposalError> {
         switch self {
         case .session(let id): .success(id)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Passes on what the disk and the state machine have finished.
+// Handles the completion of work by the disk and the state machine.
 extension Replica {
     // MARK: The log
 
-    /// Log jobs became durable.
+    /// Records that log jobs have become durable.
     package mutating func logJobsDone(_ done: LogJobsDone, at now: Moment) {
         log.finish(done)
         disks.synced()
@@ -18,8 +18,8 @@ extension Replica {
         }
     }
 
-    /// Entries were read back.
-    /// - Parameter entries: Contiguous from the job's first entry on; at least one.
+    /// Handles entries that were read back from disk.
+    /// - Parameter entries: At least one entry, contiguous from the job's first index.
     package mutating func logReadDone(
         _ read: ReplicaLogRead, _ entries: [LogEntry], at now: Moment
     ) {
@@ -66,9 +66,9 @@ extension Replica {
         containment.precautions(for: entry, commit: core.commitIndex, into: &output)
     }
 
-    /// An entry was applied.
+    /// Records that an entry was applied.
     /// - Parameters:
-    ///   - own: The last of this incarnation's commands in it, if any.
+    ///   - own: The sequence number of this incarnation's last command in the entry, if any.
     ///   - deadline: The state machine's next timer.
     /// - Returns: The machine version that is active now.
     @discardableResult
@@ -101,10 +101,10 @@ extension Replica {
         if let mark { note(mark, at: now) }
     }
 
-    /// This member's state checksum after an entry is known.
+    /// Records this member's state checksum after an entry, and sends it to the other members.
     mutating func note(_ mark: StateMark, at now: Moment) {
         marks.note(mark, among: core.configuration)
-        // No member needs the checksums of one that replays old entries.
+        // A member that is still replaying old entries sends no checksums, because no other member needs them.
         guard followsLeader else { return }
         ChecksumHandler.announce(
             mark, core, comparesReplies: containment.comparesReplies, into: &output)
@@ -115,7 +115,8 @@ extension Replica {
     package mutating func hasApplied(for slice: Interval, isHalfway: Bool, at now: Moment) {
         hasApplied(for: slice)
         measureApplying(slice, at: now)
-        // The followers have to begin the entry too, before this member reaches a step that cannot pause.
+        // Announce the commit now, so that the followers start this entry before this member reaches a step that cannot
+        // pause.
         if isHalfway, !longEntry.isUnderWay(after: applyQueue.applied), slice >= .milliseconds(2) {
             announceCommit(at: now)
         }
@@ -158,8 +159,8 @@ extension Replica {
         }
     }
 
-    /// The newest snapshot is the only one left, so the log before it can go.
-    /// - Parameter snapshot: nil if it is damaged, so that the log is still needed.
+    /// Compacts the log through the newest snapshot, after all older snapshots have been deleted.
+    /// - Parameter snapshot: nil if the newest snapshot is damaged, so that the log is still needed.
     mutating func keptOnly(_ snapshot: Snapshot?, at now: Moment) {
         guard let snapshot else { return snapshots.local.markDamaged(at: snapshotIndex) }
         guard snapshots.local.keptAlone(snapshot) else { return }

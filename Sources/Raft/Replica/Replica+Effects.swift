@@ -5,12 +5,12 @@ extension Replica {
     /// Data that comes with an event. The core does not need it, but the event's effects do.
     enum Attachment {
         case none
-        /// What the leader's clock shows, by its message.
+        /// The cluster time in the header of the leader's message.
         case clock(ClusterTime?)
         /// Entries that have just arrived, or were read back for a follower.
         case entries([LogEntry])
 
-        /// What a message brings.
+        /// Extracts the attachment from a received message.
         init(_ message: WireMessage, _ header: FrameHeader) {
             switch message {
             case .message: self = .clock(header.clock)
@@ -68,7 +68,7 @@ extension Replica {
             SnapshotSendHandler.start(to: peer, &snapshots, at: now.monotonic, into: &output)
         case .persist(let request): persist(request, bringing: attachment.entries)
         case .startTerm(let term, let index):
-            // A new leadership: what earlier ones admitted says nothing about this one.
+            // Start this leadership with fresh state. Stream positions from an earlier term do not apply to this one.
             proposals.admissions.reset()
             timekeeper.lead(core, options, at: now, events: &output.clockEvents)
             versions.resetSurvey()
@@ -158,7 +158,7 @@ extension Replica {
 
     @inline(__always)
     private func frameHeader(at now: Moment) -> FrameHeader {
-        // A leader speaks for the group, and every other member for its own disk.
+        // A leader reports the disk space of the whole group. Any other member reports only its own.
         let isLeader: Bool = core.role == .leader
         var header: FrameHeader = FrameHeader(
             group: group, clock: timekeeper.reading(at: now), wall: now.wall,

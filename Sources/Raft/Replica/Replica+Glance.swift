@@ -2,42 +2,43 @@
 
 // What the member and the simulator can ask a replica.
 extension Replica {
-    /// Where a member stands, for whoever looks on after a turn.
+    /// A view of the member's state, for observers that inspect it after an event-loop iteration.
     ///
-    /// All at once and by a call: a look into the core of a replica that stands in an optional costs a
-    /// copy of the core, shallow, but for every single thing that is looked at.
+    /// One call collects all fields. Reading them one by one through an optional replica would make a shallow copy of
+    /// the core for each field.
     package struct Glance {
         package let hardState: HardState
         package let role: Role
         package let leader: MemberID?
-        /// If it leads and wants another member to: until when.
+        /// The deadline of the leadership transfer; nil unless this member is the leader and is transferring
+        /// leadership.
         package let handOverEnd: MonotonicTime?
         package var isHandingOver: Bool { handOverEnd != nil }
         package let log: TermIndex
         package let window: LogWindow
-        /// The entry that brought the members whom it goes by.
+        /// The index of the entry that holds the member's newest configuration.
         package let configuredAt: LogIndex
         package let commitIndex: LogIndex
         package let durableIndex: LogIndex
-        /// Whether it knows that its term is on its disk: what it says of the term waits for that.
+        /// Whether the current term is known to be on disk. Messages that promise the term wait until it is.
         package let isTermDurable: Bool
         package let applied: LogIndex
-        /// What a leader knows of its followers.
+        /// The leader's replication progress for each follower; empty on other members.
         package let progress: [Progress]
         package let versionRise: LogIndex?
         package let hasReadsAwaitingTime: Bool
         package let knowsClusterTime: Bool
     }
 
-    /// Something that concerns the member as a whole.
+    /// An event that the `Member` must handle, because it reaches beyond the replica.
     package enum News: Sendable {
-        /// Others have another state.
+        /// The state checksums of other members differ from this member's.
         case divergence(Divergence)
-        /// It is no member any more since this entry.
+        /// The configuration at this index has removed the member.
         case removal(since: LogIndex)
-        /// Its log has given it this address in place of another.
+        /// The log has changed this member's address to the given one.
         case move(to: String)
-        /// Its state has executed a command that the group skipped.
+        /// The member has executed a command that the group decided to skip.
         case violation(CommandPosition)
         case health(GroupHealth)
         /// Cluster time is behind, and may be corrected if that ends no session or token.
@@ -45,7 +46,7 @@ extension Replica {
         case values([(peer: MemberID, message: ValueMessage)])
     }
 
-    /// Takes what is new for the member as a whole.
+    /// Takes the next event that the `Member` must handle, if any.
     @inline(never)
     mutating func takeNews() -> News? {
         if let index = membership.removal.take() { return .removal(since: index) }
@@ -65,8 +66,10 @@ extension Replica {
     /// How long ago the state was last known to be current; nil if this incarnation has never known that.
     package func stateAge(at now: Moment) -> Interval? { reads.stateAge(at: now.monotonic) }
 
-    /// Whether commands that make the data grow are refused: the leader's disk is full, or those of so many other members
-    /// that they may be all that is left of a majority.
+    /// Whether commands that add data are refused.
+    ///
+    /// They are refused if the leader's disk is full, or if some followers are full and the responsive members with
+    /// free space are not a majority.
     package func refusesGrowth(at now: Moment) -> Bool {
         disks.isAnyFull && disks.refusesGrowth(core, at: now.monotonic)
     }
@@ -107,7 +110,7 @@ extension Replica {
     /// False if the state has executed a command that the log says to skip.
     var mayShareState: Bool { containment.mayShareState(applied: applyQueue.applied) }
 
-    /// Whether it knows a leader and has applied all that was committed when it learned so.
+    /// Whether the member follows a leader and has applied everything that was committed when it first did so.
     mutating func catchesUp() -> Bool {
         followsLeader && applyQueue.catchesUp(with: max(core.commitIndex, core.leaderCommit))
     }
@@ -137,21 +140,21 @@ extension Replica {
         return (index != nil, index.map { $0 <= core.settledIndex } ?? false)
     }
 
-    /// When the member wants to be called at the latest, see ``deadline(at:)``.
+    /// The latest time at which the replica must be called again. See ``deadline(at:)``.
     @inline(never)
     package mutating func nextDeadline(at now: Moment) -> MonotonicTime { deadline(at: now) }
 
-    /// Whom it follows, and in which term.
+    /// The member's role, term and leader.
     @inline(never)
     package mutating func glanceAtRole() -> RoleState {
         RoleState(role: core.role, term: core.term, leader: core.leader)
     }
 
-    /// Until when it has promised to vote for nobody but its leader.
+    /// The time until which the member has promised its leader not to vote for another candidate.
     @inline(never)
     package mutating func glanceAtPromise() -> MonotonicTime { core.promisedUntil }
 
-    /// Until when it takes itself for the only leader, and among whom; nil if it would have to ask.
+    /// The end of the leader lease and the current configuration; nil if this member holds no lease.
     @inline(never)
     package mutating func glanceAtLease(
         at now: Moment
@@ -160,7 +163,7 @@ extension Replica {
         return (end, core.configuration)
     }
 
-    /// What cluster time it is, see ``clusterTime(at:)``.
+    /// The current cluster time. See ``clusterTime(at:)``.
     @inline(never)
     package mutating func glanceAtClock(at now: Moment) -> ClusterTime { clusterTime(at: now) }
 
@@ -172,7 +175,7 @@ extension Replica {
     @inline(never)
     mutating func glanceAtOutput() -> Bool { !output.isEmpty }
 
-    /// Whether what makes the data grow is refused, see ``refusesGrowth(at:)``.
+    /// Whether commands that add data are refused. See ``refusesGrowth(at:)``.
     @inline(never)
     package mutating func glanceAtRoom(at now: Moment) -> Bool {
         guard disks.isAnyFull else { return false }
@@ -191,13 +194,13 @@ extension Replica {
     @inline(never)
     package mutating func glanceAtInvariants() -> String? { invariantViolation }
 
-    /// How many reads wait for a leader to be confirmed, and how many parts of a snapshot for the disk.
+    /// The number of reads that wait for leadership confirmation, and of snapshot parts that wait for the disk.
     @inline(never)
     package mutating func glanceAtQueues() -> (reads: Int, snapshotParts: Int) {
         (core.leadership?.reads.waiting.count ?? 0, snapshots.local.unwrittenParts)
     }
 
-    /// Whether it has whole segments that hold nothing after an entry.
+    /// Whether the log has whole segments with no entry after an index, which compaction could delete.
     @inline(never)
     package mutating func glanceAtSegments(before index: LogIndex) -> Bool {
         log.map.firstNeeded(after: index) != nil
@@ -209,11 +212,11 @@ extension Replica {
         proposals.outbox.isEmpty && reads.pending.isEmpty && transfers.calls.isEmpty
     }
 
-    /// Whether more is committed and at hand, see ``hasCommitted``.
+    /// Whether committed entries wait to be handed out. See ``hasCommitted``.
     @inline(never)
     package mutating func glanceAtBacklog() -> Bool { hasCommitted }
 
-    /// Takes what is to be applied next, see ``takeCommitted(maximumBytes:)``, and the reads that this may need.
+    /// Takes the next entries to apply, as ``takeCommitted(maximumBytes:)`` does, and the pending reader jobs.
     @inline(never)
     package mutating func takeNext(
         maximumBytes: Int
@@ -237,7 +240,7 @@ extension Replica {
     /// The number of reads for other members' log repairs that count as in progress.
     package mutating func glanceAtLentReads() -> Int { snapshots.lending.count }
 
-    /// Where the member stands.
+    /// Returns a view of the member's current state.
     @inline(never)
     package mutating func glance() -> Glance {
         Glance(

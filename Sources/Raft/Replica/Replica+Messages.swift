@@ -2,8 +2,8 @@
 
 // Passes what the transport delivers to the core and the handlers.
 extension Replica {
-    /// A frame arrived.
-    /// - Throws: If no correct member would send it. The frame has had no effect, and its connection must be closed.
+    /// Handles a frame from a peer.
+    /// - Throws: If no correct member would send the frame. It has had no effect, and its connection must be closed.
     package mutating func receive(_ frame: Frame, at now: Moment) throws(DecodingFailure) {
         var header: FrameHeader = .placeholder
         let message: WireMessage = try WireMessage.decode(frame.head, frame.tail, header: &header)
@@ -27,7 +27,8 @@ extension Replica {
         if health.ignored?.leader == peer, HealthHandler.ignores(message, health, in: core.term) {
             return
         }
-        // The queue may have space for only one reply. If a leader is known, the other reply would be a refusal.
+        // A pre-vote request from a removed member gets two replies, but the send queue may have space for only one. If
+        // a leader is known, the pre-vote reply would be a refusal, so the dismissal is sent first.
         let isDismissedFirst: Bool = core.leader != nil
         if isDismissedFirst, case .message(.preVoteRequest) = message {
             MembershipHandler.dismissIfRemoved(peer, core, into: &output)
@@ -50,7 +51,7 @@ extension Replica {
         }
     }
 
-    /// A new connection for sending to a member is open.
+    /// Handles a newly opened connection for sending to a member.
     package mutating func connected(_ peer: MemberID, _ channel: Frame.Channel, at now: Moment) {
         versions.connectionChanged(peer)
         health.connected(peer)
@@ -59,7 +60,7 @@ extension Replica {
         if peer == core.leader { resendCommands(after: 0, at: now) }
     }
 
-    /// A member's connection to this one broke.
+    /// Handles the loss of a member's connection to this one.
     package mutating func disconnected(_ peer: MemberID, at now: Moment) {
         versions.connectionChanged(peer)
         health.disconnected(peer)

@@ -15,7 +15,7 @@ extension Replica {
             into: &output)
     }
 
-    /// Cancels the command of a batch of one, at the end of the iteration. If it has been sent, its outcome is unknown.
+    /// Cancels a single-command batch at the end of the iteration. If it has already been sent, its outcome is unknown.
     package mutating func withdraw(_ sequence: UInt64) { proposals.outbox.withdraw(sequence) }
 
     /// Whether commands of this size would go to the leader in this iteration, so that no caller could withdraw one.
@@ -46,7 +46,7 @@ extension Replica {
 
     package mutating func releaseHeldReads() { applyQueue.holdsReads = false }
 
-    /// Fails everything that callers wait for.
+    /// Fails all pending commands, reads, leadership transfers, membership changes and skip requests.
     package mutating func close(_ rejection: ProposalError.Rejection, _ error: ReadError) {
         transfers.close(rejection == .stopped ? .stopped : nil, leader: core.leader, into: &output)
         membership.close(rejection == .stopped ? .stopped : .outcomeUnknown, into: &output)
@@ -73,7 +73,7 @@ extension Replica {
         transfers.start(to: nil, at: now.monotonic)
     }
 
-    /// Transfers leadership to a member with free space, if this one has none and a majority has.
+    /// Transfers leadership to a member with free space, if this member's disk is full and a majority has free space.
     mutating func leaveToOneWithRoom(at now: Moment) {
         guard disks.isFull, core.leadership != nil, !transfers.hasOwnCall,
             let successor = disks.successor(core, at: now.monotonic)
@@ -119,7 +119,7 @@ extension Replica {
         performActions(at: now)
     }
 
-    /// Appends a step, if this member leads and `state` is the state that the step will meet.
+    /// Appends a standby step, if this member leads and the step would be applied to `state`.
     /// - Parameter count: The ``StandbyState/stepCount`` from which the caller has derived the step.
     package mutating func append(
         _ step: StandbyStep, after count: UInt64, to state: StandbyState, at now: Moment
@@ -136,8 +136,8 @@ extension Replica {
     /// Requests a snapshot, however short the log is.
     package mutating func wantSnapshot() { snapshots.local.request() }
 
-    /// Requests a snapshot, unless one is in progress or an entry has not been applied yet.
-    /// - Returns: Whether it has.
+    /// Requests a snapshot that covers an index, unless one is in progress or the index has not been applied yet.
+    /// - Returns: Whether the snapshot was requested.
     @inline(never)
     mutating func wantSnapshot(covering index: LogIndex) -> Bool {
         guard applyQueue.applied >= min(index, core.log.lastIndex), applyQueue.applied > .zero,
@@ -147,13 +147,13 @@ extension Replica {
         return true
     }
 
-    /// The state machine holds much data in memory that it could read from a snapshot instead.
+    /// Requests a snapshot if convenient, because the state machine could then free much data from memory.
     package mutating func machineWantsSnapshot() {
         snapshots.local.requestIfConvenient(
             isSending: snapshots.sender.holdsLog, rank: SnapshotHandler.rank(core))
     }
 
-    /// Takes the next part of the state, in the iteration in which it was captured.
+    /// Adds the next captured part to the snapshot. Call it in the iteration in which the part was captured.
     package mutating func addToSnapshot(_ part: CapturedPart) {
         SnapshotHandler.add(
             part, to: &snapshots.local, core, applyQueue, versions.active, into: &output)
@@ -164,6 +164,7 @@ extension Replica {
             part, isForBulk: isForBulk, &disks.logBudget, snapshots, into: &output)
     }
 
+    /// Tries to free disk space by taking a snapshot or deleting the older one.
     /// - Returns: Whether space may become free soon; see ``keptOnly(_:at:)``.
     mutating func makeRoom(at now: Moment) -> Bool {
         DiskSpaceHandler.reclaim(

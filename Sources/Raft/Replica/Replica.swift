@@ -44,16 +44,16 @@ package struct Replica: Sendable {
 
     var output = ReplicaOutput()
     var effects = Effects()
-    /// What other members have sent about values, until the member takes the news.
+    /// Value requests and replies from other members, held until the member collects them with `takeNews()`.
     var valueMessages: [(peer: MemberID, message: ValueMessage)] = []
 
-    /// A member as recovered from its storage.
+    /// Creates a replica from the state that was recovered from storage.
     /// - Parameters:
-    ///   - abilities: What this program can run.
-    ///   - isCommand: Whether bytes are a command of the state machine's.
+    ///   - abilities: The versions that this program can run.
+    ///   - isCommand: Checks whether bytes are a valid command for the state machine.
     ///   - crashes: nil if the member records no crashes.
-    ///   - random: A stream of its own.
-    ///   - secret: What the group gets if this is its first leader.
+    ///   - random: A random number generator that only this replica uses.
+    ///   - secret: The secret that the group adopts if this member becomes its first leader.
     package init(
         _ identity: Identity, options: ReplicaOptions, recovered: RecoveredLog,
         abilities: Abilities = Abilities(), isCommand: @escaping CommandCheck = { _, _ in true },
@@ -102,11 +102,11 @@ package struct Replica: Sendable {
         performActions(at: now)
     }
 
-    /// The member itself.
+    /// This member's id.
     package var member: MemberID { identity.member }
-    /// The group it takes part in.
+    /// The id of the member's group.
     package var group: GroupID { identity.group }
-    /// Its cluster.
+    /// The id of the member's cluster.
     package var cluster: ClusterID { identity.cluster }
     /// The stream of this incarnation's commands.
     package var stream: StreamID { proposals.stream }
@@ -122,7 +122,7 @@ package struct Replica: Sendable {
             hasLostEntry: health.lostEntry != nil, partBytes: options.snapshotPartBytes)
     }
 
-    /// Takes what is to be done.
+    /// Takes the output that has accumulated since the last call, for the driver to perform.
     package mutating func takeOutput() -> ReplicaOutput {
         assert(output.actions.isEmpty, "a handler's actions were not performed")
         var taken = ReplicaOutput()
@@ -201,7 +201,8 @@ package struct Replica: Sendable {
         return deadline
     }
 
-    // Each of these calls one handler several times, because a later call depends on the actions of an earlier one.
+    // Each of the following methods calls a handler in several steps, because a later step depends on the actions of an
+    // earlier one.
 
     private mutating func runProposals(at now: Moment) {
         let time: MonotonicTime = now.monotonic

@@ -46,7 +46,9 @@ package struct ReplicaLog: Sendable {
         openJob = job
     }
 
-    /// Closes the open job, unless `limit` jobs are in flight. So even a long disk stall queues only a few jobs.
+    /// Closes and returns the open job, unless `limit` jobs are in flight.
+    ///
+    /// While the job stays open, it collects further writes. So even a long disk stall queues only a few jobs.
     mutating func closeJob(commit: LogIndex, limit: Int = .max) -> LogJob? {
         guard jobsInFlight.count < limit, let job = openJob else { return nil }
         openJob = nil

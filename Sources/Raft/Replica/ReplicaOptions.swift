@@ -61,8 +61,9 @@ public struct ReplicaOptions: Sendable, Hashable {
     }
     /// True once ``clockJumpLimit`` has been set.
     package var isClockJumpLimitExplicit = false
-    /// Whether the leader moves cluster time forward when it is behind the wall clocks of a majority, and the state has
-    /// no timer, session or token, which the jump would end early.
+    /// Whether the leader moves cluster time forward when it is behind the wall clocks of a majority.
+    ///
+    /// The leader does so only while the state has no timer, session or token, because the jump would end those early.
     ///
     /// Turn it off if several groups must keep the same time, and call ``RaftNode/correctClock()`` on all of them.
     public var correctsClock: Bool = true

@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a replica wants done; collected during a turn, taken at its end.
+/// The I/O that a replica requests and the results that it reports, collected during one event-loop iteration.
 package struct ReplicaOutput: Sendable {
     /// Frames for the transport.
     package var frames: [Frame] = []
-    /// Jobs for the log lane, in order.
+    /// Jobs for the log thread, in order.
     package var logJobs: [LogJob] = []
-    /// Jobs for the reader lane.
+    /// Jobs for the reader thread.
     package var readerJobs: [LogReader.Job] = []
-    /// Own commands that are certainly not executed.
+    /// This member's commands that were rejected, and so are certainly not executed.
     package var rejected: [(sequences: Range<UInt64>, reason: ProposalError.Rejection)] = []
-    /// Own commands of which nothing is certain.
+    /// This member's commands whose outcome is unknown.
     package var unknown: [Range<UInt64>] = []
-    /// Reads that may be answered from the state machine as it is now.
+    /// The tokens of the reads that may be answered from the current state.
     package var readable: [UInt64] = []
-    /// Reads that were given up.
+    /// The reads that have failed.
     package var unreadable: [(token: UInt64, reason: ReadError)] = []
-    /// Who leads now, for those who wanted another leader, or why not.
+    /// The results of leadership transfers: the new leader, or the error.
     package var transfers: [(token: UInt64, result: Result<MemberID, TransferError>)] = []
-    /// What has come of changes of the members.
+    /// The results of membership changes.
     package var memberships: [(token: UInt64, result: Result<MembershipOutcome, MembershipError>)] =
         []
-    /// Whom the transport has to reach from now on, if others than before.
+    /// The peers that the transport must reach from now on; nil if they have not changed.
     package var peers: [Peer]?
-    /// What role, term and leader became, in order.
+    /// The changes of role, term and leader, in order.
     package var roleChanges: [RoleState] = []
-    /// What there is to tell of clocks, in order.
+    /// The clock events to report, in order.
     package var clockEvents: [ClockEvent] = []
-    /// What concerns commands that crash members, in order.
+    /// Events and results about commands that crash members, in order.
     package var containment: [ContainmentOutput] = []
-    /// What handlers have left to the replica. It is empty whenever the replica returns to its caller.
+    /// The actions that handlers have requested. It is empty whenever the replica returns to its caller.
     var actions: [ReplicaAction] = []
 
     package init() {}
@@ -44,13 +44,13 @@ package struct ReplicaOutput: Sendable {
     }
 }
 
-/// Entries to be read back from disk, and what for.
+/// A request to read entries back from disk, and its purpose.
 package struct ReplicaLogRead: Sendable {
-    /// Who needs the entries.
+    /// The consumer of the entries.
     package enum Purpose: Sendable, Hashable {
         /// This member's own state machine.
         case apply
-        /// A follower that is behind the window.
+        /// A follower that needs entries which are no longer in memory.
         case follower(MemberID)
         /// The observer of the commands that a halt holds back.
         case halt

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What tells a state from others.
+/// A checksum of the replicated state, or a closure that computes it.
 package enum StateDigest: Sendable {
     case hash(UInt64)
-    /// Not worked out yet, as it takes long.
+    /// Computes the checksum from a capture of the state. This is slow, so it runs on the reader thread.
     case frozen(@Sendable () -> UInt64)
 }
 
 extension Applier where Machine: ~Copyable {
-    /// A hash of all that is replicated: the machine's state, the version, and the sessions; nil if the machine has
-    /// none at hand, or stands between two entries.
+    /// A hash of all replicated state: the state machine, the versions and the sessions.
+    ///
+    /// It is nil if the state machine maintains no hash, or if an entry is partly applied.
     package var stateHash: UInt64? { hash(withReplies: true) }
 
     @inline(__always)
@@ -21,8 +22,9 @@ extension Applier where Machine: ~Copyable {
         ).value
     }
 
-    /// What tells the state from others, between two entries.
-    /// - Parameter mayTakeLong: Whether the machine may be frozen and written for it, if it has no hash at hand.
+    /// Returns the digest of the state; nil if none is available, for example while an entry is partly applied.
+    /// - Parameter mayTakeLong: Whether a state machine that maintains no hash may be captured and encoded to compute
+    ///   one.
     package mutating func digest(mayTakeLong: Bool) -> StateDigest? {
         let withReplies: Bool = Machine.hasStableOutputs
         if let hash = hash(withReplies: withReplies) { return .hash(hash) }

@@ -36,9 +36,10 @@ struct RebuildLimit: Sendable {
     }
 }
 
-/// Compares this member's state with the others', after the first entry of every few seconds.
+/// Compares this member's state checksums with those of the other members.
 ///
-/// The entries' times decide which they are, so that all members choose the same ones and nothing is logged for it.
+/// A checksum is taken after the first entry of each period of cluster time. Entry timestamps are the same on all
+/// members, so all members choose the same entries without logging anything.
 struct StateMarks: Sendable {
     private struct Heard: Sendable {
         let member: MemberID
@@ -55,23 +56,23 @@ struct StateMarks: Sendable {
     /// True once a checksum was computed from the encoded state.
     var comparesEncodings: Bool = false
     private var told: [MemberID] = []
-    /// What is to be told, and acted upon.
+    /// The divergence that the member has yet to report and act on.
     private var found: Divergence?
 
-    /// How many marks are kept of each member: others may be as far ahead or behind.
+    /// The number of checksums kept for each member. Members can be compared while they are at most this many apart.
     private static let kept = 64
-    /// After how many periods a state is compared that has no hash at hand.
+    /// A state machine that maintains no hash is compared only once in this many periods.
     private static let longPeriods: Int64 = 30
 
-    /// - Parameter time: That of the entry before the first.
+    /// - Parameter time: The timestamp of the last entry that the state already includes.
     init(of member: MemberID, every interval: Interval, after time: ClusterTime) {
         self.member = member
         self.interval = max(1, Int64(interval.nanoseconds / 1_000_000))
         period = time.milliseconds / self.interval
     }
 
-    /// Whether the state is to be compared after an entry of this time.
-    /// - Returns: Nil if not; else whether that may take as long as writing a snapshot does.
+    /// Decides whether a checksum is due after an entry with this timestamp.
+    /// - Returns: nil if none is due. Otherwise, whether computing it may take as long as writing a snapshot.
     mutating func isDue(at time: ClusterTime) -> Bool? {
         let last = period
         guard time.milliseconds >= (last + 1) * interval else { return nil }
@@ -79,14 +80,14 @@ struct StateMarks: Sendable {
         return period / Self.longPeriods > last / Self.longPeriods
     }
 
-    /// Takes in what this member's state was.
+    /// Records one of this member's checksums, and compares it with those already received for the same index.
     mutating func note(_ mark: StateMark, among configuration: Configuration) {
         own.append(mark)
         if own.count > Self.kept { own.removeFirst() }
         compare(mark, among: configuration)
     }
 
-    /// Takes in what another member says that its state was.
+    /// Records another member's checksum, and compares it with this member's for the same index, if that is known.
     mutating func heard(
         _ mark: StateMark, from member: MemberID, among configuration: Configuration
     ) {
@@ -128,7 +129,7 @@ struct StateMarks: Sendable {
         found?.hasAgreedWithMajority = hasAgreedWithMajority
     }
 
-    /// Takes what is new to tell.
+    /// Takes the divergence that has not been reported yet, if any.
     mutating func takeDivergence() -> Divergence? { found.take() }
 }
 

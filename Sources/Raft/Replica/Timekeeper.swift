@@ -5,7 +5,7 @@ package struct Timekeeper: Sendable {
     private var clock: ClusterClock = ClusterClock()
     /// The latest timestamp in the log. No later entry gets an earlier one.
     private(set) var lastStamp: ClusterTime
-    /// Where the clock began when this member last became leader.
+    /// The source of the clock's initial time when this member last became leader.
     package private(set) var beginning: ClusterClock.Beginning?
     private(set) var alarm: ClockAlarm?
     /// When ``checkClocks(_:_:at:events:)`` is due.
@@ -13,7 +13,7 @@ package struct Timekeeper: Sendable {
     private var lastTick: MonotonicTime = .zero
     /// See ``RaftNode/setClockLead(milliseconds:)``.
     var lead: Int64 = 0
-    /// True if cluster time should move forward, provided that nothing would end early.
+    /// True if cluster time should jump forward, provided that this ends no timer, session or token early.
     var wantsCorrection: Bool = false
     var mayCorrect: Bool = true
     /// The number of consecutive checks that have found cluster time behind a majority.
@@ -59,7 +59,8 @@ package struct Timekeeper: Sendable {
         if case .entries(_, let entries) = message, let last = entries.last {
             latest = max(latest, last.time)
         }
-        // A member without a leader may have been down for long, and have a clock that was never set.
+        // The limit is far higher without a leader: the member may have been down for long, and its wall clock may
+        // never have been set.
         let lead: Interval =
             clock.isKnown && hasLeader ? .seconds(30 * 86_400) : .seconds(100 * 365 * 86_400)
         let known: Int64 = max(clusterTime(at: now), now.wall).milliseconds
@@ -104,7 +105,8 @@ package struct Timekeeper: Sendable {
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
     ) {
         nextCheck = now.monotonic + .seconds(1)
-        // Groups that share their time must not drift apart because only some have logged a command.
+        // Groups that share their time (`correctsClock` is off) skip the catch-up once wall clocks have set their
+        // clock. It stops at a group's first command, so it would move only some of them, and they would drift apart.
         if options.correctsClock || beginning != .wallClocks {
             _ = catchUp(core, options, at: now, &events)
         }
@@ -116,7 +118,7 @@ package struct Timekeeper: Sendable {
             core.role == .leader && options.correctsClock && mayCorrect
             && agreedTime(core, options, at: now).map { mayJump(to: $0, options, at: now) } == true
         behindCount = isBehind ? behindCount + 1 : 0
-        // Nothing confirms the clock of a sole voter, so a brief step must not count.
+        // No other member confirms a sole voter's wall clock. So it waits for 60 checks, to ignore a brief clock step.
         wantsCorrection = behindCount >= (core.configuration.voters.count > 1 ? 3 : 60)
         guard let offset = wallClockOffset(at: now) else { return }
         let limit: Int64 = Int64(options.clockAlarmOffset.nanoseconds / 1_000_000)
@@ -145,12 +147,14 @@ package struct Timekeeper: Sendable {
         clock.moment(showing: timer).map { max($0, now.monotonic, lastTick + interval) }
     }
 
-    /// How long a peer's clock readings count. This covers the votes that have elected a leader.
+    /// How long a peer's clock reading stays valid. It is long enough to include the votes that elected the leader.
     private static func recent(_ core: RaftCore) -> Interval {
         core.options.electionTimeoutMaximum * 2
     }
 
-    /// Moves the first leader's clock forward once a majority's wall clocks agree. Until a command is logged, that ends nothing early.
+    /// After a start of the whole cluster, moves the leader's clock forward once a majority's wall clocks agree.
+    ///
+    /// It does so only until the first command is logged, so the jump expires nothing early.
     /// - Returns: Whether the clock moved.
     private mutating func catchUp(
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, _ events: inout [ClockEvent]
@@ -159,7 +163,8 @@ package struct Timekeeper: Sendable {
         var time: ClusterTime? = agreedTime(core, options, at: now)
         let limit: ClusterTime? = clock.startLimit?.time(at: now.monotonic)
         if time != nil {
-            // The limit rises if the group that it comes from catches up.
+            // Keep trying while there is a start limit. The limit comes from another group, and rises if that group
+            // catches up.
             clock.awaitsMajority = limit != nil
         } else if case .log = beginning {
             // After a stop of weeks, the clocks may have drifted apart.

@@ -1,47 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What members have told a leader, in answer to one question, of the versions that they can run.
+/// Collects the members' answers to a leader's question about which versions they can run.
 ///
-/// A leader whose program can run more than is in force asks all other members, voters and learners, and raises
-/// the version when all have answered that they can too.
+/// If the leader's program supports newer versions than the active ones, the leader asks all other voters and learners.
+/// It raises the version when all have answered that they support it too.
 ///
-/// *Why this is safe.* No two members ever apply an entry under different versions, whatever was asked and
-/// answered: the version rises where the log says so, and a member whose program cannot run what is in
-/// force applies nothing and stops (``RaftError/Code/unsupportedMachineVersion``). The question is there so
-/// that this does not happen to anybody. A version rises only if every member of the leader's configuration
-/// could run it at some moment since the question was asked: answers name the leader's term and the question,
-/// a question is given up for a new one when it is older than an election timeout, and a member is asked anew when
-/// a connection to or from it ends or begins, as it may have been started again with another program. So nothing
-/// counts that was said to another leader, or by a former life of a member whose connections were noticed to end.
+/// *Safety.* Whatever the answers are, two members never apply an entry under different versions. The version rises at
+/// a log entry, and a member whose program cannot run the active version applies nothing and stops
+/// (``RaftError/Code/unsupportedMachineVersion``).
 ///
-/// *What is left* is a member that has answered and is started again with an older program before the entry
-/// that raises the version is applied there. It stops when it comes to that entry, with what to do about it;
-/// the others go on.
+/// The survey exists to avoid such stops. A version rises only if every member of the leader's configuration could run
+/// it at some moment since the question was asked:
+///
+/// - An answer names the leader's term and the question number, so an answer to another leader does not count.
+/// - A question that is older than an election timeout is replaced by a new one.
+/// - A member is asked again whenever a connection to or from it opens or closes, because it may have restarted with
+///   another program. So once a disconnect is noticed, the answer of an earlier incarnation does not count.
+///
+/// *Remaining risk.* A member may answer, and then restart with an older program before it applies the entry that
+/// raises the version. It stops at that entry with an error that says what to do. The other members continue.
 struct VersionSurvey: Sendable {
     private struct Answer: Sendable {
         let member: MemberID
         let abilities: Abilities
     }
 
-    /// Counts the questions of one leadership, those to a single member included.
+    /// The latest question number of this leadership. Asking a single member again also increments it.
     private(set) var number: UInt64 = 0
-    /// The first question whose answers count, but for members that were asked anew.
+    /// The lowest question number whose answers count. `firstOfMember` overrides it for members that were asked again.
     private var first: UInt64 = 1
     private var firstOfMember: [(member: MemberID, number: UInt64)] = []
     /// When the question was first asked; nil if a new one is due.
     private var begun: MonotonicTime?
     private var answers: [Answer] = []
-    /// When it was last said.
+    /// When the question was last sent.
     var lastAsked = MonotonicTime.zero
-    /// An entry of this leader's that raises the version and is not applied here yet.
+    /// The index of this leader's entry that raises the version, until this member has applied it.
     var rise: LogIndex?
 
-    /// Whether a question stands that was first asked less than `limit` ago.
+    /// Whether there is a current question that was first asked less than `limit` ago.
     func isOpen(at now: MonotonicTime, limit: Interval) -> Bool {
         begun.map { now - $0 < limit } ?? false
     }
 
-    /// Asks anew; nothing that was answered before counts any more.
+    /// Starts a new question, and discards all earlier answers.
     mutating func begin(at now: MonotonicTime) {
         number += 1
         first = number
@@ -50,7 +52,7 @@ struct VersionSurvey: Sendable {
         answers.removeAll(keepingCapacity: true)
     }
 
-    /// Forgets what a member has answered; only an answer to a new question counts.
+    /// Discards a member's answer. From now on, only its answer to a newer question counts.
     mutating func askAnew(_ member: MemberID) {
         number += 1
         answers.removeAll { $0.member == member }
@@ -58,7 +60,7 @@ struct VersionSurvey: Sendable {
         firstOfMember.append((member, number))
     }
 
-    /// Notes an answer to a question that stands; others are ignored.
+    /// Records an answer, unless it is outdated or the member has already answered.
     mutating func take(_ answer: VersionAnswer, from member: MemberID) {
         let oldest = firstOfMember.first { $0.member == member }?.number ?? first
         guard begun != nil, answer.number >= oldest, !hasAnswered(member) else { return }
@@ -67,9 +69,9 @@ struct VersionSurvey: Sendable {
 
     func hasAnswered(_ member: MemberID) -> Bool { answers.contains { $0.member == member } }
 
-    /// The newest versions that all can run; nil if there are none, or somebody has not answered.
+    /// The newest versions that all members can run; nil if there are none, or if a member has not answered.
     /// - Parameters:
-    ///   - own: What the leader can run.
+    ///   - own: The versions that the leader can run.
     ///   - others: All other members.
     func newestCommon(own: Abilities, others: [MemberID]) -> Versions? {
         guard others.allSatisfy(hasAnswered) else { return nil }
@@ -78,16 +80,16 @@ struct VersionSurvey: Sendable {
     }
 }
 
-/// "What can you run?"
+/// A leader's request that a member report the versions that it can run.
 package struct VersionQuestion: Sendable, Hashable {
     package var term: Term
-    /// Which of the leader's questions it is.
+    /// The question's number within the leader's term. The answer repeats it.
     package var number: UInt64
 }
 
 package struct VersionAnswer: Sendable, Hashable {
     package var term: Term
     package var number: UInt64
-    /// What the answerer's program can run.
+    /// The versions that the sender's program can run.
     package var abilities: Abilities
 }

@@ -9,7 +9,7 @@ struct VersionTracker: Sendable {
         case raise(Versions)
     }
 
-    /// What this program can run.
+    /// The versions that this program can run.
     let abilities: Abilities
     /// The versions as of the last applied entry.
     private(set) var active: Versions
@@ -90,7 +90,9 @@ struct VersionTracker: Sendable {
         core.configuration.members.map(\.id).filter { $0 != core.id }
     }
 
-    /// Out of step with heartbeats, or a control queue with space for one frame would drop every question.
+    /// The interval between questions, which deliberately differs from the heartbeat interval.
+    ///
+    /// If each question were sent with a heartbeat, a control queue with space for one frame would drop every question.
     private static func questionInterval(_ core: RaftCore) -> Interval {
         Interval(nanoseconds: core.options.heartbeatInterval.nanoseconds / 4 * 3)
     }

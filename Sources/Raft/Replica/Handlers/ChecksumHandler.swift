@@ -3,7 +3,7 @@
 /// Exchanges state checksums with the other members. ``StateMarks`` compares them.
 enum ChecksumHandler {
     /// Takes a checksum of the state if one is due after an entry.
-    /// - Parameter digest: Returns the state's digest; nil if it has no hash at hand and must not be encoded.
+    /// - Parameter digest: Returns the state's digest; nil if the machine maintains no hash and must not be encoded.
     /// - Returns: The checksum, unless none is due or a job has to compute it.
     @inline(__always)
     static func take(
@@ -11,7 +11,8 @@ enum ChecksumHandler {
         _ containment: ContainmentHandler, _ digest: (_ mayTakeLong: Bool) -> StateDigest?,
         into output: inout ReplicaOutput
     ) -> StateMark? {
-        // Until the decision about a skipped command, a member that has executed it differs. It rebuilds its state anyway.
+        // Take no checksum between a skipped command and the entry that decides to skip it. A member that has executed
+        // the command differs there, and it rebuilds its state anyway.
         guard let mayTakeLong = marks.isDue(at: entry.time), containment.gate.skipped.isEmpty,
             let digest = digest(mayTakeLong)
         else { return nil }
@@ -36,7 +37,8 @@ enum ChecksumHandler {
 
     /// Converts a checksum to or from its form in a message.
     ///
-    /// One that omits cached replies has a high bit set in its index. So it never matches one of release 0.3.0, which covers them.
+    /// A checksum that omits cached replies is sent with a high bit set in its index. So it is never compared with a
+    /// checksum from release 0.3.0, which includes those replies.
     static func translate(_ mark: StateMark, comparesReplies: Bool) -> StateMark {
         guard !comparesReplies else { return mark }
         return StateMark(

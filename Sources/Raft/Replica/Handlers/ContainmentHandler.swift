@@ -5,7 +5,7 @@
 /// `docs/internals/containment.md` has the protocol.
 struct ContainmentHandler: Sendable {
     private let state: ContainmentState
-    /// What every iteration needs to know of the state.
+    /// The parts of `state` that every event-loop iteration checks, cached here.
     private(set) var summary: ContainmentSummary = ContainmentSummary()
     /// nil if the member's driver records no crashes.
     private var horizon: HorizonTracker?
@@ -36,7 +36,7 @@ struct ContainmentHandler: Sendable {
     /// False if the state has executed a command that the log says to skip.
     func mayShareState(applied: LogIndex) -> Bool { state.gate.violation(applied: applied) == nil }
 
-    /// Takes a skipped command that the state has executed.
+    /// Takes the position of a command that this member has executed although the log says to skip it.
     @inline(__always)
     func takeViolation() -> CommandPosition? { summary.isActive ? state.violation.take() : nil }
 
@@ -278,7 +278,8 @@ struct ContainmentHandler: Sendable {
         to peer: MemberID, _ core: RaftCore, applied: LogIndex, as stream: StreamID,
         isInstalling: Bool, into output: inout ReplicaOutput
     ) {
-        // A later run must not follow a leader older than any that has this member's evidence.
+        // The term must be durable first. Otherwise, after a restart, this member could follow an older leader than one
+        // that already has its evidence.
         guard core.durability.isTermDurable, mayShareState(applied: applied) else { return }
         var report: HaltReport = HaltReport(
             term: core.term, stream: stream, applied: applied, commit: core.commitIndex,

@@ -16,7 +16,9 @@ enum DiskSpaceHandler {
         if disks.isFull, applied > local.pendingIndex { local.request() }
     }
 
-    /// Preallocates part of a segment, if the whole segment leaves space for the next snapshot. Only a snapshot shortens the log.
+    /// Preallocates part of a segment, if the whole segment would leave enough space for the next snapshot.
+    ///
+    /// That space must stay free, because only a snapshot can shorten the log.
     static func prepareSegment(
         _ part: Range<Int>, isForBulk: Bool, _ budget: inout LogBudget, _ snapshots: SnapshotState,
         into output: inout ReplicaOutput
@@ -51,7 +53,7 @@ enum DiskSpaceHandler {
         local.requestIfConvenient(isSending: false, rank: 0)
     }
 
-    /// Call it when the log before the newest snapshot has been deleted.
+    /// Lowers the used budget to the cost of the remaining log. Call it after compacting through the newest snapshot.
     static func renew(_ budget: inout LogBudget, _ local: LocalSnapshots, lastIndex: LogIndex) {
         let rest: Int = LogBudget.cost(
             ofEntries: lastIndex - local.index, byteCount: local.logBytes)

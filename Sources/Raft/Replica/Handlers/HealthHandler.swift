@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Acts on what the ``HealthMonitor`` finds: it sends the reports, and makes a degraded leader give way.
+/// Acts on the findings of the ``HealthMonitor``: it sends health reports, and makes a degraded leader step down.
 enum HealthHandler {
     @inline(never)
     static func check(
@@ -19,7 +19,8 @@ enum HealthHandler {
         guard core.role == .leader, health.yields, let (cause, since) = health.symptom else {
             return
         }
-        // Such a leader still commits with the disks of the others. `MemberDisks` decides when it hands over.
+        // A leader with a slow disk can still commit with the followers' disks. `MemberDisks` decides when it transfers
+        // leadership.
         if cause == .disk { return }
         // A transfer is quicker than an election, but the successor needs the whole log.
         if cause != .network, now - since < options.core.electionTimeoutMinimum {
@@ -29,7 +30,9 @@ enum HealthHandler {
         }
     }
 
-    /// Whether to drop a message of the ``HealthMonitor/ignored`` leader: one that would restart the election timer in its term.
+    /// Whether to drop a message from the ``HealthMonitor/ignored`` leader.
+    ///
+    /// Only messages of that leader's term that would restart the election timer are dropped.
     @inline(never)
     static func ignores(_ message: WireMessage, _ health: HealthMonitor, in term: Term) -> Bool {
         guard health.ignored?.term == term else { return false }

@@ -6,7 +6,7 @@ struct MembershipHandler: Sendable {
     var coordinator: MembershipCoordinator = MembershipCoordinator()
     var peers: PeerList = PeerList()
     var removal: RemovalNotice = RemovalNotice()
-    /// Set when the log gives this member another address, until the member takes the news.
+    /// This member's new address after the log has changed it, until `Replica.takeNews()` reports it.
     var newAddress: String?
     /// True while this member, as the leader, waits for a move to be committed.
     var awaitsMove: Bool = false
@@ -52,8 +52,10 @@ struct MembershipHandler: Sendable {
         removal.applied(core.configurations.step(at: index), on: core.id)
     }
 
-    /// Tells a member that keeps asking for votes or a snapshot that it was removed while it was down. If this member's
-    /// configuration is the older one, the other ignores the message.
+    /// Tells a peer that requests votes or a snapshot that it was removed, if it is not in the configuration.
+    ///
+    /// Such a peer was probably down during its removal. It ignores the message if this member's configuration is older
+    /// than its own.
     static func dismissIfRemoved(
         _ peer: MemberID, _ core: RaftCore, into output: inout ReplicaOutput
     ) {
@@ -136,7 +138,8 @@ struct MembershipHandler: Sendable {
     mutating func continueChange(
         _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
-        // Members store the commit index only with their next write. Without it, a restart would suspend the moved member again.
+        // Append a tick once a move is committed. Members store the commit index only with their next log write, and
+        // without it they would suspend the moved member again after a restart.
         if exchange(&awaitsMove, with: PendingMove.exists(core)), !awaitsMove, core.mayAppend {
             return output.request(.append(.tick))
         }

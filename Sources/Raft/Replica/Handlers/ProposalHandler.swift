@@ -66,7 +66,7 @@ struct ProposalHandler: Sendable {
         -> Bool
     {
         let done: LogIndex = min(queue.applied, core.durability.durableIndex)
-        // A backlog that has left memory has an unknown size, and is large.
+        // If part of the backlog has been evicted from memory, its size is unknown but large, so there is no capacity.
         return !queue.isBackedUp && done.next >= core.sizes.first
             && core.sizes.byteCount(after: done) < options.unappliedBytes
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What becomes of a new read.
+/// The decision about a new read.
 package enum ReadAdmission: Sendable {
     /// It may be answered at once.
     case readable
@@ -28,7 +28,8 @@ struct ReadHandler: Sendable {
                 }
             case .stale: return .readable
             case .recent(let age):
-                // It overtakes waiting reads, because without a majority some always wait.
+                // This read may overtake waiting reads. Otherwise it would be blocked while no majority is reachable,
+                // because some reads are then always waiting.
                 if let known = stateAge(at: now.monotonic), known <= age { return .readable }
             }
         }
@@ -65,8 +66,10 @@ struct ReadHandler: Sendable {
         return .send(.message(.readIndexRequest(request)), to: leader)
     }
 
-    /// Reports the reads that may be answered now. Call it only at the end of an iteration: an entry that is applied
-    /// during the iteration may already have been due by the clock of a read's leader.
+    /// Reports the reads that may be answered now.
+    ///
+    /// Call it only at the end of an iteration. Otherwise an entry applied later in the iteration could set a timer
+    /// that is already due by the clock of the leader that confirmed a read, and the read would see expired data.
     mutating func release(_ queue: ApplyQueue, into output: inout ReplicaOutput) {
         guard !queue.holdsReads else { return }
         let ready: [UInt64] = pending.take(
@@ -120,7 +123,7 @@ struct ReadHandler: Sendable {
         core.role == .leader ? nil : options.core.heartbeatInterval * 2
     }
 
-    /// Reads wait for a ``LongEntry``, as writes do.
+    /// The time until which reads wait beyond their timeout, because a ``LongEntry`` is being applied. Writes wait too.
     @inline(__always)
     private static func extendedUntil(_ core: RaftCore) -> MonotonicTime {
         core.leader == nil ? .zero : core.busyUntil

@@ -8,11 +8,11 @@ struct Stall: Sendable {
     let nextRequest: MonotonicTime
     /// How much of a snapshot had been received at the request.
     let receivedBytes: Int
-    /// Until when the source is kept although it sends nothing, because it has sent something.
+    /// The time until which the same source is asked again. It is extended whenever the transfer makes progress.
     let keptUntil: MonotonicTime
 }
 
-/// Gets help from other members for damaged data, and gives them help.
+/// Requests help from other members to repair damaged data, and answers their requests.
 enum RepairHandler {
     /// The members that can be asked for a value, voters first.
     static func otherMembers(_ core: RaftCore) -> [MemberID] {
@@ -21,7 +21,8 @@ enum RepairHandler {
             + others.filter { !core.configuration.hasVote($0) }
     }
 
-    /// Whether all other members are learners that have yet to get a state from this one.
+    /// Whether this member has the only copy of the state: all others, if any, are learners that have yet to receive
+    /// it.
     static func hasOnlyState(_ core: RaftCore) -> Bool {
         guard core.configuration.members.contains(where: { $0.id != core.id }) else { return true }
         guard core.configuration.voters == [core.id], let leadership = core.leadership else {
@@ -103,13 +104,13 @@ enum RepairHandler {
         output.request(.yieldLeadership(to: source))
     }
 
-    /// Appends the decision to skip a command, on a member that has been alone since before the command.
-    /// - Returns: Whether the member has been alone.
+    /// Appends the decision to skip a command, if this member has had the only copy of the state since before it.
+    /// - Returns: Whether that condition holds, so that this member may decide alone.
     static func skipAlone(
         _ command: CommandPosition, _ core: RaftCore, _ gate: ApplyGate,
         into output: inout ReplicaOutput
     ) -> Bool {
-        // In an earlier term, a learner may have had more of the log than it is known to have now.
+        // Match indexes cover only this term. In an earlier term, a learner may have received more of the log.
         let isSameTerm: Bool = core.log.term(at: command.index) == .term(core.term)
         guard hasOnlyState(core), core.configurations.newest.index < command.index,
             isSameTerm || core.configuration.members.count == 1

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Encodes a leader's append messages. The followers mostly get the same one, so it keeps the last.
+/// Encodes a leader's append messages, and caches the last one because followers usually get the same message.
 struct ReplicationHandler: Sendable {
     private struct EncodedAppend: Sendable {
         let append: AppendHeader

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is to be done for a snapshot at the end of an iteration.
+/// The snapshot work that is due at the end of an event-loop iteration.
 package enum SnapshotNeed: Sendable {
     case nothing
     /// A snapshot is due: freeze the state machine.

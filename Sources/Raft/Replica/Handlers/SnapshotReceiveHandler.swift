@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Receives a snapshot, whole or as its difference from this member's own. The replica makes one for each input.
+/// Receives a snapshot, either whole or as a difference from this member's own snapshot.
+///
+/// The replica creates a new handler for each input.
 ///
 /// `docs/internals/cold-values.md` describes the exchange of differences.
 struct SnapshotReceiveHandler {
     private let term: Term
     private let commit: LogIndex
-    /// How far this member gets without a snapshot.
+    /// The last index that this member can apply without a snapshot.
     private let reachable: LogIndex
     /// The member that this one has asked for a snapshot in place of committed entries.
     private let askedSource: MemberID?
@@ -27,7 +29,7 @@ struct SnapshotReceiveHandler {
         (self.hasLostEntry, self.partBytes) = (hasLostEntry, partBytes)
     }
 
-    /// Whether a snapshot takes the member further than its own log.
+    /// Whether a snapshot covers entries that this member cannot apply from its own log.
     func lacks(_ snapshot: Snapshot) -> Bool { snapshot.last.index > reachable }
 
     func receive(
@@ -80,7 +82,7 @@ struct SnapshotReceiveHandler {
         output.readerJobs.append(.snapshot(.adopt(snapshot)))
     }
 
-    /// A part of the incoming snapshot could not be written.
+    /// Pauses the transfer, because a part of the incoming snapshot could not be written.
     static func notWritten(
         _ receiver: inout SnapshotReceiver, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
@@ -88,13 +90,15 @@ struct SnapshotReceiveHandler {
         receiver.pause(at: now)
     }
 
-    /// The incoming snapshot has been verified or rejected. Only now is its last part acknowledged: the leader would
-    /// otherwise continue with entries, have them rejected, and send the snapshot again.
+    /// Acknowledges the last part of the incoming snapshot, after the snapshot has been verified or rejected.
+    ///
+    /// With an earlier acknowledgment, the leader would continue with entries, this member would reject them, and the
+    /// leader would send the snapshot again.
     func examined(
         _ snapshot: Snapshot, _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
     ) {
         if receiver.snapshot == snapshot {
-            // If the snapshot is sound, this replica is about to be replaced.
+            // Assume that the snapshot was rejected. If it is valid, this replica is about to be replaced anyway.
             receiver.distrustBasis()
             receiver.reset()
         }
@@ -138,7 +142,7 @@ struct SnapshotReceiveHandler {
         return snapshot.last.index > commit || peer == askedSource
     }
 
-    /// Begins to describe this member's newest snapshot to the sender of the incoming one, if that is worthwhile.
+    /// Starts to send the block signatures of this member's newest snapshot, if a delta transfer is worthwhile.
     private func offer(
         _ own: Snapshot?, to sender: MemberID, _ receiver: inout SnapshotReceiver,
         at now: MonotonicTime, into output: inout ReplicaOutput

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Sends snapshots to members that need compacted entries or have no state. The replica makes one for each input.
+/// Sends snapshots to members that need compacted entries or have no state.
+///
+/// The replica creates a new handler for each input.
 struct SnapshotSendHandler {
     private let term: Term
     private let isLeader: Bool
@@ -29,7 +31,9 @@ struct SnapshotSendHandler {
         output.readerJobs += snapshots.sender.start(snapshot, to: peer, at: now)
     }
 
-    /// Starts again for a follower that still needs a snapshot after a cancelled transfer. A member under repair asks by itself.
+    /// Restarts a cancelled transfer if the follower still needs a snapshot.
+    ///
+    /// A member under repair is not covered here, because it repeats its own request.
     @inline(never)
     static func resume(
         to peer: MemberID, _ snapshots: inout SnapshotState, _ core: RaftCore,
@@ -41,7 +45,7 @@ struct SnapshotSendHandler {
         start(to: peer, &snapshots, at: now, into: &output)
     }
 
-    /// Sends the parts again that seem to have been lost.
+    /// Cancels stalled transfers, and retransmits the parts that seem to have been lost.
     static func retransmit(
         _ sender: inout SnapshotSender, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
@@ -49,7 +53,7 @@ struct SnapshotSendHandler {
         output.readerJobs += sender.retransmit(at: now)
     }
 
-    /// Answers a member that has no state: it is new, has lost its own, or is halted.
+    /// Answers a snapshot request from a member that is new, has lost its state, or is halted.
     func receive(
         _ request: SnapshotRequest, from peer: MemberID, _ snapshots: inout SnapshotState,
         _ core: RaftCore, applied: LogIndex, at now: MonotonicTime, into output: inout ReplicaOutput
@@ -64,7 +68,8 @@ struct SnapshotSendHandler {
         if let newest = snapshots.local.newest, newest.last.index >= request.needed {
             return Self.start(to: peer, &snapshots, at: now, into: &output)
         }
-        // The member may have lost entries that were never committed, so no other log may ever have been as long.
+        // The member may have lost entries that were never committed, so this log may be shorter than the index that it
+        // needs. Append ticks until the log reaches that index.
         if core.mayAppend, core.log.lastIndex < request.needed {
             for _ in 0..<min(request.needed - core.log.lastIndex, 256) {
                 output.request(.append(.tick))
@@ -113,7 +118,10 @@ struct SnapshotSendHandler {
         output.send(.difference(.delta(delta)), to: peer)
     }
 
-    /// A leader sends snapshots to any member, and a follower to its halted leader. Without a leader, any member helps to repair another.
+    /// Whether this member may send a snapshot to a peer.
+    ///
+    /// A leader may send one to any member, and a follower only to its (halted) leader. While no leader is known, any
+    /// member may send one to repair another.
     private func maySend(to peer: MemberID) -> Bool {
         (isLeader || peer == leader ?? peer) && mayShareState
     }

@@ -4,7 +4,8 @@
 struct StandbyHandler: Sendable {
     /// The last step that this member has appended, and its term.
     private var lastStep: LogEnd = .zero
-    /// True while the log holds parts of a copy that no snapshot could stand for.
+    /// True while a copy is incomplete or not installed. Snapshots wait meanwhile, because only the log holds its
+    /// parts.
     private(set) var isCopying: Bool = false
     /// The copy that replaces the state at the applied index.
     private(set) var copy: CompletedCopy?

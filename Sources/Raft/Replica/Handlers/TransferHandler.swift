@@ -5,7 +5,7 @@
 /// It asks the leader once per term. The leader sends no reply: a transfer has succeeded when another member leads.
 struct TransferHandler: Sendable {
     struct Call: Sendable {
-        /// Names the call in ``ReplicaOutput/transfers``; nil if the member itself has made it.
+        /// Identifies the call in ``ReplicaOutput/transfers``; nil if the member itself has started the transfer.
         let token: UInt64?
         /// nil for the follower that can take over soonest.
         let successor: MemberID?
@@ -77,7 +77,8 @@ struct TransferHandler: Sendable {
     }
 
     /// Fails all calls.
-    /// - Parameter error: The error for the calls that no leader has heard of; nil to report that nobody has taken over.
+    /// - Parameter error: The error for calls that were never sent to a leader; nil to report `notTakenOver` for those
+    ///   too.
     mutating func close(
         _ error: TransferError?, leader: MemberID?, into output: inout ReplicaOutput
     ) {

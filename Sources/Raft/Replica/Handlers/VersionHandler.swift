@@ -2,10 +2,10 @@
 
 /// Asks the members which versions they can run, and raises the active version when all can run a newer one.
 enum VersionHandler {
-    /// Whether the active version is certain, and below the highest that this member can run.
+    /// Whether this leader may try to raise the versions: the active version is certain, and it supports a newer one.
     ///
-    /// It is certain when all entries of earlier leaders are applied, and no entry of this leader raises it. So versions
-    /// rise strictly along the log.
+    /// The active version is certain when all entries of earlier leaders are applied, and no entry of this leader that
+    /// raises it is pending. This ensures that versions increase strictly along the log.
     @inline(__always)
     static func mayRaise(_ versions: VersionTracker, _ core: RaftCore, applied: LogIndex) -> Bool {
         versions.canRise && core.mayAppend && core.log.term(at: applied) == .term(core.term)

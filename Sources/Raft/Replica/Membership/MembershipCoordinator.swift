@@ -16,7 +16,8 @@ struct MembershipCoordinator: Sendable {
     /// No further leadership transfer is attempted before this time.
     private var nextTransfer = MonotonicTime.zero
 
-    /// The highest request ids of each peer during this leadership, sorted. Only looked up.
+    /// The highest request ids from each peer during this leadership, sorted. Never iterated, so hash order does not
+    /// matter.
     private var seenIDs: [MemberID: [UInt64]] = [:]
 
     static let capacity = 64
@@ -74,7 +75,8 @@ struct MembershipCoordinator: Sendable {
             core.isReachable($0, at: now)
         }
         if let change = next.change {
-            // Current voters must be reachable now. For future voters the change waits.
+            // Current voters must be reachable now. Future voters count as reachable, because the change waits for
+            // them.
             let reachable = change.voters.filter {
                 !core.configuration.hasVote($0) || core.isReachable($0, at: now)
             }

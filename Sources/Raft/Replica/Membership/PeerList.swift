@@ -34,6 +34,6 @@ struct PeerList: Sendable {
         return peers
     }
 
-    /// Has the next update return the peers, because the ``Member/addressVersion`` has changed.
+    /// Makes the next update return the peers even if they are the same, because ``Member/addressVersion`` has changed.
     mutating func repeatUpdate() { (source, mayBeStale) = (nil, true) }
 }

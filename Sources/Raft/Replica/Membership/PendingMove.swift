@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Keeps a member out of every majority while its move is appended but not committed.
+/// Excludes a member from every majority while the change of its address is appended but not committed.
 ///
-/// Members without the entry still count the process at the old address. If the others already counted the one at the new
-/// address, there could be two majorities. So they commit the move without it. It gets no entries until then, so if it
-/// has the move in its log, and can thus win their votes, the move is committed.
+/// Members without the entry still count the process at the old address. If the members with the entry already counted
+/// the process at the new address, there could be two majorities. So they commit the move without the moved member.
+///
+/// The moved member receives no entries until then. So if its log has the move, which it needs to win their votes, the
+/// move is committed.
 enum PendingMove {
     /// Whether a peer's answers are ignored, and it gets no entries.
     @inline(__always)
@@ -37,7 +39,8 @@ enum PendingMove {
         let moved: [MemberID] = members(
             movedFrom: history.step(at: newest.index.previous).configuration,
             to: newest.configuration)
-        // A sole voter moves itself, and releases before 0.5.0 logged moves that the others cannot commit.
+        // Suspend the peer only if the other voters are a majority without it. They are not if a sole voter moves
+        // itself, or for some moves that releases before 0.5.0 have logged.
         return moved.contains(peer) && newest.configuration.quorumSatisfies { !moved.contains($0) }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Holds the news that this member has been removed from its cluster, until the member acts on it.
+/// Records that this member has been removed from its cluster, until the member acts on it.
 struct RemovalNotice: Sendable {
     /// The index of the configuration that no longer includes the member.
     private var index: LogIndex?
@@ -10,7 +10,8 @@ struct RemovalNotice: Sendable {
         if step.configuration.hasRemoved(member) { index = step.index }
     }
 
-    /// Takes another member's word for the removal, unless this member has committed a newer configuration that includes it.
+    /// Accepts a peer's report of the removal, unless this member has committed a configuration that includes it and is
+    /// at least as new.
     mutating func reported(
         since index: LogIndex, to member: MemberID, committed step: ConfigurationHistory.Step
     ) {

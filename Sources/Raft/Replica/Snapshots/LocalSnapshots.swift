@@ -7,7 +7,7 @@ struct LocalSnapshots: Sendable {
         let last: LogEnd
         /// The bytes of log that it covers.
         let logBytes: Int
-        /// The same without truncated entries.
+        /// The bytes of log that it covers, without entries that were truncated.
         let appliedBytes: Int
         /// The number of parts that are not on disk yet.
         var unwrittenParts = 0
@@ -18,7 +18,9 @@ struct LocalSnapshots: Sendable {
     private(set) var newest: Snapshot?
     /// True if the file of ``newest`` is known to be corrupt.
     private(set) var isNewestDamaged = false
-    /// True if ``newest`` names a damaged value, of which the previous snapshot may have the last copy.
+    /// Set if ``newest`` refers to a damaged value, of which the previous snapshot may have the last copy.
+    ///
+    /// The previous snapshot is kept at least until this time.
     private var needsPreviousUntil: MonotonicTime?
     /// The last entry of the snapshot before ``newest``. The log is kept from there on, in case the newest is damaged.
     private(set) var previous = LogEnd.zero
@@ -40,7 +42,8 @@ struct LocalSnapshots: Sendable {
     private var deferredCompactions = 0
     /// After a failed snapshot, the size that the log must reach before the next attempt.
     private var retryLogBytes = 0
-    /// The size of the log at the last attempt to free disk space, or 0 after a snapshot, and when to try again although it has hardly grown.
+    /// The log size at the last attempt to free disk space (0 after a snapshot), and when to retry even without much
+    /// growth.
     private var reclaimAttempt: (logBytes: Int, retryAt: MonotonicTime) = (0, .zero)
 
     /// For the latest snapshots, the entry after which each began, and the bytes of log that it added. The oldest is first.
@@ -73,7 +76,8 @@ struct LocalSnapshots: Sendable {
     /// An upper bound for the size of the next snapshot: a state grows by no more than the log.
     var nextSizeBound: Int { newestBytes + logBytes }
 
-    /// What it took to write the newest snapshot. A manifest counts twice, because its values were written too.
+    /// The approximate bytes written for the newest snapshot. A manifest counts twice, because its values were written
+    /// too.
     private var newestBytes: Int { newest?.manifestBytes.map { 2 * $0 } ?? newest?.byteCount ?? 0 }
 
     /// The size of the newest snapshot with its values, if it is a manifest; otherwise 0.
@@ -144,7 +148,9 @@ extension LocalSnapshots {
         needsFresh = true
     }
 
-    /// Requests a snapshot that lets go of value files on a full disk. No transfer delays it, and one that has failed is repeated.
+    /// Requests a snapshot that allows value files to be deleted from a full disk.
+    ///
+    /// Snapshot transfers do not delay it, and it is retried if it fails.
     /// - Parameter hasNewFiles: Whether files have become empty since the last snapshot began.
     mutating func requestToFreeFiles(hasNewFiles: Bool, at now: MonotonicTime) {
         let hasFailed: Bool = retryLogBytes > 0
@@ -155,19 +161,28 @@ extension LocalSnapshots {
         needsFresh = true
     }
 
-    /// A follower that is being sent the newest snapshot needs it and the log after it, but it may not delay the next for ever.
+    /// Whether a new snapshot may begin, given that a follower may be receiving the newest one.
+    ///
+    /// That follower needs the snapshot and the log after it. It can delay the next snapshot only until the log reaches
+    /// four times the threshold, or four times a manifest's content if that is larger.
     private func mayReplaceNewest(isSending: Bool, rank: Int) -> Bool {
         !isSending || logBytes >= 4 * max(logThreshold(rank), contentBytes)
     }
 
-    /// At least the size of the newest snapshot, so that snapshots never write more than the log does.
+    /// The log size at which a snapshot is due.
+    ///
+    /// It is at least the size of the newest snapshot, so that snapshots never write more than the log does.
     private func logThreshold(_ rank: Int) -> Int {
-        // A manifest costs more time per byte than the log does, so it waits longer if the disk space hardly matters.
+        // A manifest takes more time per byte than the log does. So its threshold is up to twice as high, as long as
+        // that is small compared with the data.
         let bytes = max(minimumLogBytes, newestBytes, min(2 * newestBytes, contentBytes / 8))
         return max(bytes + bytes / 8 * rank, retryLogBytes)
     }
 
-    /// Bounds the replay at the next start, as short commands can be expensive. Writing a snapshot takes less time than this.
+    /// The time spent applying entries after which a snapshot is due.
+    ///
+    /// This bounds the replay time at the next start, because short commands can be expensive. Writing a snapshot takes
+    /// less time than this.
     private func replayThreshold(_ rank: Int) -> Interval {
         let time = 10_000_000_000 + 20 * UInt64(newestBytes)
         return Interval(nanoseconds: time + time / 8 * UInt64(rank))
@@ -201,7 +216,7 @@ extension LocalSnapshots {
     /// - Returns: False if it is not the one in progress.
     mutating func finish(_ snapshot: Snapshot) -> Bool {
         guard let finished = inProgress, finished.last == snapshot.last else { return false }
-        // A snapshot of the same entry replaces the other's file, and the one before both remains.
+        // A snapshot at the same index as the newest replaces that one's file, so the previous snapshot stays the same.
         let before = newest?.last ?? .zero
         if before != snapshot.last { previous = before }
         if snapshot.isKeptAlone { previous = snapshot.last }
@@ -231,8 +246,9 @@ extension LocalSnapshots {
 extension LocalSnapshots {
     /// Returns the index through which to compact the log after a snapshot.
     ///
-    /// Compaction waits for a follower for a few snapshots. Otherwise a follower that has just installed one could need
-    /// another at once. Behind a manifest, a log of up to a 16th of the data stays in any case, for members that return.
+    /// Compaction waits for a lagging follower for a few snapshots. Otherwise a follower that has just installed one
+    /// could immediately need another. If the snapshot is a manifest, a log of up to a 16th of the data size is always
+    /// kept, so that returning members can catch up from it.
     /// - Parameter slowestFollower: The lowest match index of the followers that are catching up; nil if there is none.
     mutating func compactionIndex(slowestFollower: LogIndex?) -> LogIndex {
         let needless: LogIndex = min(previous.index, intervals.first?.start ?? previous.index)

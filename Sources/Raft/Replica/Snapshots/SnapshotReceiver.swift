@@ -14,13 +14,15 @@ struct SnapshotReceiver: Sendable {
     private(set) var writtenBytes = 0
     /// The offset of the next part.
     private var expectedOffset = 0
-    /// Parts that have overtaken the next one, fewer than the sender's window.
+    /// Parts that have arrived before the next expected one. There are fewer of them than the sender's window holds.
     private var early: [Write] = []
     /// After a failed write, no part is accepted before this time.
     private var pausedUntil = MonotonicTime.zero
-    /// What the deltas of this transfer may refer to.
+    /// This member's own snapshot, whose blocks the deltas of this transfer may refer to.
     private(set) var basis: SnapshotBasis?
-    /// The sender, while it is being sent the signature of the basis. Receipts wait meanwhile, so that no more parts come.
+    /// The snapshot's sender, while this member sends it the signature of the basis.
+    ///
+    /// Receipts are withheld meanwhile, so that the sender sends no more parts.
     private(set) var signatureReceiver: MemberID?
     /// False once a transfer with a basis has failed.
     private var usesBasis: Bool = true
@@ -75,7 +77,7 @@ struct SnapshotReceiver: Sendable {
         return jobs
     }
 
-    /// True for a new part within the sender's window, while there is room.
+    /// Whether to buffer an out-of-order part: it must be new and within the sender's window, and the buffer not full.
     private func mayHold(_ part: Write) -> Bool {
         part.offset > expectedOffset
             && (part.offset - expectedOffset) / SnapshotSender.windowParts < part.byteCount
@@ -86,14 +88,14 @@ struct SnapshotReceiver: Sendable {
     /// - Returns: False if the basis must not be used.
     mutating func beginSigning(_ new: SnapshotBasis, for sender: MemberID) -> Bool {
         guard usesBasis, signatureReceiver == nil, !hasAllParts else { return false }
-        // A delta that waits refers to the previous basis.
+        // Drop the buffered parts, because a buffered delta refers to the previous basis.
         (basis, signatureReceiver, early) = (new, sender, [])
         return true
     }
 
     mutating func endSigning() { signatureReceiver = nil }
 
-    /// Has later transfers do without a basis, if this one has one.
+    /// Disables deltas for later transfers, if the current transfer has a basis.
     mutating func distrustBasis() { if basis != nil { usesBasis = false } }
 
     /// Records how many bytes the file has.

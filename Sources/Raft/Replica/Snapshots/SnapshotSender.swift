@@ -4,7 +4,7 @@
 ///
 /// Methods that advance a transfer return the disk reads whose results are to be sent.
 struct SnapshotSender: Sendable {
-    /// What a follower's receipt leads to.
+    /// The result of processing a follower's receipt.
     enum Progress: Sendable {
         /// The transfer continues with these reads, if any.
         case continues([LogReader.Job])
@@ -24,12 +24,14 @@ struct SnapshotSender: Sendable {
         var pace: TransferPace
         /// When the follower last sent a frame of any kind.
         var lastContact: MonotonicTime
-        /// What the follower has already, if it has said so.
+        /// The block signatures of the follower's own snapshot, if it has sent any.
         var signature: BasisSignature?
         /// The number of retransmissions since the last receipt.
         var unansweredCount: Int = 0
 
-        /// The follower may be silent for longer once it has much of the file: it may be verifying it, at 20 MB/s.
+        /// The time at which the transfer is cancelled unless the follower sends a frame.
+        ///
+        /// It grows with the acknowledged bytes, because the follower may be verifying the file, at an assumed 20 MB/s.
         var contactDeadline: MonotonicTime {
             lastContact + pace.silenceLimit + Interval(nanoseconds: 50 * UInt64(acknowledged))
         }
@@ -40,9 +42,11 @@ struct SnapshotSender: Sendable {
     private var transfers: [Transfer] = []
     /// The followers that wait for the next snapshot, because the newest is damaged.
     private var waiting: [MemberID] = []
-    /// The followers whose transfers were cancelled because they were silent.
+    /// The followers whose transfers were cancelled because they stopped responding.
     private var silent: [MemberID] = []
-    /// For followers that were silent and have returned since their last complete transfer. Never iterated.
+    /// The slower pace for each follower that has stopped responding and returned since its last complete transfer.
+    ///
+    /// Never iterated, so hash order does not matter.
     private var slowPaces: [MemberID: TransferPace] = [:]
     /// The last snapshot that each follower has acknowledged in full. Never iterated.
     private var delivered: [MemberID: Snapshot] = [:]
@@ -56,7 +60,7 @@ struct SnapshotSender: Sendable {
     /// True while at least one transfer is in progress.
     var isSending: Bool { !transfers.isEmpty }
 
-    /// True while the next snapshot should wait for a transfer. One that will probably fail again delays nothing.
+    /// True while the next snapshot should wait for a transfer. Transfers to followers that keep failing do not count.
     var holdsLog: Bool { transfers.contains { !failures.isFailing($0.follower) } }
 
     /// True if ``heard(from:at:)`` has anything to do.
@@ -136,7 +140,8 @@ struct SnapshotSender: Sendable {
         return .continues(fillWindow(of: index))
     }
 
-    /// Takes a page of a follower's signature, or its request to stop using one. The next receipt ends the signature.
+    /// Records a page of a follower's signature, or its request to stop using one. The next receipt seals the
+    /// signature.
     mutating func add(_ page: SignaturePage, from follower: MemberID, at now: MonotonicTime) {
         let index: Int? = transfers.firstIndex {
             $0.follower == follower && $0.snapshot == page.snapshot
@@ -152,7 +157,7 @@ struct SnapshotSender: Sendable {
         (transfers[index].lastActivity, transfers[index].unansweredCount) = (now, 0)
     }
 
-    /// Has every transfer that has timed out go on from its first unacknowledged part.
+    /// Restarts every transfer that has timed out from its first unacknowledged part.
     mutating func retransmit(at now: MonotonicTime) -> [LogReader.Job] {
         var reads: [LogReader.Job] = []
         for index in transfers.indices
@@ -190,7 +195,10 @@ struct SnapshotSender: Sendable {
         return [.snapshot(.close(transfer.snapshot.last.index))]
     }
 
-    /// Cancels a transfer whose file is gone or unreadable. That is not the follower's fault, so the next one holds the log.
+    /// Cancels a transfer whose file is gone or unreadable.
+    ///
+    /// That is not the follower's fault. So its failure count is reset, and its next transfer can delay snapshots
+    /// again.
     mutating func fileWasLost(for follower: MemberID) {
         cancel(follower)
         failures.forget(follower)
@@ -232,7 +240,7 @@ struct SnapshotSender: Sendable {
         return reads
     }
 
-    /// Has a follower wait for the next snapshot.
+    /// Makes a follower wait for the next snapshot.
     mutating func postpone(_ follower: MemberID) {
         if !waiting.contains(follower) { waiting.append(follower) }
     }

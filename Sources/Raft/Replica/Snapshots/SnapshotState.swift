@@ -16,7 +16,7 @@ struct SnapshotState: Sendable {
     /// The disk space that the log must leave free.
     var reserve: Int { local.nextSizeBound + valueReserve + sharedReserve }
 
-    /// The stall, until the member has applied its entry.
+    /// Returns the current stall; nil if there is none, or if its entry has been applied.
     func stall(after applied: LogIndex) -> Stall? {
         stall.flatMap { $0.index > applied ? $0 : nil }
     }

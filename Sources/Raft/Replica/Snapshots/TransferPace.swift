@@ -2,11 +2,15 @@
 
 /// The window and the timeouts of a snapshot transfer.
 ///
-/// On a slow link, a part that seems lost is usually still queued, and heartbeats wait behind it. Copies would lengthen that queue.
+/// On a slow link, a part that seems lost is usually still queued, and heartbeats wait behind it. Retransmissions would
+/// lengthen that queue, so the window shrinks and the timeout grows after each one.
 struct TransferPace: Sendable {
     /// How many parts may be in flight.
     private(set) var window: Int = SnapshotSender.windowParts
-    /// Short at first, because a follower that has just started drops the first parts. It then follows the time between receipts.
+    /// The retransmission timeout.
+    ///
+    /// It starts short, because a follower that has just started drops the first parts. It then adapts to the time
+    /// between receipts.
     private(set) var timeout: Interval = Self.shortest
     /// How long the follower may be silent before the transfer is cancelled.
     private(set) var silenceLimit: Interval = .seconds(2)
@@ -14,7 +18,7 @@ struct TransferPace: Sendable {
     private static let shortest: Interval = .milliseconds(100)
     private static let longest: Interval = .seconds(32)
 
-    /// A part has arrived without a retransmission.
+    /// Adapts the timeout and widens the window after a part was acknowledged without a retransmission.
     mutating func advanced(after elapsed: Interval) {
         let decayed: Interval = Interval(nanoseconds: timeout.nanoseconds / 2)
         timeout = min(Self.longest, max(Self.shortest, elapsed * 2, decayed))
