@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A transport that lets a member take part only from its logged address. See `docs/internals/transport.md`.
+/// A transport that accepts a member only at its address in the log. See `docs/internals/transport.md`.
 package protocol AddressedTransport: Transport {
     /// The address that the transport was created to advertise, if any.
     var advertisedAddress: String? { get }
-    /// The longest time from the transport's start until a running member has called it.
+    /// The longest time from the transport's start until a running peer has connected to it.
     var redialInterval: Interval { get }
     /// See ``NodeStatus/foreignCaller``.
     var foreignCaller: Introduction? { get }
@@ -23,8 +23,9 @@ extension Transport {
 }
 
 extension Member {
-    /// The term of the last entry and the index of the newest configuration. Of two members, the one with the higher version
-    /// has every committed configuration that the other has.
+    /// Orders members by how current their addresses are: the last entry's term, and the newest configuration's index.
+    ///
+    /// Of two members, the one with the higher version has every committed configuration that the other has.
     package var addressVersion: LogEnd {
         if case .mending(let mending) = phase { return mending.addressVersion }
         return replica.map {
@@ -32,7 +33,9 @@ extension Member {
         } ?? .zero
     }
 
-    /// A new own address among the initial members says that the directory has been moved or copied.
+    /// Advertises this member's address from `initialMembers`, if it differs from its address at bootstrap.
+    ///
+    /// A changed address means that the data directory has been moved or copied.
     mutating func advertiseIfChanged(since founding: Founding) {
         guard advertisedAddress == nil, founding.isEstablished,
             let own = configuration.initialMembers.first(where: { $0.id == configuration.member }),
@@ -42,9 +45,10 @@ extension Member {
         actions.append(.advertise(own.address))
     }
 
-    /// Stops a process that has served at the member's old address, so that only one process is the member.
+    /// Stops this process if the member has been moved to another address, so that only one process acts as the member.
     ///
-    /// - Parameter isCertain: Whether to stop before the process is ready. The one at the new address learns of the move then too.
+    /// - Parameter isCertain: Whether to stop even if the process is not ready yet. Normally it does not stop then,
+    ///   because the process at the new address also learns of the move while it starts.
     mutating func stopIfMoved(to address: String, isCertain: Bool = false) {
         guard isReady || isCertain, address != advertisedAddress,
             replica?.core.configuration.members.count != 1
@@ -56,7 +60,7 @@ extension Member {
                     + "start the member at that address, with \(location) or a copy of it"))
     }
 
-    /// Logs the new address of a member without peers, so that later members find it.
+    /// Appends the new address of a group's only member to the log, so that members added later can reach it.
     mutating func moveIfAlone(at now: Moment) {
         guard let advertisedAddress, let members = replica?.core.configuration.members,
             members.map(\.id) == [configuration.member], members[0].address != advertisedAddress

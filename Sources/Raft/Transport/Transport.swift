@@ -112,15 +112,16 @@ public struct Frame: Sendable {
     public let peer: MemberID
     /// The channel on which the frame travels.
     public let channel: Channel
-    /// The message but for its ``tail``.
+    /// The bytes of the message before its ``tail``.
     package let head: [UInt8]
-    /// A long entry that the message ends with: the log's own bytes, not copied for everybody who is sent them.
+    /// The long entry at the end of the message, if any. It shares the log's buffer, so it is not copied for each
+    /// receiver.
     package let tail: [UInt8]
 
     /// The message, starting with its format version.
     public var bytes: [UInt8] { tail.isEmpty ? head : head + tail }
 
-    /// How many bytes the message has.
+    /// The size of the whole message in bytes.
     package var byteCount: Int { head.count + tail.count }
 
     /// Creates a frame.
@@ -128,7 +129,8 @@ public struct Frame: Sendable {
         self.init(peer: peer, channel: channel, head: bytes, tail: [])
     }
 
-    /// Creates a frame of bytes that have arrived, with a long entry at its end as it will stand in the log.
+    /// Creates a frame from received bytes. A long entry at the end gets its own array, which the log can keep as it
+    /// is.
     package init(peer: MemberID, channel: Channel, copying bytes: RawSpan) {
         let end = WireMessage.startOfLongEntry(in: bytes) ?? bytes.byteCount
         self.init(
@@ -202,11 +204,11 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
     public let cause: Cause
     /// A sentence that names the peer and the problem, without a final period.
     public let text: String
-    /// True if this member does not run at its logged address, and no member has called it.
+    /// True if this member advertises another address than the one in its log, and no member has connected to it.
     package var isMisplaced: Bool = false
-    /// This member's address in the log of a peer that is not behind it, if that is another one than it advertises.
+    /// This member's address in the log of a peer that is not behind it, if that differs from the advertised address.
     package var loggedAddress: String?
-    /// True if that has been so for seconds, and the peer does not reach this process at ``loggedAddress``.
+    /// True if the addresses have differed for seconds, and the peer does not reach this process at ``loggedAddress``.
     package var isLasting: Bool = false
 
     /// Creates a refusal.

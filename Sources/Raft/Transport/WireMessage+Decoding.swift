@@ -2,9 +2,9 @@
 
 extension WireMessage {
     /// Decodes a frame.
-    /// - Parameter tail: The entry that it ends with, if that stands apart: see ``Frame/tail``.
-    /// - Throws: If the bytes are of another format, of an unknown kind, cut short or too long, or hold an
-    ///   entry that does not match its checksum.
+    /// - Parameter tail: The long entry at the end of the message, if it is stored separately. See ``Frame/tail``.
+    /// - Throws: If the frame has another format or an unknown kind, is truncated or too long, or holds an entry that
+    ///   does not match its checksum.
     package static func decode(
         _ bytes: [UInt8], _ tail: [UInt8] = []
     ) throws(DecodingFailure) -> (FrameHeader, WireMessage) {

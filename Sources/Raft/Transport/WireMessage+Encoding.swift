@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension WireMessage {
-    /// What a frame says it holds.
+    /// The message type, as encoded in the second byte of a frame.
     package enum Kind: UInt8 {
         case preVoteRequest = 1
         case preVoteReply = 2
@@ -27,7 +27,8 @@ extension WireMessage {
         case snapshotRequest = 22
         case stateMark = 23
         case transferRequest = 24
-        /// A request for votes that the leader wanted; apart, as members before it know no such thing.
+        /// A vote request for a leadership transfer. It is a separate kind because older releases do not know
+        /// transfers.
         case transferVoteRequest = 25
         case membership = 26
         case haltReport = 27
@@ -117,7 +118,7 @@ extension WireMessage {
     }
 
     /// Encodes an append message straight from a part of the log in memory.
-    /// - Returns: Its bytes, and a long entry apart from it: see ``Frame/tail``.
+    /// - Returns: The message bytes. A single long entry is returned separately, without a copy. See ``Frame/tail``.
     package static func encodedEntries(
         _ append: AppendHeader, _ entries: ArraySlice<LogEntry>, _ header: FrameHeader
     ) -> (head: [UInt8], tail: [UInt8]) {
@@ -132,7 +133,7 @@ extension WireMessage {
         return (writer.bytes, [])
     }
 
-    /// Where in the bytes of a message a long entry begins; nil if it has none.
+    /// Returns the offset at which a message's long entry begins; nil if it has none.
     static func startOfLongEntry(in bytes: RawSpan) -> Int? {
         guard bytes.byteCount > startOfEntries + LogEntry.longLength else { return nil }
         let kind: UInt8 = unsafe bytes.unsafeLoad(fromByteOffset: 1, as: UInt8.self)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Terms and indexes from elsewhere are less than this: nobody gets that far, and arithmetic on them cannot
-/// overflow.
+/// The exclusive upper bound for decoded terms and indexes.
+///
+/// No real cluster reaches it, and arithmetic on smaller values cannot overflow.
 let endOfCounting: UInt64 = 1 << 62
 
 extension Term {

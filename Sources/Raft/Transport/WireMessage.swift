@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Everything members say to each other.
+/// Any message that members exchange.
 package enum WireMessage: Sendable, Equatable {
     case message(Message)
     case promise(Promise)
@@ -21,7 +21,7 @@ package enum WireMessage: Sendable, Equatable {
     indirect case health(HealthMessage)
     indirect case logRepair(LogRepairMessage)
 
-    /// The connection it travels on.
+    /// The channel on which the message is sent.
     package var channel: Frame.Channel {
         switch self {
         case .entries, .forward, .snapshotPart, .value, .difference(.delta), .health(.probe),
@@ -36,7 +36,7 @@ package enum WireMessage: Sendable, Equatable {
 }
 
 extension WireMessage {
-    /// What the core is told of it; nil if it is none of the core's business.
+    /// Returns the event that passes this message to the core; nil if the core does not handle it.
     func event(from sender: MemberID) -> Event? {
         switch self {
         case .message(let message): .received(message, from: sender)
@@ -51,32 +51,32 @@ extension WireMessage {
     }
 }
 
-/// Commands that a member hands to the leader (see ``Outbox``).
+/// Commands that a member forwards to the leader (see ``Outbox``).
 package struct Forward: Sendable, Equatable {
-    /// The only term in whose leader's log the commands may go.
+    /// Only the leader of this term may append the commands.
     package var term: Term
     /// The stream of the member that accepted the commands.
     package var stream: StreamID
-    /// The place of this message among all that the stream sent in this term, from 1.
+    /// The position of this message among those that the stream has sent in this term, starting at 1.
     package var position: UInt64
-    /// How many commands there are.
+    /// The number of commands.
     package var count: UInt32
     /// Command records, back to back.
     package var bytes: [UInt8]
 }
 
-/// "Your forwarded commands are in my log up to this position."
+/// The leader's acknowledgment that it has admitted a stream's forwarded commands through a position.
 package struct ForwardAdmitted: Sendable, Equatable {
     package var term: Term
     package var stream: StreamID
     package var position: UInt64
 }
 
-/// A part of a leader's newest snapshot, for a member that lacks what the log does not hold any more.
+/// A part of a snapshot file, for a member that needs entries which have been compacted.
 package struct SnapshotPart: Sendable, Equatable {
     package var term: Term
     package var snapshot: Snapshot
-    /// Where in the file the bytes stand.
+    /// The offset of the bytes in the snapshot file.
     package var offset: Int
     package var bytes: [UInt8]
     /// False if the sender runs a release that would close the connection on a ``SignaturePage``. It is a flag of the frame.
@@ -85,50 +85,50 @@ package struct SnapshotPart: Sendable, Equatable {
     static var signaturesFlag: UInt16 { 4 }
 }
 
-/// "I have so many bytes of your snapshot."
+/// A receiver's acknowledgment of how many bytes of a snapshot it has.
 package struct SnapshotReceipt: Sendable, Equatable {
     package var term: Term
     package var snapshot: Snapshot
     package var byteCount: Int
 }
 
-/// "I have lost what my state was made of: send me one."
+/// A request for a snapshot, from a member that has lost its state or cannot continue from its log.
 package struct SnapshotRequest: Sendable, Equatable {
     package var term: Term
-    /// It has to stand for all entries up to here.
+    /// The snapshot must cover all entries through this index.
     package var needed: LogIndex
 }
 
-/// "This was my state after that entry": see ``StateMarks``.
+/// The checksum of the sender's state after the entry at an index. See ``StateMarks``.
 package struct StateMark: Sendable, Hashable {
     package var index: LogIndex
-    /// A hash of all that is replicated.
+    /// A hash of all replicated state.
     package var hash: UInt64
 }
 
-/// What members say to found a cluster (see ``Bootstrap``).
+/// The messages with which the initial members bootstrap a cluster (see ``Bootstrap``).
 package enum BootstrapMessage: Sendable, Equatable {
-    /// "I am here and belong to no cluster; these are my flags, and what my program can run."
+    /// The sender has no cluster yet. It reports the fingerprint of its bootstrap settings and the versions it can run.
     case hello(fingerprint: UInt64, abilities: Abilities)
-    /// "This is our cluster's id, and the versions that it begins in; write them down."
+    /// The sender proposes a cluster id and the initial versions, which the receiver must persist.
     case offer(ClusterID, fingerprint: UInt64, versions: Versions)
-    /// "I have written it down."
+    /// The sender has persisted the offer.
     case accepted(ClusterID)
-    /// "All have written it down; begin."
+    /// All initial members have persisted the offer, so the receiver may start.
     case begin(ClusterID)
-    /// "My cluster exists already; a member without data has no place in it."
+    /// The sender's cluster already exists, so a member without data cannot join it by bootstrapping.
     case established(ClusterID)
 }
 
-/// What precedes every message in its frame.
+/// The header that precedes every message in its frame.
 package struct FrameHeader: Sendable, Equatable {
     /// The group the message is for.
     package var group: GroupID
-    /// What cluster time it is, as far as the sender can tell; nil if it has heard no leader in its life.
+    /// The sender's estimate of cluster time; nil if its current incarnation has neither led nor heard from a leader.
     package var clock: ClusterTime?
     /// The sender's wall clock.
     package var wall: ClusterTime
-    /// Whether the sender has no room for what makes the data grow, see ``Replica/refusesGrowth(at:)``.
+    /// Whether the sender lacks disk space for commands that add data. See ``Replica/refusesGrowth(at:)``.
     package var isFull: Bool
     /// False if the sender runs a release that would close the connection on a ``HaltReport``.
     package var takesHaltReports: Bool = true
@@ -136,7 +136,7 @@ package struct FrameHeader: Sendable, Equatable {
     package var takesHealthReports: Bool = false
     /// False if the sender runs a release that would close the connection on a ``SyncNotice``.
     package var takesSyncNotices: Bool = false
-    /// How much more log the sender can take. A leader speaks for the group.
+    /// How much more log the sender can store. A leader reports the level of the whole group.
     package var logSpace: LogSpace = .sufficient
 
     package init(
@@ -148,7 +148,7 @@ package struct FrameHeader: Sendable, Equatable {
         self.wall = Self.sane(wall)
     }
 
-    /// A reading of a clock that is out of order, as others can take it.
+    /// Clamps a reading to `clockRange`, so that receivers accept the frame even if the sender's clock is broken.
     private static func sane(_ time: ClusterTime) -> ClusterTime {
         let range = clockRange
         return ClusterTime(
@@ -156,10 +156,10 @@ package struct FrameHeader: Sendable, Equatable {
     }
 
     static let format: UInt8 = 3
-    /// Bytes before the message.
+    /// The size of the encoded header in bytes.
     package static let length = 28
-    /// Stands for a clock that is not known.
+    /// The encoding of a `clock` that is nil.
     static let unknownClock: Int64 = -1
-    /// No clock is taken seriously that shows a time before 1970 or after 9999.
+    /// The valid clock readings in milliseconds: from the start of 1970 to the end of 9999.
     static let clockRange: ClosedRange<Int64> = 0...253_402_300_799_999
 }

@@ -136,15 +136,15 @@ public struct ByteReader: Sendable {
         return Array(bytes[range.lowerBound - base..<range.upperBound - base])
     }
 
-    /// The bytes of a range that this reader returned, as a new array.
+    /// Returns the bytes of a range that this reader returned, as a new array.
     ///
-    /// If a stream cannot be read, the bytes are zeros. Its owner then discards what was decoded.
+    /// If a stream cannot be read, the bytes are zeros. The stream's owner then discards what was decoded.
     @usableFromInline
     func copy(_ range: Range<Int>) -> [UInt8] {
         (try? load(range)) ?? [UInt8](repeating: 0, count: range.count)
     }
 
-    /// A reader of its own over a range that this reader returned.
+    /// Returns a separate reader over a range that this reader returned.
     func sub(_ range: Range<Int>) -> ByteReader {
         window == nil ? ByteReader(bytes, in: range) : ByteReader(copy(range))
     }

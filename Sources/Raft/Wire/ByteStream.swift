@@ -5,7 +5,7 @@
 final class ByteStream: Sendable {
     /// The total number of bytes.
     let count: Int
-    /// The most bytes that a reader buffers. Every integer fits.
+    /// The maximum number of bytes that a reader buffers. It is large enough for any integer.
     let bufferSize: Int
     private let load: @Sendable (Range<Int>) -> [UInt8]?
 

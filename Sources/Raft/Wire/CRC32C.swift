@@ -28,15 +28,15 @@ public enum CRC32C {
         }
     }
 
-    /// The checksum of bytes that stand behind others, without looking at any.
+    /// Combines the checksums of two byte sequences into the checksum of their concatenation, without reading them.
     /// - Parameters:
-    ///   - first: The checksum of those before.
-    ///   - second: That of these alone.
-    ///   - count: How many these are, less than 2²⁸.
+    ///   - first: The checksum of the first sequence.
+    ///   - second: The checksum of the second sequence alone.
+    ///   - count: The length of the second sequence, which must be less than 2²⁸.
     /// - Complexity: O(log n)
     static func checksum(_ first: UInt32, followedBy second: UInt32, count: Int) -> UInt32 {
         precondition(count >= 0 && count < 1 << 28, "\(count) bytes")
-        // As many zeros behind the first are a multiplication by x^(8 · count), modulo the polynomial.
+        // Appending `count` zero bytes multiplies the first checksum by x^(8 · count), modulo the CRC polynomial.
         var product: UInt32 = first
         var (rest, table): (Int, Int) = (count, 0)
         while rest > 0 {
@@ -46,7 +46,7 @@ public enum CRC32C {
         return product ^ second
     }
 
-    /// For each of the four bytes of a count, and each value of that byte, the factor that stands for so many zeros.
+    /// The factors for appending zero bytes: entry `256 · i + b` is x^(8 · b · 256^i) modulo the CRC polynomial.
     private static let powers: [UInt32] = {
         var powers: [UInt32] = []
         var unit: UInt32 = 1 << 23
@@ -61,9 +61,10 @@ public enum CRC32C {
         return powers
     }()
 
-    /// Multiplies two polynomials whose highest bit belongs to x⁰.
+    /// Multiplies two polynomials modulo the CRC polynomial. The highest bit is the coefficient of x⁰.
     private static func multiply(_ a: UInt32, _ b: UInt32) -> UInt32 {
-        // Integer products of every fourth bit have room for their carries between those bits.
+        // This emulates a carry-less multiplication with integer products. Each factor keeps only every fourth bit, so
+        // the carries fall into the gaps and are masked out.
         let mask: UInt64 = 0x1111_1111_1111_1111
         var wide: UInt64 = 0
         for sum in 0..<4 {
@@ -75,7 +76,7 @@ public enum CRC32C {
             }
             wide |= part & mask &<< sum
         }
-        // The low half has the powers from x³² on, which the tables reduce.
+        // The low half holds the coefficients of x³² and above, which the tables reduce modulo the polynomial.
         let low: Int = Int(UInt32(truncatingIfNeeded: wide &<< 1))
         return UInt32(truncatingIfNeeded: wide &>> 31) ^ tables[0x300 + low & 0xFF]
             ^ tables[0x200 + low >> 8 & 0xFF] ^ tables[0x100 + low >> 16 & 0xFF] ^ tables[low >> 24]
@@ -92,7 +93,7 @@ public enum CRC32C {
         return unsafe ~cchecksum_crc32c(~previous, base, bytes.count)
     }
 
-    /// The same, on any processor.
+    /// Computes the checksum with slicing-by-8 tables, which works on any processor.
     static func byTables(
         _ bytes: UnsafeRawBufferPointer, continuing previous: UInt32
     ) -> UInt32 {

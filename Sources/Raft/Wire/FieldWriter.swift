@@ -17,7 +17,7 @@
 }
 
 extension ByteWriter {
-    /// Writes up to `byteCount` bytes of integers. One ``write(_:)`` for each would take ten times as long.
+    /// Writes up to `byteCount` bytes of integers. Calling ``write(_:)`` for each one would take ten times as long.
     @inline(__always)
     mutating func write(fields byteCount: Int, _ body: (inout FieldWriter) -> Void) {
         unsafe write(upTo: byteCount) { free in

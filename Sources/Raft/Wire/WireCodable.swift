@@ -55,7 +55,7 @@ extension Array: WireCodable where Element: WireCodable {
         }
         let count = try reader.read(UInt32.self)
         self = []
-        // A count is not believed before its elements have been read: it may be garbage.
+        // The count may be corrupt, so reserve no more elements than there are bytes left.
         reserveCapacity(Swift.min(Int(count), reader.remaining))
         for _ in 0..<count { append(try Element(from: &reader)) }
     }

@@ -19,7 +19,7 @@ extension ByteWriter {
         return true
     }
 
-    /// The same for an array of strings or integers.
+    /// Writes the value if it is an array of strings or integers, and returns whether it did.
     mutating func writeScalars<Value>(_ value: Value) -> Bool {
         if Value.self == [String].self {
             unsafe writeItems(unsafeBitCast(value, to: [String].self))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// An element of an unordered collection. Most comparisons need only its first bytes.
+/// The byte range of one element of an unordered collection, and its first 16 bytes, which decide most comparisons.
 private struct SortEntry {
     let prefix: (UInt64, UInt64)
     let range: Range<Int>
@@ -8,9 +8,9 @@ private struct SortEntry {
 
 extension ByteWriter {
     /// Sorts the elements of the last container by their bytes.
-    /// - Parameter stride: How many items of an array are one element.
+    /// - Parameter stride: The number of array items per element: 2 for a dictionary and 1 for a set.
     mutating func sortEntries(at start: Int, _ stride: Int) throws(DecodingFailure) {
-        // Only this container is copied, or many small ones would take quadratic time.
+        // Copy only this container. Copying the whole buffer for many small containers would take quadratic time.
         let unsorted: [UInt8] = Array(bytes[start...])
         var reader: ByteReader = ByteReader(unsorted)
         let head: CBOR.Head = try reader.readHead()

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The form in which `Codable` values are written: that of JSON, in fewer bytes (RFC 8949).
+/// The encoding of `Codable` values: CBOR (RFC 8949), a compact binary format with the data model of JSON.
 ///
-/// Equal values have equal bytes: every number is as short as it can be, a `Double` is its bit pattern, and what stands
-/// in a `Dictionary` or a `Set` is sorted. Names of properties and cases are in it, so that what is known of JSON holds: an
-/// optional property may be added and properties may change places; who renames one loses it.
+/// Equal values have equal bytes. Every integer has its shortest form, a `Double` is written as its bit pattern, and
+/// the elements of a `Dictionary` or a `Set` are sorted.
+///
+/// The names of properties and cases are encoded, so types can evolve as they can with JSON. You may add an optional
+/// property or reorder properties. If you rename a property, its stored value is lost.
 enum CBOR {
     /// The upper three bits of an item's first byte.
     enum Major: UInt8 {
         case unsigned, negative, bytes, text, array, map, tag, simple
     }
 
-    /// What an item begins with.
+    /// The head of a data item: its major type and its argument.
     struct Head {
         let major: Major
         /// The lower five bits of the first byte.
@@ -23,11 +25,11 @@ enum CBOR {
         var isBignum: Bool { major == .tag && (argument == 2 || argument == 3) }
     }
 
-    /// How many arrays and maps may be in one another: each of them takes some of a thread's stack.
+    /// The maximum nesting depth of arrays and maps. It is limited because each level uses stack space.
     static let deepest = 512
-    /// How many values may be in one another, including wrappers that have no container of their own.
+    /// The maximum nesting depth of values, including wrappers that have no container of their own.
     static let maximumCalls: Int = 8 * deepest
-    /// The only item that stands for nothing.
+    /// The null item, which is the only encoding of `nil`.
     static let null: UInt8 = 0xF6
 
     /// Whether an item with this first byte is an array or a map with more than one entry.
@@ -53,7 +55,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// Takes the beginning of an item.
+    /// Reads the head of the next item.
     mutating func readHead() throws(DecodingFailure) -> CBOR.Head {
         if let head = scan({ $0.head() }) { return head }
         let offset = position
@@ -70,8 +72,8 @@ extension ByteReader {
         return CBOR.Head(major: major, short: short, argument: argument)
     }
 
-    /// Takes the beginning of an item of a certain kind.
-    /// - Returns: Its length or count, which is not more than there are bytes left.
+    /// Reads the head of an item that must have the given major type.
+    /// - Returns: The item's length or count, which is at most the number of remaining bytes.
     mutating func readCount(
         _ major: CBOR.Major, _ expected: String
     ) throws(DecodingFailure) -> Int {
@@ -83,8 +85,8 @@ extension ByteReader {
         return Int(head.argument)
     }
 
-    /// Takes items and all that is in them, without a look at it.
-    /// - Complexity: O(n) in bytes, however they nest.
+    /// Skips items and their contents without decoding them.
+    /// - Complexity: O(n) in bytes, at any nesting depth.
     mutating func skipItems(_ count: Int = 1) throws(DecodingFailure) {
         if scan({ $0.skip(count, atMost: .max >> 2) }) != nil { return }
         var due = count
@@ -100,7 +102,7 @@ extension ByteReader {
                 due += 1
                 continue
             }
-            // Every item has a byte: no count is believed that there is no room for.
+            // Every item takes at least one byte, so a count above the number of remaining bytes is invalid.
             guard head.argument <= UInt64(remaining) else {
                 throw DecodingFailure("\(head.argument) more, \(remaining) bytes left", at: offset)
             }
@@ -114,7 +116,7 @@ extension ByteReader {
     }
 }
 
-/// A value that is one item, with nothing in it.
+/// A scalar value, which is encoded as a single item that is not a container.
 protocol CBORItem {
     static func readItem(from reader: inout ByteReader) throws(DecodingFailure) -> Self
     func writeItem(to writer: inout ByteWriter)

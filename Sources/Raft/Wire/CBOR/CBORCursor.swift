@@ -31,7 +31,7 @@
         return CBOR.Head(major: major, short: short, argument: argument)
     }
 
-    /// Skips items with their contents, and returns how many that were in all.
+    /// Skips items with their contents, and returns the total number of items skipped, including nested ones.
     @inline(__always)
     mutating func skip(_ count: Int, atMost limit: Int) -> Int? {
         var (visited, total): (Int, Int) = (0, count)
@@ -66,7 +66,7 @@
         return unsafe String(decoding: text, as: UTF8.self)
     }
 
-    /// Takes a text item, and returns whether it has these bytes.
+    /// Reads a text item, and returns whether it equals `name`.
     @inline(__always)
     mutating func text(equals name: UnsafeBufferPointer<UInt8>) -> Bool? {
         guard let text = unsafe text() else { return nil }
@@ -75,7 +75,7 @@
 }
 
 extension ByteReader {
-    /// Runs a cursor from the current position. The reader follows it, unless the result is nil.
+    /// Runs a cursor from the current position, and advances the reader to the cursor's end unless the result is nil.
     @inline(__always)
     mutating func scan<Value>(_ body: (inout CBORCursor) -> Value?) -> Value? {
         let (start, end): (Int, Int) = (next, max(0, limit))

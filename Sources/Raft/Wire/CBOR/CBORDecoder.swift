@@ -26,7 +26,7 @@ extension ByteReader {
     }
 }
 
-/// Reads one value: as one item, or as a container.
+/// Decodes one value, either as a single item or as a container.
 struct CBORDecoder: Decoder, SingleValueDecodingContainer {
     let source: CBORSource
     let offset: Int
@@ -124,7 +124,7 @@ private struct CBORArrayDecoder: UnkeyedDecodingContainer {
     var count: Int? { array.count }
     var isAtEnd: Bool { currentIndex == array.count }
 
-    /// What comes next, which is not taken before it was read.
+    /// Returns a decoder for the next element without advancing. The caller advances only after decoding has succeeded.
     private func next() throws -> CBORDecoder {
         guard !isAtEnd else {
             throw source.error(DecodingFailure("more than \(array.count) elements", at: offset)) {

@@ -33,10 +33,10 @@ extension ByteWriter {
     }
 }
 
-/// Where a value is written, and which of its arrays and maps may still grow.
+/// Holds the output of an encoder, and tracks the arrays and maps that are still open.
 final class CBORSink {
     private struct Container {
-        /// Where its head is.
+        /// The offset of the container's head.
         let start: Int
         let major: CBOR.Major
         var count = 0
@@ -45,12 +45,12 @@ final class CBORSink {
     var writer = ByteWriter()
     private let start: Int
     private let deepest: Int
-    /// Each in the one before.
+    /// The open containers, from the outermost to the innermost.
     private var open: [Container] = []
     private var trouble: EncodingFailure?
     /// The number of `encode(to:)` calls in progress.
     private var calls: Int = 0
-    /// The results of a slow cast.
+    /// A cache for `stride(of:)`, which needs a slow dynamic cast.
     private var strides: [(type: Any.Type, stride: Int?)] = []
 
     init(start: Int, deepest: Int) {
@@ -59,7 +59,7 @@ final class CBORSink {
         open.reserveCapacity(4)
     }
 
-    /// Writes a whole value, or nothing but the writer's failure.
+    /// Writes a whole value. If that fails, it writes nothing and sets the writer's failure.
     func encodeAll(_ value: some Encodable) {
         do {
             try encode(value, in: 0)
@@ -76,7 +76,7 @@ final class CBORSink {
     }
 
     /// Writes a value.
-    /// - Parameter level: How many containers it is in.
+    /// - Parameter level: The number of containers that enclose the value.
     func encode<Value: Encodable>(_ value: Value, in level: Int) throws {
         calls += 1
         defer { calls -= 1 }
@@ -104,7 +104,7 @@ final class CBORSink {
         }
     }
 
-    /// A dictionary or a set is one pointer.
+    /// A cheap test that avoids the cast for most types: a dictionary or a set has the size of one pointer.
     private static func mayBeCollection<Value>(_: Value.Type) -> Bool {
         MemoryLayout<Value>.size == MemoryLayout<Set<Int>>.size
     }
@@ -122,7 +122,7 @@ final class CBORSink {
         try (value as? any CBOREncodableMap)?.write(to: self, in: level) ?? false
     }
 
-    /// Begins an array or a map; the one that was begun there if it is asked for again.
+    /// Opens an array or a map. It does nothing if the same container is already open at this offset and level.
     func begin(_ major: CBOR.Major, at start: Int, in level: Int) {
         if open.count > level, open[level].start == start, open[level].major == major { return }
         close(to: level)
@@ -134,7 +134,7 @@ final class CBORSink {
         writer.writeHead(major, 0)
     }
 
-    /// Makes room for one more in an array or a map.
+    /// Counts one more element in an open array or map, and closes the containers that are nested in it.
     func grow(at start: Int, in level: Int) {
         guard open.count > level, open[level].start == start else {
             trouble = trouble ?? .outOfTurn
@@ -144,7 +144,7 @@ final class CBORSink {
         open[level].count += 1
     }
 
-    /// Tells containers that are whole how much is in them.
+    /// Closes the containers at `level` and deeper, and writes their element counts into their heads.
     private func close(to level: Int) {
         while open.count > level {
             let container = open.removeLast()
@@ -161,9 +161,9 @@ final class CBORSink {
 
 }
 
-/// A collection whose elements come in another order in every process.
+/// A collection whose iteration order differs between processes, so that its elements must be sorted.
 private protocol Unordered {
-    /// How many items of an array are one element.
+    /// The number of array items that encode one element.
     static var stride: Int { get }
 }
 
@@ -175,7 +175,7 @@ extension Set: Unordered {
     fileprivate static var stride: Int { 1 }
 }
 
-/// Writes one value: as one item, or as a container.
+/// Encodes one value, either as a single item or as a container.
 struct CBOREncoder: Encoder, SingleValueEncodingContainer {
     let sink: CBORSink
     let level: Int
@@ -314,7 +314,8 @@ private struct CBORArrayEncoder: UnkeyedEncodingContainer {
 }
 
 extension CBOREncoder {
-    /// A superclass writes its properties to a map of their own, which is there before it is asked for.
+    /// Opens the map for a superclass's properties now, so that the value exists even if the superclass encodes
+    /// nothing.
     fileprivate func ofSuperclass() -> CBOREncoder {
         sink.begin(.map, at: start, in: level)
         return self
@@ -322,7 +323,8 @@ extension CBOREncoder {
 }
 
 extension CodingKey {
-    /// The number that stands for the key. It has to lead back to the name: "007" has none.
+    /// The integer to encode in place of the key's name; nil unless it converts back to the same name, unlike for
+    /// "007".
     var number: Int? {
         guard let intValue else { return nil }
         return isNamed(by: intValue) ? intValue : nil
@@ -334,7 +336,7 @@ extension CodingKey {
     }
 }
 
-/// Where a superclass's properties are.
+/// The key under which a superclass's properties are stored.
 struct SuperKey: CodingKey {
     var stringValue: String { "super" }
     var intValue: Int? { nil }

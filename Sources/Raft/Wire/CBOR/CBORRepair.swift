@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The attempts of one `init(from:)` to decode a value that does not decode strictly.
+/// Tracks the attempts to run one `init(from:)` for a value that has failed to decode strictly.
 ///
-/// Each failed attempt allows conversions for one more item: the last one that was refused. An item whose error the
-/// type handles itself stays strict. Converted items are decoded only once, so attempts do not multiply with nesting.
+/// Each failed attempt allows conversions for one more item: the last one that was refused. If the type handles an
+/// item's error itself, that item stays strict. A converted item is decoded only once, so the attempts do not multiply
+/// with nesting.
 final class CBORRepair {
     /// One item, read as one type.
     struct Read: Hashable {
@@ -16,7 +17,8 @@ final class CBORRepair {
         func hash(into hasher: inout Hasher) { hasher.combine(offset) }
     }
 
-    /// After this many single items, all may convert. Otherwise a collection would take quadratic time.
+    /// After this many items were allowed one by one, all items may convert. Otherwise a collection would take
+    /// quadratic time.
     private static let maximumItems: Int = 16
 
     private var allowsAll: Bool

@@ -27,7 +27,7 @@ struct CBORSkipper {
         case .array where fits && depth < CBOR.deepest, .map where fits && depth < CBOR.deepest:
             break
         case .bytes, .text, .array, .map, .tag:
-            // This needs no stack, and reports what is malformed.
+            // `skipItems` does not recurse, so it handles any depth. It also reports malformed items.
             reader.seek(to: offset)
             try reader.skipItems()
             return reader.position - offset

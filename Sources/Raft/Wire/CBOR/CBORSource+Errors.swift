@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Errors. A type that migrates its old form catches the `DecodingError` that a JSON decoder would throw.
+// Creates decoding errors. In lenient mode they are the `DecodingError`s that a JSON decoder would throw, because a
+// type may catch those to migrate from its old format.
 extension CBORSource {
     func error(
         _ failure: DecodingFailure, as standard: (DecodingError.Context) -> DecodingError

@@ -2,14 +2,14 @@
 
 /// An array or a map that is being read.
 struct CBORContainer {
-    /// Where the first thing in it is.
+    /// The offset of the first element.
     let start: Int
     let count: Int
-    /// How many containers it is in.
+    /// The number of containers that enclose this one.
     let level: Int
 }
 
-/// The bytes that values are read from, and how far maps were.
+/// Holds the input of a decoder, and the position of the last key lookup in each open map.
 final class CBORSource {
     /// The entry of a map that was found last.
     private struct Place {
@@ -19,16 +19,18 @@ final class CBORSource {
     }
 
     var reader: ByteReader
-    /// Of the map that is being read, by how many it is in.
+    /// The last lookup position in the map that is being read at each nesting level.
     private var places: [Place] = []
     private var skipper: CBORSkipper = CBORSkipper()
     /// The offsets of the values by key, for each large map that is not read in order.
     private var indexes: [Int: [MapKey: Int]] = [:]
     /// Set while the innermost `init(from:)` is one that has failed to decode strictly.
     private var repair: CBORRepair?
-    /// Saves each level of a repair from finding the same error again. It is nil until the first repair.
+    /// Caches the errors of strict decoding, so that each level of a repair need not find them again.
+    ///
+    /// It is nil until the first repair.
     private var strictErrors: [CBORRepair.Read: any Error]?
-    /// True if keys and containers convert, and their errors have the types, as with JSON.
+    /// True during a repair. Keys and containers then convert as with JSON, and errors are thrown as `DecodingError`s.
     var isLenient: Bool { repair != nil }
     /// The number of `init(from:)` calls in progress.
     private var calls: Int = 0
@@ -75,11 +77,11 @@ final class CBORSource {
         try repaired(at: offset, in: 0).get()
     }
 
-    /// - Parameter isAttempt: True if `repair` belongs to this value, and not to the one around it.
+    /// - Parameter isAttempt: True if `repair` belongs to this value, and not to the enclosing one.
     func decode<Value: Decodable>(
         _: Value.Type, at offset: Int, in level: Int, isAttempt: Bool = false
     ) throws -> Value {
-        // This frame is on the stack once for each call in progress, so other work has its own functions.
+        // This stack frame exists once per nesting level. To keep it small, other work is in separate functions.
         if isLenient, !isAttempt { return try decodePart(Value.self, at: offset, in: level) }
         calls += 1
         defer { calls -= 1 }
@@ -136,7 +138,7 @@ final class CBORSource {
     {
         let read: CBORRepair.Read = CBORRepair.Read(Value.self, at: offset)
         let outer: CBORRepair? = repair.take()
-        // A repair takes more stack.
+        // A repair uses more stack, so it counts as two extra calls.
         calls += 2
         defer { (repair, calls) = (outer, calls - 2) }
         if let known: Result<Value, any Error> = outer?.result(of: read) { return try known.get() }
@@ -214,7 +216,7 @@ final class CBORSource {
         throw failure
     }
 
-    /// The place behind an item and all that is in it.
+    /// Returns the offset after an item and its contents.
     func end(ofItemAt offset: Int) throws(DecodingFailure) -> Int {
         reader.seek(to: offset)
         try skipper.skip(&reader)
@@ -247,9 +249,9 @@ final class CBORSource {
         return CBORContainer(start: reader.position, count: count, level: level)
     }
 
-    /// Where the value of a key is; nil if there is none.
+    /// Returns the offset of a key's value; nil if the map has no such key.
     ///
-    /// Looks first where the last key was found, and behind that: who reads asks in the order of who has written.
+    /// The search starts at the last key that was found, because types usually decode keys in the order of encoding.
     func value(of key: some CodingKey, in map: CBORContainer) throws(DecodingFailure) -> Int? {
         var place = places[map.level]
         if place.map != map.start { place = Place(map: map.start, entry: 0, key: map.start) }
@@ -273,7 +275,8 @@ final class CBORSource {
         return nil
     }
 
-    /// The same search in a small map with text keys; nil if the general one is needed.
+    /// A fast path of the key search, for a small buffered map with text keys.
+    /// - Returns: nil if the general search is needed, and `.some(nil)` if the map has no such key.
     private func bufferedValue(named name: String, in map: CBORContainer, from first: Place)
         -> Int??
     {
@@ -332,7 +335,7 @@ final class CBORSource {
         return Int(key.stringValue).flatMap { String($0) == key.stringValue ? $0 : nil }
     }
 
-    /// Takes a key, and says whether it is this one.
+    /// Reads a map key, and returns whether it equals `key`.
     private func readKey(_ key: some CodingKey) throws(DecodingFailure) -> Bool {
         let offset = reader.position
         let head = try reader.readHead()
@@ -348,9 +351,9 @@ final class CBORSource {
         return unsafe reader.withBytes(in: range) { unsafe name.elementsEqual($0) }
     }
 
-    /// All keys of a map that are some of `Key`.
+    /// Returns the keys of a map that are valid values of `Key`.
     func keys<Key: CodingKey>(of map: CBORContainer) throws -> [Key] {
-        // The case of an enum.
+        // Fast path for a map with one text key, which is how an enum case is encoded.
         reader.seek(to: map.start)
         guard map.count == 1, let name = reader.scan({ $0.asciiText() }),
             let key = Key(stringValue: name)
