@@ -16,7 +16,7 @@ public struct MemberID: Hashable, Comparable, Sendable, CustomStringConvertible 
 
     private init(known number: UInt16) { rawValue = number }
 
-    /// The highest there can be: stands for somebody who has none yet.
+    /// The highest possible id. It is a placeholder for a process that has no id yet.
     package static let highest = MemberID(known: .max)
 
     /// Orders ids by number.

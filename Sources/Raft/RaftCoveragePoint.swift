@@ -8,8 +8,8 @@ package enum RaftCoveragePoint: String, CaseIterable, Sendable {
     // the member stopped.
     case proposalWithdrawnInDoubt, proposalOverdueInDoubt, proposalTimedOutInDoubt,
         proposalClosedInDoubt
-    // The same for a membership change: the member stopped, the leader did not reply, or the entry was not committed in
-    // time or was overwritten.
+    // A membership change's outcome is unknown because the member stopped, the leader did not reply, or the entry was
+    // not committed in time or was overwritten.
     case changeClosedInDoubt, changeUnanswered, changeUncommitted, changeOverwritten
     case skipInDoubt
 

@@ -82,7 +82,7 @@ extension Interval {
 }
 
 extension Duration {
-    /// `components` traps where the seconds need more than 64 bits.
+    /// The components, clamped to `Int64` seconds. `components` itself traps if the seconds need more than 64 bits.
     fileprivate var clampedComponents: (seconds: Int64, attoseconds: Int64) {
         min(max(self, .seconds(-Int64.max)), .seconds(Int64.max)).components
     }
@@ -140,7 +140,7 @@ extension ClusterTime: Codable {
     }
 }
 
-/// What a member's clocks show, read together.
+/// A reading of a member's boot clock and wall clock, taken together.
 package struct Moment: Sendable, Hashable {
     /// The boot clock.
     package let monotonic: MonotonicTime

@@ -9,7 +9,7 @@ public struct LogHold: Codable, Hashable, Sendable {
     /// Whether it also needs the state at that index: an earlier snapshot, and the log from there.
     public let needsState: Bool
 
-    /// The most holds that a member keeps. Beyond that, it drops those with the lowest indexes.
+    /// The maximum number of holds that a member keeps. Beyond that, it drops those with the lowest indexes.
     public static var maximumCount: Int { 16 }
     /// The length of the longest name. A member ignores a hold with a longer one.
     public static var maximumNameBytes: Int { 255 }

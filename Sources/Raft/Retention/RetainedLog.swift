@@ -24,13 +24,14 @@ package struct RetentionReport: Sendable {
 
 /// Owns the segments and snapshots that a member keeps for ``LogHold``s, on the reader thread.
 ///
-/// They are not part of the Raft log any more, so they cost a start nothing, and their damage harms no member.
+/// These files are no longer part of the Raft log. So they do not slow down a start, and damage to them harms no
+/// member.
 struct RetainedLog: Sendable {
     private let fileSystem: any FileSystem
     private let identity: Identity
     private let share: LogRetentionBudget.Share
     private var state: HoldsFile = HoldsFile()
-    /// What the file has.
+    /// The state that was last read from or written to the holds file.
     private var stored: HoldsFile = HoldsFile()
     /// The oldest is first. There is a gap where the member has installed a snapshot.
     private var segments: [RetainedSegment] = []
@@ -38,7 +39,7 @@ struct RetainedLog: Sendable {
     private var isLoaded: Bool = false
     private var report: RetentionReport = RetentionReport()
 
-    /// It bounds the memory, and the files that are read after a start.
+    /// This limit bounds the memory use, and the number of index files that are read after a start.
     private static var maximumSegments: Int { 16_384 }
 
     init(
@@ -55,7 +56,7 @@ struct RetainedLog: Sendable {
 
     // MARK: Keeping and deleting
 
-    /// Takes the needed ones of the segments that are about to be deleted.
+    /// Retains the compacted segments that a hold needs, before the member deletes the others.
     mutating func retain(_ compacted: [RetainedSegment]) {
         try? refreshSnapshots()
         for var segment in compacted {
@@ -146,15 +147,18 @@ struct RetainedLog: Sendable {
             RetainedSegment.remove(segment.number, in: fileSystem)
             state.deletedIndex = max(state.deletedIndex, segment.last)
         }
-        // The next snapshot stays too. Otherwise a receiver that always lags could never let go of the earlier one.
+        // Also keep the first snapshot after each hold. Otherwise a receiver that always lags behind the member's own
+        // snapshots could never release the earlier one.
         let wanted: [LogIndex?] = state.active.filter(\.needsState).flatMap { hold in
             [start(of: hold), snapshots.all.first { $0.index > hold.index }?.index]
         }
         snapshots.remove { !wanted.contains($0) }
     }
 
-    /// Snapshots go before entries, because a receiver cannot go on without those.
-    /// - Returns: False if nothing is left.
+    /// Deletes one retained snapshot or segment.
+    ///
+    /// Snapshots are deleted first, because a receiver can continue without them but not without entries.
+    /// - Returns: False if nothing is left to delete.
     private mutating func giveUpOne() -> Bool {
         let holds: [LogHold] = state.active.filter(\.needsState)
         let (starts, retained): ([LogIndex], [LogIndex]) = (
@@ -196,7 +200,7 @@ struct RetainedLog: Sendable {
         var found: [RetainedSegment] = []
         for number in Set(kept + indexed).sorted() {
             let path: String = RetentionFiles.segmentPath(number)
-            // A power failure can undo the renaming.
+            // A power failure can undo the rename, so a retained segment may still have its original name.
             let isInUse: Bool = live.contains(number) && number >= review.firstSegment ?? 0
             guard !isInUse, var segment = try RetainedSegment.readIndex(of: number, in: fileSystem)
             else {

@@ -2,8 +2,11 @@
 
 /// A compacted segment that is kept for a ``LogHold``. It can be read without its neighbors.
 ///
-/// The body of its index file has the last entry in 8 bytes; the number of skip decisions in 4, and for each its index in 8 and
-/// its command in 12; and for each placement its index in 8, its offset in 8 and whether it truncates in 1.
+/// The body of its index file has these fields, with their sizes in bytes:
+///
+/// - the last entry's index (8)
+/// - the number of skip decisions (4), and for each decision its index (8) and its command (12)
+/// - for each placement, its index (8), its offset (8) and whether it truncates (1)
 package struct RetainedSegment: Sendable {
     let number: UInt64
     /// The segment has the committed entries after `base`, through `last`.
@@ -14,7 +17,7 @@ package struct RetainedSegment: Sendable {
     /// Empty once the index file has them, so that memory does not grow with the retained bytes.
     var placements: [LogPlacement]
 
-    /// The segments before one that have entries.
+    /// Returns the segments before segment number `end` that hold entries.
     static func all(before end: UInt64, in map: LogMap, _ decisions: SkipDecisions)
         -> [RetainedSegment]
     {
@@ -101,7 +104,9 @@ package struct RetainedSegment: Sendable {
             identity: identity)
     }
 
-    /// The index goes last: without it, a start could not tell which entries are gone.
+    /// Deletes a retained segment and its index file.
+    ///
+    /// The index file is deleted last, because a start after a crash needs it to tell which entries are gone.
     static func remove(_ number: UInt64, in fileSystem: any FileSystem) {
         try? fileSystem.remove(RetentionFiles.segmentPath(number))
         try? fileSystem.remove(RetentionFiles.indexPath(number))

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Knows a member's snapshots, and the disk space of those that it keeps only for ``LogHold``s.
+/// Tracks a member's snapshots, and the disk space of those that it keeps only for ``LogHold``s.
 struct RetainedSnapshots: Sendable {
-    /// The retained ones, the oldest first. The size of a manifest includes the value files that the newest snapshot lacks.
+    /// The retained snapshots, oldest first. A manifest's size includes the value files that the newest snapshot does
+    /// not use.
     private(set) var all: [(index: LogIndex, byteCount: Int)] = []
     private var current: [LogIndex] = []
     private let fileSystem: any FileSystem

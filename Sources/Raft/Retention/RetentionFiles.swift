@@ -54,7 +54,9 @@ enum RetentionFiles {
         try fileSystem.remove(path)
     }
 
-    /// Frees the space for a member that cannot start or be repaired without it. ``RetainedLog`` reports the loss later.
+    /// Deletes all retained data, for a member that needs the space to start or to be repaired.
+    ///
+    /// ``RetainedLog`` reports the loss later.
     static func removeData(in fileSystem: any FileSystem) {
         let names: [String] = (try? fileSystem.list(Storage.logDirectory)) ?? []
         let paths: [String] =
@@ -105,10 +107,12 @@ enum RetentionFiles {
     }
 }
 
-/// The body of `wal/holds`: the deleted index in 8 bytes, and for each hold its index in 8, whether it needs the state in 1,
-/// and its name after the length in 4.
+/// The contents of `wal/holds`.
 ///
-/// An old copy is safe, because it only holds more. So the file is not written each time that a hold advances.
+/// The body has the deleted index (8 bytes). For each hold, it then has the index (8), whether the hold needs the state
+/// (1), the length of the name (4), and the name.
+///
+/// An outdated file is safe, because it only retains more. So the file is not written each time that a hold advances.
 struct HoldsFile: Equatable, Sendable {
     var holds: [LogHold] = []
     /// See ``LogRetentionStatus/deletedIndex``.

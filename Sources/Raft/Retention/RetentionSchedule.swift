@@ -7,12 +7,14 @@ struct RetentionSchedule: Sendable {
     private(set) var isActive: Bool = false
     private var released: [String] = []
     private var advanced: [LogHold] = []
-    /// They are sent again if the review fails.
+    /// The changes of the review in progress. They are sent again if the review fails.
     private var inFlight: [LogHoldChange]?
     private var mustFreeSpace: Bool = false
     private var nextReview: MonotonicTime?
 
-    /// Shorter than the time for which a lack of space is not reported while retained files can still make way.
+    /// The time between reviews.
+    ///
+    /// It is shorter than the time for which a lack of space goes unreported while retained files can still be deleted.
     private static var interval: Interval { .milliseconds(500) }
 
     @inline(__always)

@@ -2,7 +2,7 @@
 
 /// Answers the receivers of a replica's log, and remembers which entries they still need.
 struct LogShipper: Sendable {
-    /// All decisions in the log on disk, including those that have been applied.
+    /// All skip decisions in the log on disk, including those that have been applied.
     var decisions: SkipDecisions
     /// True while the member has ``LogHold``s, so that compacted entries may still be on its disk.
     var isRetaining: Bool = false
@@ -14,7 +14,7 @@ struct LogShipper: Sendable {
 
     init(decisions: SkipDecisions) { self.decisions = decisions }
 
-    /// Whether the next snapshot would let go of entries that a receiver still needs.
+    /// Whether compacting the log from `base` through `snapshot` would delete entries that a receiver still needs.
     func needsLog(before snapshot: LogIndex, base: LogIndex) -> Bool {
         func isNeeded(_ position: LogIndex?) -> Bool {
             position.map { $0 >= base && $0 < snapshot } ?? false

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a receiver asks of a member. See <doc:LogShipping>.
+/// A receiver's request for a member's log entries or snapshot. See <doc:LogShipping>.
 public enum ShippingRequest: Sendable, Hashable {
     /// At most `count` bytes of the stream of applied entries, from the position of a ``ShipmentDecoder``.
     case entries(after: LogIndex, offset: Int, count: Int)
-    /// The newest snapshot up to an index from which the member still has the log, or else the oldest such snapshot.
+    /// The newest usable snapshot at or before an index, or the oldest usable one if there is none.
+    ///
+    /// A snapshot is usable if the member still has the log that follows it.
     case snapshot(notAfter: LogIndex)
 }
 
@@ -68,7 +70,7 @@ package enum ShippingJob: Sendable {
     case entries(LogReadJob, ShipmentRange)
     /// The result is empty if the entries are gone, and otherwise a zero byte and the stream.
     case retainedEntries(after: LogIndex, ShipmentRange)
-    /// The result is the entry after which the member has all others, and then the snapshots, the newest first.
+    /// The result is the index after which the member has every entry, followed by the snapshot indexes, newest first.
     case listSnapshots(base: LogIndex)
     /// Writes the snapshot whose parts are in the log.
     case install(CompletedCopy, Origin, LogMap)

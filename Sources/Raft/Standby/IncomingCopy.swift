@@ -19,11 +19,11 @@ struct IncomingCopy: Sendable {
     }
 
     /// Checks the complete file.
-    /// - Returns: What its headers say, and the range of the bytes between them and the trailer.
+    /// - Returns: The contents of its headers, and the range of the bytes between the headers and the trailer.
     func verified() throws(DecodingFailure) -> (
         source: SourceCursor, header: SessionHeader, body: Range<Int>
     ) {
-        // All bytes that end with their own checksum have the same checksum.
+        // Any data that is followed by its own CRC has the same CRC. Four zero bytes are the shortest example.
         guard checksum == CRC32C.checksum([0, 0, 0, 0], in: 0..<4) else {
             throw DecodingFailure("a correct checksum", at: byteCount)
         }
@@ -47,7 +47,9 @@ struct IncomingCopy: Sendable {
     }
 }
 
-/// How to make this group's snapshot from a copy: the source's headers are replaced, and the rest is unchanged.
+/// A complete copy of the source's snapshot, from which this group's own snapshot is built.
+///
+/// The source's headers are replaced, and the rest is unchanged.
 package struct CompletedCopy: Sendable {
     package let entries: ClosedRange<LogIndex>
     /// The header of the session table, and the ``StandbyState``.

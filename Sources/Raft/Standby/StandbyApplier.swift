@@ -2,15 +2,15 @@
 
 /// Applies one entry of a standby's own log, or a ``StandbyStep`` of any group.
 ///
-/// Only the source's entries reach the sessions and the state machine. To apply those, the applier takes on the source's
-/// index, time, versions and member streams for one slice at a time.
+/// Only the source's entries reach the sessions and the state machine. For each slice of those entries, the source's
+/// index, time, versions and member streams are swapped into the applier, and swapped out again afterwards.
 final class StandbyApplier<Machine: StateMachine & ~Copyable> {
     typealias Applied = Applier<Machine>.Applied
 
     private let entry: LogEntry
     private let step: StandbyStep?
     private let holder: ApplierState
-    /// The source's entry of which a part is applied.
+    /// The source's entry that is partly applied, if any.
     private var begun: Applier<Machine>.Begun?
 
     init(_ entry: LogEntry, _ holder: ApplierState) {
@@ -54,7 +54,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         -> Applied?
     {
         guard holder.standby.isStandby else {
-            // The group's own standbys apply the entry as a tick.
+            // This group is a primary. It applies the entry as a tick, because its own standbys will do the same.
             holder.table.begin(.tick, at: entry.time)
             applier.machine.advance(to: entry.time)
             if step.action == .stop {
@@ -127,7 +127,8 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
     /// - Returns: Whether the step's entries are all applied.
     private func applySlice(_ applier: inout Applier<Machine>) throws(RaftError) -> Bool {
         guard var source = holder.standby.source, let step else { return true }
-        // Without a cursor, a crash belongs to no command, so the standby can never skip one.
+        // Remove the cursor, so that a crash is not attributed to a command. The standby then never decides to skip
+        // one.
         let (cursor, records): (CommandCursor?, Bool) = (
             applier.cursor.take(), exchange(&applier.recordsCommands, with: false)
         )
@@ -154,7 +155,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
                 try applier.execute(next.entry, awaiting: StreamID(rawValue: 0), next.precautions)
                     != nil
             else { return false }
-            // An entry without commands can expire many keys.
+            // Charge every entry a base cost, because even one without commands can expire many keys.
             steps -= 16 + next.entry.bytes.count / 128
             if holder.hasTime?() == false { break }
         }
@@ -174,10 +175,10 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
 extension Applier where Machine: ~Copyable {
     package var standby: StandbyState { holder.standby }
 
-    /// The copy that has to replace this applier before the next entry.
+    /// The copy that must replace this applier's state before the next entry is applied, if any.
     package var completedCopy: CompletedCopy? { holder.completedCopy }
 
-    /// The metadata as a snapshot has it.
+    /// The replicated metadata, in the form in which a snapshot stores it.
     package var metadata: ReplicatedMetadata {
         var standby: StandbyState = holder.standby
         if standby.isStandby { standby.localState = Machine._standby?.localState(machine) ?? [] }

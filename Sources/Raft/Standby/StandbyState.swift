@@ -19,7 +19,7 @@ public struct StandbyState: Sendable {
 
     /// nil until a copy has been installed.
     var source: SourceCursor?
-    /// It is not saved, because members take no snapshots while it exists.
+    /// The copy in progress. It is not saved, because members take no snapshots while it exists.
     private(set) var copy: IncomingCopy?
     /// ``StandbyStateMachine/localState``. It is set only in a snapshot.
     var localState: [UInt8] = []
@@ -99,7 +99,8 @@ public struct StandbyState: Sendable {
     }
 }
 
-/// What the source's applier would hold beside its sessions and its state machine.
+/// The source's applied position, and the other state that its applier holds besides the sessions and the state
+/// machine.
 struct SourceCursor: Sendable {
     var index: LogIndex
     var time: ClusterTime

@@ -5,8 +5,8 @@
 /// Any state machine can be a standby. Adopt this protocol if yours stores facts about its own cluster, or derives
 /// values from ``ApplyContext/index``. See <doc:LogShipping>.
 public protocol StandbyStateMachine: StateMachine, ~Copyable {
-    /// The group has become a standby.
-    /// - Parameter argument: That of ``StandbyStep/stop(_:)``.
+    /// Tells the state machine that the group has become a standby.
+    /// - Parameter argument: The argument of ``StandbyStep/stop(_:)``.
     mutating func becomeStandby(_ argument: [UInt8])
 
     /// Applies a command that was proposed on the standby itself. It must change only the ``localState``.
@@ -19,12 +19,12 @@ public protocol StandbyStateMachine: StateMachine, ~Copyable {
     /// The state that belongs to the standby, and not to its source. Keep it out of your captures.
     var localState: [UInt8] { get }
 
-    /// Takes the ``localState`` back, after the standby has loaded a snapshot or a copy.
+    /// Restores the ``localState`` after the standby has loaded a snapshot or a copy.
     mutating func restore(localState: [UInt8])
 
-    /// The group executes its own commands from now on.
+    /// Tells the state machine that the group has been promoted, and executes its own commands from now on.
     /// - Parameters:
-    ///   - argument: That of ``StandbyStep/promote(_:)``.
+    ///   - argument: The argument of ``StandbyStep/promote(_:)``.
     ///   - context: The position in the group's own log. Its index can be lower than the source's was.
     mutating func becomePrimary(_ argument: [UInt8], _ context: ApplyContext)
 }

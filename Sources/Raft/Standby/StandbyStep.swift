@@ -8,14 +8,17 @@ public struct StandbyStep: Sendable {
 
     package let action: Action
     private(set) var bytes: [UInt8] = []
-    /// For `copy`, 1 in the last part. For `receive`, the last entry to apply. For `promote`, 1 to keep retries.
+    /// An argument whose meaning depends on the action.
+    ///
+    /// For `copy`, it is 1 in the last part. For `receive`, it is the last index to apply. For `promote`, it is 1 if
+    /// `keepingRetries` was set.
     private(set) var number: UInt64 = 0
     /// If it is not `nil`, it replaces ``StandbyState/note`` in the same step.
     public var note: [UInt8]?
 
-    /// The most bytes that a step can carry: 16 MiB.
+    /// The maximum number of bytes that a step can carry: 16 MiB.
     public static var maximumBytes: Int { 16 << 20 }
-    /// The most bytes of a note: 32 KiB.
+    /// The maximum size of a note: 32 KiB.
     public static var maximumNoteBytes: Int { 32 << 10 }
 
     /// Changes only the note.
@@ -40,7 +43,7 @@ public struct StandbyStep: Sendable {
     /// Drops the copy, the pending entries and the failure. The state machine stays, but only a new copy can change it.
     public static var discard: StandbyStep { StandbyStep(action: .discard) }
 
-    /// Replaces the state by the complete copy. Every member loads it as at a start.
+    /// Replaces the state with the complete copy. Every member loads it in the same way as a snapshot at startup.
     public static var install: StandbyStep { StandbyStep(action: .install) }
 
     /// Adds entries to ``StandbyState/pending``, and then applies some of those.
@@ -72,8 +75,10 @@ public struct StandbyStep: Sendable {
 }
 
 extension StandbyStep {
-    /// The payload of its log entry: the action in 1 byte, the number in 8, whether there is a note in 1, the note after its
-    /// length in 4, and the bytes.
+    /// The payload of the step's log entry.
+    ///
+    /// It has the action (1 byte), the number (8), a flag for the note (1), the note's length (4), the note, and the
+    /// bytes.
     var encoded: [ArraySlice<UInt8>] {
         var writer: ByteWriter = ByteWriter([action.rawValue])
         writer.write(number)
