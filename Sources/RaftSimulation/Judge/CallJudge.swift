@@ -27,9 +27,9 @@ public enum CallOutcome: Hashable, Sendable {
     case unavailable
 }
 
-/// Watches what clients are told, and compares it with what is committed.
+/// Checks the outcomes that clients get against the committed log.
 ///
-/// Commands are named by stream and sequence, so that every command in the log can be told whose it is.
+/// A command is identified by its member stream and sequence number, which map each command in the log to its call.
 struct CallJudge {
     enum Kind: Hashable {
         case command
@@ -37,18 +37,18 @@ struct CallJudge {
         case staleRead
     }
 
-    /// Who waits for a call.
+    /// The source of a call, which gets its outcome.
     enum Origin: Hashable {
-        /// Nobody: made by hand.
+        /// A direct call of a `SimulatedCluster` method. No client waits for it.
         case hand
-        /// Nobody: made by the world, for the judges to hear the answer.
+        /// A read that the simulator makes only for the checkers. No client waits for it.
         case probe
         case client(Int)
         /// A client with a session.
         case session(Int)
-        /// The member's server: part of a round.
+        /// A request of the member's server, as part of a round.
         case server(token: UInt64, ordinal: Int)
-        /// The member's server: an operation on a session.
+        /// A session operation of the member's server.
         case operation(token: UInt64)
     }
 
@@ -61,30 +61,30 @@ struct CallJudge {
         let digest: UInt32
         /// The last entry that was committed when the call was made.
         let floor: LogIndex
-        /// For a linearizable read: what time it was when it was made.
+        /// For a linearizable read, a lower bound on cluster time when the call was made.
         var time: TimeFloor?
         var outcome = CallOutcome.waiting
-        /// Where the command stands in the log.
+        /// The index of the committed entry that holds the command.
         var index: LogIndex?
-        /// The checksum of what the command gives where nothing ever fails.
+        /// The checksum of the command's output on the reference machine, which never fails.
         var outputDigest: UInt32?
     }
 
     private struct Stream {
-        /// The last sequence in the log.
+        /// The sequence number of the stream's last committed command.
         var last: UInt64 = 0
-        /// By sequence from 1 on.
+        /// The call for each sequence number, beginning with sequence number 1.
         var calls: [Int] = []
     }
 
     private(set) var calls: [Call] = []
     private let docket: Docket
     private(set) var acknowledged = 0
-    /// By member: how many calls have not ended.
+    /// The number of pending calls on each member.
     private(set) var openCounts: [Int]
     /// Looked up only.
     private var streams: [StreamID: Stream] = [:]
-    /// By member: the first call that may be open.
+    /// For each member, the number of the first call that may still be pending.
     private var firstOpen: [Int]
 
     init(members: Int, docket: Docket) {
@@ -98,14 +98,14 @@ struct CallJudge {
         openCounts.append(0)
     }
 
-    /// How many calls have not ended.
+    /// The number of pending calls on all members.
     var openCount: Int { openCounts.reduce(0, +) }
 
     private mutating func fail(_ property: String, _ found: String, _ expected: String) {
         docket.note(property, found: found, expected: expected)
     }
 
-    /// A client makes a call.
+    /// Records a new call, and returns its number.
     mutating func make(
         _ kind: Kind, on member: Int, for origin: Origin, digest: UInt32 = 0, floor: LogIndex
     ) -> Int {
@@ -115,10 +115,10 @@ struct CallJudge {
         return calls.count - 1
     }
 
-    /// Notes what time it was when a linearizable read was made.
+    /// Records the lower bound on cluster time at the start of a linearizable read.
     mutating func made(_ call: Int, at time: TimeFloor?) { calls[call].time = time }
 
-    /// Commands were accepted into a stream.
+    /// Records the sequence numbers that a member has assigned to consecutive calls, beginning with call `first`.
     mutating func accepted(_ first: Int, _ sequences: Range<UInt64>, in stream: StreamID) {
         for offset in 0..<sequences.count {
             streams[stream, default: Stream()].calls.append(first + offset)
@@ -128,7 +128,7 @@ struct CallJudge {
         }
     }
 
-    /// The call that a sequence of a stream belongs to.
+    /// The call that has a given sequence number in a stream.
     func call(_ sequence: UInt64, in stream: StreamID) -> Int? {
         guard let calls = streams[stream]?.calls, sequence > 0, sequence <= calls.count else {
             return nil
@@ -136,8 +136,8 @@ struct CallJudge {
         return calls[Int(sequence) - 1]
     }
 
-    /// An entry was committed: each of its commands once, in its stream's order, none that was rejected.
-    /// - Parameter outputs: The checksums of what they give, in order.
+    /// Checks a committed entry: each command appears once, in the order of its stream, and was not rejected.
+    /// - Parameter outputs: The checksums of the commands' outputs on the reference machine, in order.
     mutating func committed(_ entry: LogEntry, outputs: [UInt32]) {
         guard entry.kind == .commands else { return }
         let records = (try? CommandRecord.all(in: entry)) ?? []
@@ -180,7 +180,7 @@ struct CallJudge {
         }
     }
 
-    /// A client is told what its command gave.
+    /// Checks the reply that a client gets against the output of the reference machine.
     mutating func answered(_ call: Int, with digest: UInt32) {
         guard let expected = calls[call].outputDigest, expected != digest else { return }
         docket.noteDifference(
@@ -198,8 +198,8 @@ struct CallJudge {
         }
     }
 
-    /// A call ends.
-    /// - Returns: False if it had ended before.
+    /// Records the outcome of a call, and checks it against the log.
+    /// - Returns: False if the call had already ended.
     mutating func end(_ call: Int, _ outcome: CallOutcome) -> Bool {
         guard calls[call].outcome == .waiting else {
             let both = calls[call].outcome
@@ -235,7 +235,7 @@ struct CallJudge {
         return true
     }
 
-    /// The calls of a member that have not ended.
+    /// The pending calls on a member.
     mutating func open(of member: Int) -> [Int] {
         var open: [Int] = []
         for call in calls.indices.dropFirst(firstOpen[member])
@@ -248,7 +248,7 @@ struct CallJudge {
 }
 
 extension CallJudge.Call {
-    /// Whether an answer to it is one that a caller got: users of a server count their own.
+    /// Whether a reply to this call counts as acknowledged. The users of a server count their own replies.
     var isOfCaller: Bool {
         switch origin {
         case .server, .operation, .probe: false

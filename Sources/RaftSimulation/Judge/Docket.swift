@@ -2,9 +2,9 @@
 
 internal import Raft
 
-/// Where everything that judges reports what does not hold; the first report counts.
+/// Collects the property violations that the checkers report, and keeps only the first.
 ///
-/// One place for all of them, because it is looked at after every event.
+/// All checkers share one docket, so that the scheduler has only one flag to test after every event.
 final class Docket {
     private(set) var failure: SimulationFailure?
     /// True once there is a failure, or the run has ended early without one.
@@ -24,12 +24,12 @@ final class Docket {
 
     func report(to docket: Docket, from place: String) { parent = (place, docket) }
 
-    /// Reports the cause of the failure so far, if there is one, in its place.
+    /// Replaces the recorded failure, if there is one, with its root cause.
     func replace(with cause: SimulationFailure) { (failure, isClosed) = (cause, true) }
 
     func close() { isClosed = true }
 
-    /// How every state machine of the run applies an entry.
+    /// The commands of an entry that every state machine of the run skips; nil if there are none.
     func precautions(for entry: LogEntry) -> Precautions? {
         guard skipped.contains(where: { $0.index == entry.index }) else { return nil }
         return Precautions(skipping: skipped.filter { $0.index == entry.index }.map(\.offset))
@@ -42,12 +42,12 @@ final class Docket {
         note(diagnose?(difference) ?? difference)
     }
 
-    /// Takes note of a property that did not hold.
+    /// Records a violated property, unless the run is already over.
     func note(_ property: String, found: String, expected: String) {
         note(SimulationFailure(property: property, found: found, expected: expected))
     }
 
-    /// Takes note of a property that did not hold.
+    /// Records a violated property, unless the run is already over, and passes it on to the parent docket.
     func note(_ failure: SimulationFailure) {
         guard !isClosed, parent?.docket.isClosed != true else { return }
         (self.failure, isClosed) = (failure, true)

@@ -28,11 +28,11 @@ final class GroupChecks: GroupPart {
         }
     }
 
-    /// What a member begins with has to be the state that everybody had then.
+    /// Checks that a member's restored state equals the state of the reference machine at the same index.
     func checkRestored(_ member: SimulatedMember) {
         let (index, _) = machines.applied(member.position)
         let hash = machines.stateHash(member.position)
-        // Of what can't be read it will say so itself.
+        // If part of the state is unreadable, the member reports that itself.
         guard machines.stateFailure(member.position) == nil else { return }
         logs.restored(hash, at: index, by: member.position)
     }
@@ -49,16 +49,16 @@ final class GroupChecks: GroupPart {
         member.isDiskSilent = isSilent
     }
 
-    /// Has the log of a member judged that has just recovered it.
+    /// Checks the log that a member has just recovered against the ghost state.
     ///
-    /// Now and then it is all read again, by way of the map that later reads rely on; else what recovery
-    /// itself has read is taken for the end of it.
+    /// On every fourth start, this reads the whole log again through the map that later reads rely on. On the other
+    /// starts, it reuses the entries at the end of the log that recovery has already read.
     func audit(_ recovered: RecoveredLog, _ member: SimulatedMember) {
         guard case .recovering(let founding) = member.process.phase else { return }
         if logs.lastCommitted == .zero, founding.origin.last != .zero {
             beginWithBackup(of: member, at: founding.origin)
         }
-        // The judge's own reading must find nothing in the way.
+        // Injected disk errors must not hit the checker's own reads.
         let failures = member.disk.state.failures
         member.disk.state.failures.removeAll()
         defer { member.disk.state.failures = failures }
@@ -109,8 +109,9 @@ final class GroupChecks: GroupPart {
         machines.restoreReference(state.restored)
     }
 
-    /// A member has heard that it has a new connection to another: of what it sent on the old one nobody
-    /// knows what has come, so a leader takes none of it for delivered.
+    /// Checks that a leader stops streaming entries to a follower when its bulk connection is replaced.
+    ///
+    /// Frames on the old connection may have been lost, so the leader must not assume that any of them arrived.
     func checkConnection(to peer: MemberID, _ channel: Frame.Channel, _ member: SimulatedMember) {
         guard channel == .bulk, member.isServing, let glance = member.replica?.glance(),
             let progress = glance.progress.first(where: { $0.member == peer })
@@ -125,7 +126,7 @@ final class GroupChecks: GroupPart {
         }
     }
 
-    /// A new leader's clock begins.
+    /// Checks the cluster time with which a new leader starts, and the source of that time.
     func checkClockStart(of member: SimulatedMember, in term: Term, _ moment: Moment) {
         guard let clock = member.replica?.glanceAtClock(at: moment) else { return }
         var isSet = false
@@ -145,7 +146,7 @@ final class GroupChecks: GroupPart {
         times.elected(member.id, in: term, clock, isSet: isSet, at: now)
     }
 
-    /// What a member tells of its clocks.
+    /// Counts the coverage points for a member's clock events.
     func checkClocks(_ output: ReplicaOutput, _ glance: Replica.Glance) {
         if glance.hasReadsAwaitingTime { mark(.readAwaitedTick) }
         for event in output.clockEvents {
@@ -153,7 +154,7 @@ final class GroupChecks: GroupPart {
         }
     }
 
-    /// The earliest reading of a leader's clock; nil if nobody leads.
+    /// The earliest cluster time on any member that considers itself leader; nil if there is none.
     var timeFloor: TimeFloor? {
         var earliest: ClusterTime?
         for member in members where member.standing?.role == .leader {
@@ -165,7 +166,9 @@ final class GroupChecks: GroupPart {
         return earliest.map { TimeFloor(term: times.newestTerm, clock: $0) }
     }
 
-    /// A linearizable read sees nothing that had expired when it was made: the log was brought so far first.
+    /// Checks that a linearizable read sees nothing that had expired when the call was made.
+    ///
+    /// If an expiry was due, the member must first have applied an entry that advances the time far enough.
     func checkTime(of call: CallJudge.Call, _ member: SimulatedMember) {
         guard let floor = call.time, floor.term == times.newestTerm,
             let deadline = machines.nextDeadline(member.position), deadline <= floor.clock
@@ -179,7 +182,7 @@ final class GroupChecks: GroupPart {
             expected: "\(floor.clock), the leader's time when the read started")
     }
 
-    /// By how much cluster time was wrong so far; what lies between two looks at it included.
+    /// The largest errors of cluster time so far, plus a margin for the error between two readings.
     var timeBounds: TimeBounds {
         func interval(_ nanoseconds: Int) -> Interval {
             Interval(nanoseconds: UInt64(nanoseconds) + 20_000_000)
@@ -198,7 +201,7 @@ final class GroupChecks: GroupPart {
             recorder?.note(.truncation, member.id, "discards conflicting entries", at: now)
         }
         for job in output.logJobs { logs.submitted(job, by: member.position) }
-        // It may have led, committed and stepped down in one turn.
+        // The member may have been elected, committed entries and stepped down in a single iteration.
         var terms = member.ledTerm.map { [$0] } ?? []
         for state in output.roleChanges {
             trace.add(
@@ -251,6 +254,6 @@ final class GroupChecks: GroupPart {
         return glance
     }
 
-    /// A leader has set its clock by the wall clocks.
+    /// Records that a leader has set cluster time from the wall clocks.
     func noteClockSet(to time: ClusterTime) { times.promoted(with: time, at: now) }
 }

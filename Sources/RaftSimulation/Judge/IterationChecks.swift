@@ -4,7 +4,7 @@ internal import Raft
 
 /// Checks what must hold for a member after each iteration: leases, bounds and deadlines.
 final class IterationChecks: GroupPart {
-    /// A member's core is sound after a turn, and what waits in it is within its limits.
+    /// Checks the invariants of a member's core, and that its queues are within their limits.
     func checkBounds(of member: SimulatedMember, _ glance: Replica.Glance) {
         if let violation = member.process.invariantViolation() {
             fail(
@@ -14,7 +14,7 @@ final class IterationChecks: GroupPart {
         guard let queues = member.replica?.glanceAtQueues() else { return }
         let limits = profile.options.core
         bound("reads", queues.reads, limits.waitingReads, member)
-        // One more may tell that it is given up.
+        // The limit allows for one extra part, which says that the snapshot is abandoned.
         bound("parts of a snapshot", queues.snapshotParts, 5, member)
         for place in glance.progress.indices {
             bound("appends", glance.progress[place].inflightCount, limits.inflightMessages, member)
@@ -31,8 +31,10 @@ final class IterationChecks: GroupPart {
             expected: "at most \(limit)")
     }
 
-    /// As long as a leader takes itself for the only one, a majority has promised to vote for nobody else. A broken promise
-    /// does harm only when somebody is elected at that moment; it is noticed when it is made.
+    /// Checks that a majority has promised to vote for no other member for as long as a leader's lease lasts.
+    ///
+    /// A lease without those promises does harm only if another leader is elected during it. This
+    /// check reports the lease without waiting for that.
     func checkLease(
         of leader: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
@@ -47,7 +49,7 @@ final class IterationChecks: GroupPart {
         }
         leader.rules.holdsLease(until: end, among: voters)
         let ends = leader.worldTime(end)
-        // No promise holds against a successor, however late the order reaches it.
+        // A promise does not stop a vote for the target of a transfer, however late TimeoutNow reaches that target.
         if group.checks.logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {
             fail(
                 "a leader that has told a successor to campaign has no lease",
@@ -56,7 +58,7 @@ final class IterationChecks: GroupPart {
             return
         }
         func keeps(_ voter: MemberID) -> Bool {
-            // Who does not run promises anew when it comes back.
+            // A member that is down renews its promise when it restarts.
             guard voter != leader.id,
                 let promise = members.first(where: { $0.id == voter })?.promisedUntil
             else { return true }
@@ -70,7 +72,7 @@ final class IterationChecks: GroupPart {
             expected: "a majority of \(voters)")
     }
 
-    /// A leader whose disk hangs, while those of a majority go on, hands over.
+    /// Checks that a leader with a stalled disk transfers leadership if the other members keep committing entries.
     func checkDiskStall(of member: SimulatedMember, _ glance: Replica.Glance) {
         let isCommitting = glance.commitIndex > max(member.silentCommit, glance.durableIndex)
         guard glance.role == .leader, member.isDiskSilent, !glance.isHandingOver else {
@@ -87,7 +89,7 @@ final class IterationChecks: GroupPart {
             expected: "another leader")
     }
 
-    /// A loop whose deadline has passed after it has looked at it would spin.
+    /// Checks that an iteration leaves no deadline in the past, which would make the event loop spin.
     func checkRest(
         _ member: SimulatedMember, _ moment: Moment, _ deadline: MonotonicTime?, hadInputs: Bool
     ) {
@@ -108,7 +110,7 @@ final class IterationChecks: GroupPart {
 }
 
 extension SimulatedMember {
-    /// Until when it votes for nobody but its leader, in the world's time; nil if it does not run.
+    /// The virtual time until which the member has promised to vote only for its leader; nil if it has no replica.
     fileprivate var promisedUntil: MonotonicTime? {
         (replica?.glanceAtPromise()).map(worldTime)
     }

@@ -2,9 +2,9 @@
 
 internal import Raft
 
-// What a member says of itself after a turn.
+// Checks of elections, commit indexes and applied entries.
 extension LogJudge {
-    /// A member leads now.
+    /// Checks election safety and leader completeness for a newly elected leader.
     mutating func elected(_ member: Int, in term: Term) {
         if let other = leaders[term], other != members[member] {
             fail(
@@ -12,8 +12,8 @@ extension LogJudge {
                 expected: "\(other)")
         }
         leaders[term] = members[member]
-        // Leader completeness: all that was committed in earlier terms. A leader that learns of its votes
-        // late may lack what a later one has committed meanwhile, of however early a term.
+        // Leader completeness covers only the entries that were committed in earlier terms. A leader whose votes
+        // arrive late may lack entries that a later leader has committed meanwhile, however old their own terms are.
         var index = committed.count - 1
         while index > 0, committed[index].committedIn >= term { index -= 1 }
         let mark = ghosts[member].memory.mark(at: LogIndex(UInt64(index)))
@@ -25,8 +25,8 @@ extension LogJudge {
         }
     }
 
-    /// A member's commit index is this.
-    /// - Returns: Entries that nobody had committed before.
+    /// Checks and records a member's commit index.
+    /// - Returns: The entries that no member had committed before.
     mutating func commits(
         _ member: Int, through index: LogIndex, leading terms: [Term]
     ) -> [LogEntry] {
@@ -61,7 +61,7 @@ extension LogJudge {
 
     private mutating func checkCommitRule(_ member: Int, _ index: LogIndex, _ terms: [Term]) {
         let mark = ghosts[member].memory.mark(at: index)
-        // Who said that it had the entry may have lost it since.
+        // A member that has acknowledged the entry still counts if its disk was wiped afterwards.
         func hasCopy(_ place: Int) -> Bool {
             ghosts[place].durable.mark(at: index)?.chain == mark?.chain
                 || ghosts[place].wiped.mark(at: index)?.chain == mark?.chain
@@ -93,7 +93,8 @@ extension LogJudge {
     private mutating func takeNewlyCommitted(
         _ member: Int, through index: LogIndex
     ) -> [LogEntry] {
-        // By the commit rule, which has been checked.
+        // The commit rule has been checked, so the last entry's term is the term in which these
+        // entries are committed.
         let term = ghosts[member].memory.mark(at: index)?.term ?? .zero
         var entries: [LogEntry] = []
         for entry in ghosts[member].open.elements.prefix(while: { $0.index <= index }) {
@@ -113,7 +114,7 @@ extension LogJudge {
         return entries
     }
 
-    /// A member has written its commit index beside its log: the log up to there must be the committed one.
+    /// Checks that the log on disk matches the committed log up to each commit index that a member writes.
     /// - Parameter jobs: How many of the newest jobs to look at.
     mutating func checkCommitsWritten(by member: Int, jobs: Int) {
         let count = ghosts[member].jobs.count
@@ -133,7 +134,7 @@ extension LogJudge {
         }
     }
 
-    /// Applied, committed and durable ends of a log stand in this order.
+    /// Checks that applied index ≤ commit index ≤ last index, and that durable index ≤ last index.
     mutating func checkOrder(
         of member: Int, applied: LogIndex, commit: LogIndex, durable: LogIndex, last: LogIndex
     ) {
@@ -144,12 +145,13 @@ extension LogJudge {
                 + "log \(last)", expected: "applied ≤ commit ≤ log, durable ≤ log")
     }
 
-    /// What the machine that never fails is after a committed entry.
+    /// Records the state hash of the reference machine after a committed entry.
     mutating func gives(_ stateHash: UInt64, at index: LogIndex) {
         committed[Int(index.rawValue)].stateHash = stateHash
     }
 
-    /// A member begins with what stands for the entries up to one of them.
+    /// Checks that the state with which a member starts belongs to a committed entry, and has that
+    /// entry's term and time.
     mutating func begins(_ member: Int, at origin: Origin) {
         let last = origin.last
         ghosts[member].applied = last.index
@@ -164,7 +166,7 @@ extension LogJudge {
                 ?? "one of the \(lastCommitted) committed entries")
     }
 
-    /// A member's state machine was made from a snapshot.
+    /// Checks the state that a member has restored from a snapshot against the reference machine.
     mutating func restored(_ stateHash: UInt64, at index: LogIndex, by member: Int) {
         let known = installedHashes[index] ?? committed[Int(index.rawValue)].stateHash
         guard let known, known != 0, known != stateHash else { return }
@@ -174,7 +176,7 @@ extension LogJudge {
             expected: hexadecimal(known))
     }
 
-    /// A member has applied an entry.
+    /// Checks that a member applies committed entries in order, and reaches the state of the reference machine.
     mutating func applied(_ entry: LogEntry, stateHash: UInt64, by member: Int) {
         let (applied, commit) = (ghosts[member].applied, ghosts[member].commit)
         guard entry.index == applied.next, entry.index <= commit else {

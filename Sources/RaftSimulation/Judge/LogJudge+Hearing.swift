@@ -2,13 +2,15 @@
 
 internal import Raft
 
-// What becomes of what a member hears (dissertation §3.3): a later term is followed, and what was said in an
-// earlier one counts for nothing. To get that wrong does harm only when more bad luck follows.
+// Checks of the term rules for received messages (dissertation §3.3): a member adopts a later term,
+// and ignores messages of an earlier one. Breaking these rules does harm only together with further
+// faults, so the checker reports the violation itself.
 extension LogJudge {
-    /// Whether a frame may show that one of the rules is broken; most are of the term that all are in, which stands at
-    /// the beginning of a message.
+    /// Whether a frame needs checking, because its term differs from the receiver's.
     ///
-    /// Mutating only so that the caller's access does not copy the whole judge.
+    /// Most frames have the receiver's term. The term is the first field of a message, so this needs no decoding.
+    ///
+    /// The method is `mutating` only so that the caller's access does not copy the whole checker.
     mutating func isTelling(_ frame: Frame, to member: Int) -> Bool {
         let start = FrameHeader.length
         guard frame.channel == .control, frame.head.count >= start + 8 else { return false }
@@ -18,7 +20,7 @@ extension LogJudge {
         return term != ghosts[member].memory.hardState.term.rawValue
     }
 
-    /// A member has taken a message.
+    /// Checks how a received message has changed a member's state.
     mutating func heard(
         _ message: WireMessage, from peer: MemberID, by member: Int, before: Replica.Glance,
         after: Replica.Glance
@@ -47,8 +49,9 @@ extension LogJudge {
         }
     }
 
-    /// A member has said all that it had to say in a turn.
-    /// - Parameter takesPart: Whether it still does: who lets go of everything to begin from a snapshot owes no answers.
+    /// Checks, after the frames of an output, that a member has replied to every heartbeat of an earlier term.
+    /// - Parameter takesPart: False if the member has dropped its state to restart from a snapshot.
+    ///   It then owes no replies.
     mutating func hasSpoken(_ member: Int, takesPart: Bool) {
         guard let peer = ghosts[member].uninformed.min() else { return }
         ghosts[member].uninformed.removeAll()
@@ -61,7 +64,7 @@ extension LogJudge {
 }
 
 extension WireMessage {
-    /// The sender's term, if whoever hears of it has to follow.
+    /// The sender's term, if a receiver in an earlier term must adopt it.
     fileprivate var promisedTerm: Term? {
         switch self {
         case .message(.preVoteReply(let reply)): reply.isGranted ? nil : reply.term
@@ -71,7 +74,7 @@ extension WireMessage {
         case .message(.heartbeatReply(let reply)): reply.term
         case .promise(.voteGranted(let grant)): grant.term
         case .promise(.appendAccepted(let acceptance)): acceptance.term
-        // A candidate that a living leader has lost sight of must not depose it.
+        // A candidate that has lost contact with a live leader must not depose it, so its term may be ignored.
         case .promise(.voteRequest): nil
         case .message(.preVoteRequest), .message(.commitNotice), .message(.syncNotice),
             .message(.readIndexRequest),

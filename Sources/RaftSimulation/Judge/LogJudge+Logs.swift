@@ -2,11 +2,11 @@
 
 internal import Raft
 
-// What stands in a member's log, in memory and on disk.
+// Tracks and checks each member's log, in memory and on disk.
 extension LogJudge {
-    /// Where a member stands after a turn.
-    /// - Parameter leads: Whether it leads, and has led in the same term before the turn.
-    /// - Returns: Whether it truncated its log.
+    /// Checks a member's state after an iteration, and updates its ghost state.
+    /// - Parameter leads: True if the member is leader, and was leader of the same term before the iteration.
+    /// - Returns: True if the member has truncated its log.
     mutating func sees(_ glance: Replica.Glance, of member: Int, leads: Bool) -> Bool {
         checkVote(glance.hardState, glance.log, following: glance.leader, of: member)
         checkTransfer(glance, of: member)
@@ -19,9 +19,9 @@ extension LogJudge {
         return truncates
     }
 
-    /// A member's log in memory after a turn.
-    /// - Parameter leads: Whether it leads, and has led in the same term before the turn.
-    /// - Returns: Whether it truncated.
+    /// Checks a member's term, vote and in-memory log after an iteration, and updates its ghost state.
+    /// - Parameter leads: True if the member is leader, and was leader of the same term before the iteration.
+    /// - Returns: True if the member has truncated its log.
     mutating func sees(
         _ hardState: HardState, _ log: TermIndex, _ window: LogWindow, of member: Int, leads: Bool
     ) -> Bool {
@@ -52,7 +52,8 @@ extension LogJudge {
                 expected: "its log kept up to \(ghosts[member].memory.lastIndex)"
             )
         }
-        // One leader speaks in a term: what it replaces is longer at once.
+        // A term has one leader, and a follower truncates only to append that leader's conflicting
+        // entries. So within a term, new entries must follow the truncation point.
         if truncates, common == log.lastIndex, hardState.term == old.term {
             fail(
                 "a log is cut only where other entries follow",
@@ -67,7 +68,7 @@ extension LogJudge {
         return truncates
     }
 
-    /// Whether a log still has an entry that its member had: one that is compacted, too, if it is committed.
+    /// Whether a member's log still has its earlier entry at an index. A compacted entry counts if it is committed.
     private func keeps(_ index: LogIndex, _ log: TermIndex, _ member: Int) -> Bool {
         switch log.term(at: index) {
         case .term(let term): ghosts[member].memory.mark(at: index)?.term == term
@@ -81,7 +82,8 @@ extension LogJudge {
     }
 
     private mutating func truncate(from index: LogIndex, _ member: Int) {
-        // A leader of an earlier term may still replace what a later one has committed without this member.
+        // A leader of an earlier term may still overwrite an entry that a later leader has
+        // committed without this member.
         if index <= lastCommitted,
             committed[Int(index.rawValue)].committedIn <= ghosts[member].memory.hardState.term,
             let mark = ghosts[member].memory.mark(at: index),
@@ -121,7 +123,7 @@ extension LogJudge {
         checkMatching(mark, at: entry.index, member)
     }
 
-    /// Log matching: an index and a term name one log up to there.
+    /// Checks log matching: two logs with an entry of the same index and term are identical up to that entry.
     private mutating func checkMatching(_ mark: Mark, at index: LogIndex, _ member: Int) {
         let position = Int(index.rawValue)
         if position == firstSeen.count { firstSeen.append(mark) }
@@ -140,7 +142,7 @@ extension LogJudge {
         }
     }
 
-    /// A member hands a job to its log lane.
+    /// Records a job that a member submits to its log thread, and checks that it leaves no gap.
     mutating func submitted(_ job: LogJob, by member: Int) {
         if let first = job.entries.first {
             let expected = job.truncateFrom ?? ghosts[member].written.lastIndex.next
@@ -166,7 +168,7 @@ extension LogJudge {
                 chainAtCommit: ghosts[member].written.mark(at: job.commit)?.chain ?? 0))
     }
 
-    /// A member's lane has made jobs durable.
+    /// Records that a member's log jobs up to a sequence number are durable.
     mutating func synced(through sequence: UInt64, by member: Int) {
         var truncates = false
         let done = ghosts[member].jobs.elements.prefix { $0.sequence <= sequence }
@@ -178,7 +180,7 @@ extension LogJudge {
         if truncates { checkQuorumDurability() }
     }
 
-    /// Quorum durability: no majority can form of disks that lack what is committed.
+    /// Checks that the members whose disks lack the last committed entry are not a quorum.
     private mutating func checkQuorumDurability() {
         let chain = committed[committed.count - 1].mark.chain
         let without = ghosts.indices.filter {
@@ -192,17 +194,18 @@ extension LogJudge {
         }
     }
 
-    /// A member's data is gone or refused; it will not vote again.
+    /// Records that a member has lost its data or has exited permanently, so that it never votes again.
     mutating func lost(_ member: Int) { ghosts[member].isLost = true }
 
-    /// A member has lost its disk.
+    /// Records that a member's disk was wiped.
     mutating func wiped(_ member: Int) {
         let lost = ghosts[member].durable
         ghosts[member] = Ghost(wiped: lost, isLost: true)
     }
 
-    /// The log of a member that has left an earlier one behind: it had not come as far as the state that the member
-    /// begins with.
+    /// The expected log of a member that has discarded its log for a snapshot whose last entry that log lacked.
+    ///
+    /// Returns nil if that does not explain what the member has recovered.
     private func beginsAnew(_ old: Image, _ recovered: RecoveredLog) -> Image? {
         let base = recovered.terms.base.index
         guard recovered.state != nil, base == recovered.lastIndex, base <= lastCommitted,
@@ -215,13 +218,13 @@ extension LogJudge {
         return image.hardState == recovered.hardState ? image : nil
     }
 
-    /// A member has restarted and says what its disk gave back.
-    /// - Parameter entries: The whole log, read back.
-    /// - Returns: How many of the jobs that no sync had covered are there, and how many there were.
+    /// Checks that a restarted member has recovered everything that was durable, and a prefix of its unsynced jobs.
+    /// - Parameter entries: The whole log, read back from the disk.
+    /// - Returns: The number of unsynced jobs that have survived, and the total number of unsynced jobs.
     mutating func recovered(
         _ recovered: RecoveredLog, entries: [LogEntry], by member: Int
     ) -> (kept: Int, of: Int) {
-        // Where a log begins later, what came before is committed.
+        // If the log has been compacted, the entries up to its base are committed.
         let base = recovered.terms.base.index
         let start = base <= lastCommitted ? committed[Int(base.rawValue)].mark : .start
         var chain = entries.reduce(start) { Mark(after: $0, $1) }.chain
@@ -230,7 +233,8 @@ extension LogJudge {
         var match: (image: Image, kept: Int)?
         for kept in 0...jobs.count {
             if kept > 0 { image.perform(jobs[kept - 1]) }
-            // What stood before damage may not have been committed ever.
+            // After damage, the log may begin behind entries that were never committed. So take the
+            // base from this image.
             if !recovered.isWhole, let start = image.mark(at: base) {
                 chain = entries.reduce(start) { Mark(after: $0, $1) }.chain
             }
@@ -258,7 +262,7 @@ extension LogJudge {
         ghosts[member] = Ghost(memory: match.image, written: match.image, durable: match.image)
         ghosts[member].lastQuestion = asked
         ghosts[member].lastQuestionOfEarlierLives = asked
-        // It may have less than it had: leaders have to ask anew.
+        // The member may have lost unsynced entries, so leaders may need to probe its log again.
         for slot in stride(from: member, to: searches.count, by: members.count) {
             searches[slot].count = 0
         }

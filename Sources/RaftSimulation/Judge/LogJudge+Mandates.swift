@@ -2,11 +2,12 @@
 
 internal import Raft
 
-// What elections and commits rest on. A mistake here does harm only when more bad luck follows; it is
-// noticed when it is made.
+// Checks of the votes and acknowledgments that elections and commits rely on. A mistake here does
+// harm only together with further faults, so the checker reports the mistake itself.
 extension LogJudge {
-    /// A member's term and vote after a turn: nobody votes for a log that is older than its own
-    /// (dissertation §3.6.1). To be called before ``sees(_:_:_:of:leads:)``.
+    /// Checks that a member does not vote for a candidate whose log is older than its own (dissertation §3.6.1).
+    ///
+    /// Call it after an iteration, before ``sees(_:_:_:of:leads:)``.
     mutating func checkVote(
         _ hardState: HardState, _ log: TermIndex, following leader: MemberID?, of member: Int
     ) {
@@ -14,7 +15,7 @@ extension LogJudge {
             let position = members.firstIndex(of: candidate), position != member,
             let asked = requests[LogEnd(term: hardState.term, index: LogIndex(UInt64(position)))]
         else { return }
-        // What the leader of the term sent in the same turn came after the vote.
+        // If the term's leader sent entries in the same iteration, they came after the vote and must not be compared.
         guard log.lastTerm < hardState.term, leader == nil || leader == candidate else { return }
         let isNewer =
             log.lastTerm.rawValue > asked.term.rawValue
@@ -30,7 +31,7 @@ extension LogJudge {
         }
     }
 
-    /// A member leads now: by the votes of a majority, each on its voter's disk.
+    /// Checks that a new leader has the votes of a majority, and that each vote was durable.
     mutating func checkMandate(of member: Int, in term: Term) {
         let own = HardState(term: term, vote: members[member])
         func hasVoted(_ voter: Int) -> Bool {
@@ -47,8 +48,9 @@ extension LogJudge {
         }
     }
 
-    /// What a leader counts on of a follower's log is on the follower's disk, unless the follower has gone
-    /// on to a later term.
+    /// Checks that a follower has the leader's log on disk up to the leader's match index for it.
+    ///
+    /// The check does not apply once the follower has moved to a later term, or has lost its data.
     mutating func checkMatch(
         _ match: LogIndex, of follower: MemberID, leader: Int, in term: Term
     ) {

@@ -2,13 +2,14 @@
 
 internal import Raft
 
-// Who decides (dissertation §4). Read off the log, and counted here anew: what members think of it is judged.
+// Checks of membership (dissertation §4). The checker reads the configurations from the log and
+// counts quorums itself, so that it does not rely on the members' own view.
 extension LogJudge {
-    /// Whose votes count from an entry on.
+    /// The configuration that is in force from an entry on.
     struct Electorate: Equatable {
         let index: LogIndex
         let members: [MemberID]
-        /// Each of them has to give a majority.
+        /// The sets of voters: two during joint consensus, otherwise one. A quorum needs a majority of each.
         let sets: [[MemberID]]
 
         init(founders: [MemberID]) {
@@ -26,21 +27,22 @@ extension LogJudge {
             sets = [said.voters] + (said.change.map { $0.isJoint ? [$0.voters] : [] } ?? [])
         }
 
-        /// Whether those who satisfy a condition can decide something.
+        /// Whether the members that satisfy a condition are a quorum.
         func decides(_ condition: (MemberID) -> Bool) -> Bool {
             sets.allSatisfy { set in 2 * set.count(where: condition) > set.count }
         }
 
-        /// Whether decisions by these and by those always have somebody in common.
+        /// Whether this configuration may follow an earlier one, so that any quorums of the two overlap.
         func mayFollow(_ earlier: Electorate) -> Bool {
             sets.first == earlier.sets.first || earlier.sets.count == 2 && sets == [earlier.sets[1]]
         }
     }
 
-    /// Who decides, as far as that is committed.
+    /// The last committed configuration.
     var electorate: Electorate { electorates[electorates.count - 1] }
 
-    /// Whether some members are enough for something, whoever of those who may lead asks them.
+    /// Whether the members are a quorum in the committed configuration, and in the newest
+    /// configuration of each of them.
     func decides(_ members: [MemberID]) -> Bool {
         electorate.decides(members.contains)
             && ghosts.indices.allSatisfy {
@@ -49,17 +51,17 @@ extension LogJudge {
             }
     }
 
-    /// Whether members for which something holds can decide in the eyes of one of them.
+    /// Whether the members that satisfy a condition are a quorum in the configuration that `member` uses.
     func decides(_ member: Int, _ condition: (Int) -> Bool) -> Bool {
         guard let newest = ghosts[member].electorates.last else { return false }
         func holds(_ id: MemberID) -> Bool { members.firstIndex(of: id).map(condition) ?? false }
         if newest.decides(holds) { return true }
-        // It may have come in the same turn, after the decision.
+        // The newest configuration may have been appended in the same iteration, after the decision.
         let before = ghosts[member].electorates.dropLast().last
         return ghosts[member].isReconfigured && before?.decides(holds) ?? false
     }
 
-    /// A member's log has another entry.
+    /// Records a configuration entry in a member's log, and checks that it may follow the previous configuration.
     mutating func noteElectorate(_ entry: LogEntry, _ member: Int) {
         guard let next = Electorate(entry) else { return }
         let last = ghosts[member].electorates.last
@@ -73,7 +75,9 @@ extension LogJudge {
         ghosts[member].isReconfigured = true
     }
 
-    /// Where a member stands after a turn, in which its log was looked at.
+    /// Checks that a member uses its newest configuration, and that a leader did not append that one too early.
+    ///
+    /// Call it after the member's ghost log has been updated for the iteration.
     mutating func checkMembers(_ glance: Replica.Glance, of member: Int) {
         guard let newest = ghosts[member].electorates.last else { return }
         if glance.configuredAt != newest.index {
@@ -98,12 +102,12 @@ extension LogJudge {
             expected: "entry \(before) and an entry of its own term are committed first")
     }
 
-    /// What is committed brings other members.
+    /// Records the configuration of a committed entry, if it has one.
     mutating func committedElectorate(_ entry: LogEntry) {
         if let next = Electorate(entry) { electorates.append(next) }
     }
 
-    /// A new member has a directory, and nothing in it but how it begins.
+    /// Sets up the ghost state of a new member, whose directory holds only the metadata of its starting point.
     mutating func joined(_ member: Int, at origin: Origin) {
         let base = origin.last
         guard base.index <= lastCommitted else {
@@ -117,7 +121,7 @@ extension LogJudge {
             hardState: HardState(term: base.term))
         ghosts[member] = Ghost(memory: image, written: image, durable: image)
         ghosts[member].electorates = electorates.filter { $0.index <= base.index }
-        // Whoever leads has begun to ask it already, when it had nothing.
+        // The leader began to probe this member before it had a directory. Start counting the probes again.
         for leader in ghosts.indices {
             searches[leader * members.count + member] = Search(
                 term: ghosts[leader].memory.hardState.term)

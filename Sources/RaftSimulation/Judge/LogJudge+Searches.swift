@@ -2,23 +2,22 @@
 
 internal import Raft
 
-// How a new leader finds out where its log and a follower's part (dissertation §3.5). To take long for it, or
-// to send again what is there, breaks no promise; where much is missing it makes members useless for minutes.
+// Checks how a new leader finds where a follower's log diverges from its own (dissertation §3.5). A slow search, or
+// resending entries that the follower has, is safe. But with a large gap it makes the follower useless for minutes.
 extension LogJudge {
-    /// A leader that asks a follower where their logs part.
+    /// The progress of one leader's search for the point where one follower's log diverges.
     struct Search {
         var term = Term.zero
-        /// The entry it asked about last.
+        /// The index of the last probe.
         var previous = LogIndex.zero
-        /// How many entries it has asked about.
+        /// The number of indexes probed so far.
         var count: UInt64 = 0
-        /// The logs were known to agree up to here, whatever happened since.
+        /// The lowest index up to which the logs have matched at any time during this search.
         var common = LogIndex.zero
     }
 
-    /// Where a leader stands with a follower after a turn: as long as it searches, it skips a whole term with
-    /// each question, and never goes back beyond where the logs part.
-    /// - Returns: What was reached, if it has only begun.
+    /// Checks that each probe of a leader skips a whole term, and never goes below the point where the logs diverge.
+    /// - Returns: A coverage point if the search has just begun, and the logs differ by many entries.
     mutating func checkSearch(
         _ progress: Progress, leader: Int, in term: Term
     ) -> SimulationMark? {
@@ -31,7 +30,7 @@ extension LogJudge {
         guard isNew || searches[slot].previous != previous else { return nil }
         let common = commonIndex(leader, follower)
         if isNew { searches[slot] = Search(term: term, common: common) }
-        // It may go on from where its log begins by now: that is no step back.
+        // A probe at a higher index is not counted: the leader may continue at the start of a compacted log.
         if isNew || previous < searches[slot].previous { searches[slot].count += 1 }
         searches[slot].previous = previous
         searches[slot].common = min(searches[slot].common, common)
@@ -42,7 +41,7 @@ extension LogJudge {
                     + "for \(progress.member)",
                 expected: "at least \(searches[slot].common), up to which their logs agree")
         }
-        // The first question, one for each term, and one for what is before all terms.
+        // Allow the first probe, one probe per term, and one for the position before the first entry.
         if searches[slot].count > term.rawValue + 2 {
             fail(
                 "a leader finds where logs part with one question a term",
@@ -55,15 +54,15 @@ extension LogJudge {
         return ghosts[leader].memory.lastIndex - common > Self.longGap ? .longGap : nil
     }
 
-    /// More entries than these are many, to lack or to have for oneself.
+    /// The coverage thresholds for the entries that a follower lacks (gap), and that only the follower has (tail).
     private static var longGap: Int { 100 }
     private static var longTail: Int { 20 }
 
-    /// Up to where a follower has the leader's log, on disk and in memory.
+    /// The last index up to which a follower's log matches the leader's, both on disk and in memory.
     private func commonIndex(_ leader: Int, _ follower: Int) -> LogIndex {
         let log = ghosts[leader].memory.log
         return [ghosts[follower].memory.log, ghosts[follower].durable.log].map { other in
-            // Equal chains mean equal logs before them.
+            // Binary search works because equal chain hashes imply equal prefixes.
             var (low, high) = (0, min(log.count, other.count))
             while high - low > 1 {
                 let middle = (low + high) / 2

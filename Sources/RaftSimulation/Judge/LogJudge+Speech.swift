@@ -2,11 +2,11 @@
 
 internal import Raft
 
-// What a member says to others.
+// Checks of the messages that a member sends.
 extension LogJudge {
-    /// Speech needs durability: what a frame promises must be on the sender's disk.
-    /// - Parameter knowsTime: Whether the member has heard a leader in its life.
-    /// - Returns: The message, if the frame is one of the control channel.
+    /// Checks persist-before-send: whatever a frame promises must be on the sender's disk.
+    /// - Parameter knowsTime: Whether the member has heard from a leader in this incarnation.
+    /// - Returns: The decoded message, or nil if the frame is not on the control channel.
     @discardableResult
     mutating func spoke(_ frame: Frame, by member: Int, knowsTime: Bool) -> WireMessage? {
         guard frame.channel == .control else { return nil }
@@ -32,7 +32,7 @@ extension LogJudge {
             isKept =
                 durable.hardState.term >= acceptance.term
                 && isDurable(acceptance, as: durable.mark(at: acceptance.match), member)
-        // Neither changes anything at its receiver, whatever becomes of the sender.
+        // These requests promise nothing to the receiver, so nothing has to be durable.
         case .message(.preVoteRequest), .message(.transferRequest): break
         case .message(.readIndexRequest(let request)): checkQuestion(request.id, of: member)
         case .message(.timeoutNow(let order)):
@@ -62,7 +62,9 @@ extension LogJudge {
         return message
     }
 
-    /// An answer to a question of an earlier life must not pass for one to a question of this life.
+    /// Checks that a member does not reuse a read request id of an earlier incarnation.
+    ///
+    /// Otherwise a delayed reply to the old request could be taken for the reply to the new one.
     private mutating func checkQuestion(_ id: UInt64, of member: Int) {
         ghosts[member].lastQuestion = max(ghosts[member].lastQuestion, id)
         guard id <= ghosts[member].lastQuestionOfEarlierLives else { return }
@@ -72,8 +74,10 @@ extension LogJudge {
             expected: "more than \(ghosts[member].lastQuestionOfEarlierLives)")
     }
 
-    /// Whether what an acceptance speaks of is what the disk has. A later leader may have replaced it in
-    /// the same turn, after it was said: then it is still on disk, and known to be of an earlier term.
+    /// Whether the entry that an acknowledgment refers to is on the member's disk.
+    ///
+    /// A later leader may have replaced the entry in memory in the same iteration, after the acknowledgment was
+    /// created. The old entry must then still be on disk, and the acknowledgment must be of an earlier term.
     private func isDurable(_ acceptance: AppendAccepted, as mark: Mark?, _ member: Int) -> Bool {
         let ghost = ghosts[member]
         if mark?.chain == ghost.memory.mark(at: acceptance.match)?.chain { return true }
@@ -83,7 +87,7 @@ extension LogJudge {
             && ghost.replaced[position] == mark
     }
 
-    /// A leader speaks of no commit index that it has not reached.
+    /// Checks that a leader announces no commit index beyond its own.
     private mutating func checkCommit(saidIn message: Message, by member: Int) {
         let said: LogIndex
         switch message {
@@ -102,12 +106,13 @@ extension LogJudge {
         }
     }
 
-    /// A term and a voter: the index is the voter's position.
+    /// A dictionary key for a term and a member. The member's position is stored as the index.
     func voteKey(_ term: Term, _ member: Int) -> LogEnd {
         LogEnd(term: term, index: LogIndex(UInt64(member)))
     }
 
-    /// Whether those who voted for a member and had not heard a leader in their lives are a majority with it.
+    /// Whether a leader has a quorum of itself and voters that had heard from no leader in their
+    /// current incarnations.
     func isElectedByIgnorance(_ leader: MemberID, in term: Term) -> Bool {
         guard let place = members.firstIndex(of: leader) else { return false }
         return decides(place) { member in

@@ -2,13 +2,13 @@
 
 internal import Raft
 
-// Leadership that is handed over (dissertation §3.10).
+// Checks of leadership transfers (dissertation §3.10).
 extension LogJudge {
-    /// Where a member stands after a turn; to be called before ``sees(_:_:_:of:leads:)``.
+    /// Checks that a leader appends nothing during a transfer. Call it before ``sees(_:_:_:of:leads:)``.
     mutating func checkTransfer(_ glance: Replica.Glance, of member: Int) {
         let before = ghosts[member].handOverEnd
         ghosts[member].handOverEnd = glance.handOverEnd
-        // One may end and the next begin in the same turn.
+        // One transfer may end and the next begin in the same iteration. The deadline tells them apart.
         guard before != nil, glance.handOverEnd == before,
             glance.hardState.term == ghosts[member].memory.hardState.term,
             glance.log.lastIndex > ghosts[member].memory.lastIndex
@@ -24,11 +24,11 @@ extension LogJudge {
         ghosts.contains { $0.toldSuccessorIn == term }
     }
 
-    /// A leader has a member campaign: one that has all of its log on disk.
+    /// Records that a leader has sent TimeoutNow, and checks that the successor has the leader's whole log on disk.
     mutating func told(_ successor: MemberID, by leader: Int, in term: Term) {
         successorsTold += 1
         ghosts[leader].toldSuccessorIn = term
-        // It may have gone on meanwhile, in the same turn.
+        // The transfer may have ended in the same iteration, and the leader may have appended entries since.
         guard ghosts[leader].handOverEnd != nil else { return }
         checkMatch(ghosts[leader].memory.lastIndex, of: successor, leader: leader, in: term)
     }

@@ -2,13 +2,12 @@
 
 internal import Raft
 
-/// Watches all logs from outside and knows what no member can know: who led when, what is committed,
-/// what each disk would give back now.
+/// Checks Raft's safety properties (dissertation, Figure 3.2) against a global view that no member has.
 ///
-/// Every entry of every log has a chain hash, a function of the entry and of all before it, so that two
-/// logs are compared in O(1) at any index (*Consensus*, Figure 3.2, is what is checked).
+/// It tracks the leader of each term, the committed entries, and what each disk would hold after a crash. Every entry
+/// has a chain hash of itself and all earlier entries, so two logs can be compared up to any index in O(1).
 struct LogJudge {
-    /// An entry as the judge knows it.
+    /// The checker's summary of a log entry.
     struct Mark: Equatable {
         var chain: UInt64
         var term: Term
@@ -44,7 +43,7 @@ struct LogJudge {
         let chainAtCommit: UInt64
     }
 
-    /// A log and what goes with it; position 0 stands before the first entry.
+    /// A log with its term and vote. Position 0 is a placeholder before the first entry.
     struct Image {
         var log: [Mark] = [.start]
         var hardState = HardState()
@@ -66,38 +65,38 @@ struct LogJudge {
         }
     }
 
-    /// One member as seen from outside.
+    /// The ghost state of one member.
     struct Ghost {
         /// The log as the member sees it.
         var memory = Image()
-        /// The log as it is once all that was handed to the log lane is done.
+        /// The log as it will be on disk once all submitted log jobs are done.
         var written = Image()
-        /// The log as its disk would certainly give it back.
+        /// The log that is certain to survive a crash.
         var durable = Image()
-        /// What stood in memory before the last turn and was replaced in it.
+        /// The entries that the last iteration has truncated from the in-memory log.
         var replaced: ArraySlice<Mark> = []
-        /// What its disk would have given back before it was emptied.
+        /// The durable log at the time when the disk was wiped.
         var wiped = Image()
-        /// What leads from what is durable to what is written.
+        /// The submitted jobs that are not synced yet. Applying them to `durable` gives `written`.
         var jobs = Queue<Job>()
-        /// Entries of the log in memory that nobody has committed yet.
+        /// The entries of the in-memory log that no member has committed yet.
         var open = Queue<LogEntry>()
         var commit = LogIndex.zero
         var applied = LogIndex.zero
-        /// Who leads in an earlier term, and has to be told in this turn.
+        /// The leaders of earlier terms whose heartbeats the member must answer in this iteration.
         var uninformed: Set<MemberID> = []
-        /// The highest name by which it has asked a leader from which index on it may read.
+        /// The highest id of any read index request that the member has sent.
         var lastQuestion: UInt64 = 0
         var lastQuestionOfEarlierLives: UInt64 = 0
-        /// Whether it leads and wants another member to.
+        /// The deadline of the leadership transfer in progress; nil if there is none.
         var handOverEnd: MonotonicTime?
-        /// The last term in which it has told another member to campaign.
+        /// The last term in which the member has sent TimeoutNow.
         var toldSuccessorIn: Term?
-        /// Who decides, as the log in memory says.
+        /// The configurations in the in-memory log, oldest first.
         var electorates: [Electorate] = []
-        /// Whether that has changed in its last turn.
+        /// True if the last iteration has appended a configuration.
         var isReconfigured = false
-        /// Whether the member has ended for good.
+        /// True if the member has stopped permanently.
         var isLost = false
     }
 
@@ -110,37 +109,37 @@ struct LogJudge {
         var stateHash: UInt64?
     }
 
-    /// All who are ever members.
+    /// Every member that the group has had or may add, by position.
     private(set) var members: [MemberID]
     /// The cluster time before the first entry.
     var startTime: ClusterTime = .zero
-    /// Who decided when, as far as that is committed.
+    /// The committed configurations, oldest first.
     var electorates: [Electorate]
     var ghosts: [Ghost]
-    /// Position 0 stands before the first entry.
+    /// The committed entries by index. Position 0 is a placeholder before the first entry.
     var committed = [Committed(mark: .start, committedIn: .zero, checksum: 0, stateHash: nil)]
     let docket: Docket
     /// The states that a standby has installed. A member has the old state at that index until it reloads. Only looked up.
     var installedHashes: [LogIndex: UInt64] = [:]
-    /// By term; looked up only.
+    /// The leader of each term. Only looked up.
     var leaders: [Term: MemberID] = [:]
-    /// By index: the first entry seen there. Others are looked up by index and term.
+    /// The first entry seen at each index. `otherSeen` has the chain hashes of entries of other terms at that index.
     var firstSeen: [Mark] = [.start]
     var otherSeen: [LogEnd: UInt64] = [:]
-    /// By term and the voter's position.
+    /// The candidate that got each vote, by term and the voter's position.
     var votes: [LogEnd: MemberID] = [:]
-    /// By term and the candidate's position: where the candidate's log ends.
+    /// The end of each candidate's log, by term and the candidate's position.
     var requests: [LogEnd: LogEnd] = [:]
-    /// By the leader's position, then the follower's.
+    /// The search of each leader for each follower, at `leader * members.count + follower`.
     var searches: [Search]
-    /// Votes of members that had not heard a leader in their lives; looked up only.
+    /// The votes of members that had heard from no leader in their current incarnations. Only looked up.
     var ignorantVotes: Set<LogEnd> = []
     /// The highest index that was announced as synced, by term and receiver. Only looked up.
     var syncNotices: [LogEnd: LogIndex] = [:]
-    /// How often a leader has had another member campaign.
+    /// The number of TimeoutNow messages that leaders have sent.
     var successorsTold = 0
 
-    /// - Parameter founders: Those who are members from the beginning; all if nil.
+    /// - Parameter founders: The initial members; nil if all members are.
     init(members: [MemberID], founders: [MemberID]? = nil, docket: Docket) {
         self.docket = docket
         self.members = members

@@ -2,23 +2,22 @@
 
 internal import Raft
 
-/// Watches what becomes of commands of sessions: by what ``SessionModel`` says is due, and with a memory
-/// that forgets nothing of what took effect.
+/// Checks the outcomes of session commands against ``SessionModel``, and against a complete record of all executions.
 struct SessionJudge {
     private struct Place: Hashable {
         let session: SessionID
         let sequence: UInt64
     }
 
-    /// A command of a session where it is committed.
+    /// A committed command of a session.
     struct Record {
         let stamp: SessionStamp
-        /// Whose it is; nil if it was proposed by hand.
+        /// The client that proposed it; nil if it was proposed directly through `SimulatedCluster`.
         let client: Int?
         let outcome: RecordOutcome
         /// The checksum of the output.
         let digest: UInt32
-        /// How many bytes the output has.
+        /// The size of the output in bytes.
         let size: Int
     }
 
@@ -26,7 +25,7 @@ struct SessionJudge {
     /// Looked up only.
     private var executions: [Place: (index: LogIndex, digest: UInt32)] = [:]
     private var denied: [Place: LogIndex] = [:]
-    /// By client: how often its command was carried out.
+    /// The number of times that each client's command has been executed.
     private var counts: [Int: Int] = [:]
     private var index = LogIndex.zero
     var docket: Docket
@@ -40,32 +39,32 @@ struct SessionJudge {
         docket.note(property, found: found, expected: expected)
     }
 
-    /// An entry is committed.
+    /// Advances the model to a committed entry. Call it before the entry's commands are checked.
     mutating func begin(_ entry: LogEntry) {
         index = entry.index
         model.begin(entry)
     }
 
-    /// An entry that promotes a standby is committed.
+    /// Advances the model past a committed entry that promotes a standby.
     mutating func promote(_ entry: LogEntry) { model.promote(by: entry) }
 
-    /// What was reached since it was asked last.
+    /// Returns and clears the coverage points that were reached since the last call.
     mutating func takeReached() -> [SimulationMark] {
         guard !model.reached.isEmpty else { return [] }
         defer { model.reached.removeAll(keepingCapacity: true) }
         return model.reached
     }
 
-    /// How often a client's command was carried out.
+    /// The number of times that a client's command has been executed.
     func count(_ client: Int) -> Int { counts[client] ?? 0 }
 
-    /// An operation is committed.
+    /// Checks the outcome of a committed session operation against the model.
     mutating func committed(_ operation: SessionOperation, _ outcome: RecordOutcome) {
         compare(outcome, with: model.perform(operation), "\(operation) at \(index)")
     }
 
-    /// A command of a session is committed.
-    /// - Parameter expected: The checksum of what a client's command gives for the so-manieth time.
+    /// Checks the outcome of a committed session command.
+    /// - Parameter expected: Returns the checksum of the output for the nth execution of a client's command.
     mutating func committed(_ record: Record, expected: (_ client: Int, _ times: Int) -> UInt32) {
         let place = Place(session: record.stamp.session, sequence: record.stamp.sequence)
         let name = "command \(place.sequence) of session \(place.session) at \(index)"
@@ -88,7 +87,7 @@ struct SessionJudge {
                     "a command refused as never carried out never is", "\(name) refused",
                     "its reply or an unknown outcome: it was executed at \(first.index)")
             }
-        // Its member's stream has ended: the session has not heard of it.
+        // The command's member stream has ended, so the command never reached the session.
         case .refused(.outcomeUnknown): return
         case .refused, .session: break
         }

@@ -2,12 +2,11 @@
 
 internal import Raft
 
-/// What becomes of sessions, worked out from the log a second time: which of them is there, which ends
-/// when, and what a command of each is to be told.
+/// An independent model of the session table, computed from the committed log.
 ///
-/// One list in the order of use, searched from its beginning, where the members' `SessionTable` has slots,
-/// links and running sums. What members promise whatever their options are stands here once more, so that
-/// it does not change unnoticed.
+/// It predicts which sessions exist, when each ends, and the outcome of each command. It uses one list in LRU order
+/// with linear search, where the members' `SessionTable` has slots, links and running sums. The constants that no
+/// option changes are repeated here on purpose, so that a change to them is noticed.
 struct SessionModel {
     fileprivate struct Reply {
         let sequence: UInt64
@@ -24,42 +23,43 @@ struct SessionModel {
         var acknowledged: UInt64 = 0
         var highest: UInt64 = 0
         var replies: [Reply] = []
-        /// By the table's own count.
+        /// The size that `SessionTable` accounts for the session.
         var byteCount = 128
     }
 
-    /// How long no session ends for want of use after a change of leader, in milliseconds.
+    /// The grace period after a change of leader, during which no idle session expires, in milliseconds.
     private static let grace: Int64 = 5000
-    /// How often all sessions are looked at, in milliseconds. When one that is over is found decides
-    /// nothing but for how long its end is remembered.
+    /// The time between two sweeps for expired sessions, in milliseconds.
+    ///
+    /// The time at which a sweep finds a session affects only how long its end is remembered.
     private static let sweepInterval: Int64 = 1000
     private static let lifetimes: ClosedRange<Int64> = 1000...86_400_000
     private static let window: UInt64 = 1024
-    /// How many bytes a reply may have to be kept, also one to a command with a token.
+    /// The size in bytes of the largest reply that is kept. It also applies to commands with tokens.
     static let replyBytes = 4096
 
     private let profile: SessionProfile
     /// Least recently used first.
     private var sessions: [Session] = []
-    /// In the order in which they ended, as many as are remembered.
+    /// The ended sessions that are still remembered, oldest first.
     private var ended: [(id: SessionID, highest: UInt64)] = []
     private var lastID: UInt64 = 0
     private var now = ClusterTime.zero
     private var graceEnd = ClusterTime.zero
     private var lastSweep = ClusterTime.zero
-    /// What was reached and is not counted yet.
+    /// The coverage points that were reached and have not been counted yet.
     var reached: [SimulationMark] = []
 
     init(_ profile: SessionProfile) { self.profile = profile }
 
-    /// An entry is committed.
+    /// Advances the model to the time of a committed entry.
     mutating func begin(_ entry: LogEntry) {
         begin(isTermStart: entry.kind == .termStart, at: entry.time)
     }
 
     private mutating func begin(isTermStart: Bool, at time: ClusterTime) {
         if isTermStart {
-            // Whoever was over when the last leader was heard of is so for good.
+            // A session that had expired by the previous leader's last entry gets no grace period.
             sweep()
             graceEnd = ClusterTime(milliseconds: time.milliseconds + Self.grace)
         }
@@ -73,7 +73,7 @@ struct SessionModel {
         begin(isTermStart: true, at: entry.time)
     }
 
-    /// What an operation comes to.
+    /// Applies a session operation, and returns its expected outcome.
     mutating func perform(_ operation: SessionOperation) -> RecordOutcome {
         switch operation {
         case .open(let lifetime):
@@ -97,8 +97,8 @@ struct SessionModel {
         }
     }
 
-    /// What a command comes to.
-    /// - Parameter size: How many bytes its output has, if it is carried out.
+    /// Applies a session command, and returns its expected outcome.
+    /// - Parameter size: The size of the command's output in bytes, if it is executed.
     mutating func take(_ stamp: SessionStamp, at index: LogIndex, size: Int) -> RecordOutcome {
         guard use(stamp.session) else { return .refused(refusal(of: stamp)) }
         let last = sessions.count - 1
@@ -118,8 +118,8 @@ struct SessionModel {
         return .executed
     }
 
-    /// Notes a use; the session is then the last one.
-    /// - Returns: Whether there is such a session.
+    /// Renews a session, which moves it to the end of the list.
+    /// - Returns: False if the session does not exist or has expired.
     private mutating func use(_ id: SessionID) -> Bool {
         guard let place = sessions.firstIndex(where: { $0.id == id }) else { return false }
         guard !isOver(sessions[place]) else {
@@ -144,7 +144,7 @@ struct SessionModel {
         while let place = sessions.firstIndex(where: isOver) { end(place) }
     }
 
-    /// The least recently used sessions end until the others fit; the last one always does.
+    /// Evicts the least recently used sessions until the rest fit the size limit. The last session is always kept.
     private mutating func makeRoom() {
         guard byteCount > profile.totalBytes else { return }
         sweep()
@@ -164,8 +164,10 @@ struct SessionModel {
         if ended.count > profile.endedLimit { ended.removeFirst() }
     }
 
-    /// Why a command is refused whose session is not there: only where it is known how far the session
-    /// had come can it be said that the command never was carried out.
+    /// The error for a command whose session does not exist.
+    ///
+    /// The command is rejected as never executed only if the session was never opened, or if its
+    /// highest sequence number is still remembered and is below the command's.
     private mutating func refusal(of stamp: SessionStamp) -> ProposalError {
         guard stamp.session.rawValue > 0, stamp.session.rawValue <= lastID else {
             return .rejected(.sessionEnded)

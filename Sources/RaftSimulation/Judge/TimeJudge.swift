@@ -2,32 +2,33 @@
 
 internal import Raft
 
-/// What time it is at least by the clock of whoever confirms a read that is made now, as long as nobody is
-/// elected after `term`.
+/// A lower bound on the cluster time of any leader that confirms a read which starts now.
+///
+/// It holds only as long as no leader is elected after `term`.
 struct TimeFloor {
     let term: Term
     let clock: ClusterTime
 }
 
-/// Watches cluster time as one who knows what time it really is.
+/// Checks cluster time against the simulator's true time.
 ///
-/// Cluster time is what the clock of whoever leads shows. It may run as much too fast or too slow as the
-/// members' crystals do, and ``steering`` more; when leadership changes it may lose what the old leader's
-/// words needed to reach those who elect the new one. Wall clocks may set it only where none of these had
-/// heard a leader before.
+/// Cluster time is the reading of the leader's clock. It may drift as much as the members' oscillators do, plus
+/// ``steering``. At a change of leader, it may lose the time that the old leader's messages took to reach the voters
+/// of the new one. Wall clocks may set it only if none of those voters had heard from a leader before.
 struct TimeJudge {
-    /// By how much wall clocks may speed a leader's clock up or slow it down, in parts per million.
+    /// The most by which wall clocks may speed up or slow down a leader's clock, in parts per million.
     static let steering = 500
-    /// How long the two slowest frames took, in nanoseconds.
+    /// The two longest delays of any frames so far, in nanoseconds.
     private var ages = (longest: 0, next: 0)
-    /// How much may be lost when leadership changes, in nanoseconds: the old leader's word reaches a voter
-    /// in one frame and the new leader in another.
+    /// The most time that a change of leader may lose, in nanoseconds.
+    ///
+    /// The old leader's time takes two frames to reach the new leader: one to a voter, and one from that voter.
     private var loss: Int { max(1_000_000_000, frameAges) }
     var frameAges: Int { ages.longest + ages.next }
-    /// Clocks show whole milliseconds, and so do those they are set by.
+    /// The tolerance for rounding in nanoseconds. A clock and the clock that sets it each show whole milliseconds.
     static let grain = 2_000_000
 
-    /// A clock that runs as fast, or as slow, as is allowed.
+    /// A clock that runs at the highest or the lowest allowed rate.
     private struct Bound {
         private var value: Int
         private var at: MonotonicTime
@@ -48,18 +49,18 @@ struct TimeJudge {
         }
     }
 
-    /// Between these every leader's clock must be.
+    /// The lower and upper bounds for every leader's clock.
     private var bounds: (slowest: Bound, fastest: Bound)?
-    /// The newest term and what its leader's clock has to show at least.
+    /// The newest term, the lower bound for its leader's clock, and the last reading of that clock.
     private var newest: (term: Term, slowest: Bound, shown: ClusterTime)?
-    /// The drifts of the slowest and of the fastest crystal, in parts per million.
+    /// The drifts of the slowest and the fastest oscillator, in parts per million.
     private var drifts = 0...0
 
-    /// Between which values cluster time less true time was so far, in nanoseconds.
+    /// The range of cluster time minus true time so far, in nanoseconds.
     private var offsets: ClosedRange<Int>?
-    /// By how many nanoseconds cluster time ran ahead of true time, at most, from any moment to any later.
+    /// The most that cluster time has gained on true time between any two moments, in nanoseconds.
     private(set) var gain = 0
-    /// By how many it fell behind.
+    /// The most that cluster time has lost on true time between any two moments, in nanoseconds.
     private(set) var delay = 0
     /// Gets each reading of the newest leader's clock less true time, in milliseconds, and whether an election explains a step.
     var onReading: ((_ error: Int64, _ mayStep: Bool) -> Void)?
@@ -69,7 +70,7 @@ struct TimeJudge {
 
     init(docket: Docket) { self.docket = docket }
 
-    /// A member hears what was said so long ago.
+    /// Records the delay of a frame that a member has received.
     mutating func arrived(after age: Interval) {
         let age = Int(age.nanoseconds)
         if age > ages.longest {
@@ -86,7 +87,7 @@ struct TimeJudge {
         docket.note(property, found: found, expected: expected)
     }
 
-    /// Crystals run between these speeds from now on.
+    /// Sets the range of the oscillators' drifts from now on, in parts per million.
     mutating func crystals(drift: ClosedRange<Int>, at now: MonotonicTime) {
         bounds?.slowest.advance(to: now, drift: drifts.lowerBound, steering: -Self.steering)
         bounds?.fastest.advance(to: now, drift: drifts.upperBound, steering: Self.steering)
@@ -102,10 +103,11 @@ struct TimeJudge {
         bound.value(at: now, drift: drifts.upperBound, steering: Self.steering)
     }
 
-    /// A member leads from now on.
+    /// Checks that a new leader's clock continues from that of the previous leader.
     /// - Parameters:
-    ///   - clock: What its clock shows.
-    ///   - isSet: Whether those who elected it had not heard a leader in their lives.
+    ///   - clock: The new leader's cluster time.
+    ///   - isSet: True if the time was set anew, because the leader's voters had heard from no
+    ///     leader since they started.
     mutating func elected(
         _ member: MemberID, in term: Term, _ clock: ClusterTime, isSet: Bool,
         at now: MonotonicTime
@@ -145,7 +147,7 @@ struct TimeJudge {
         bounds?.fastest = Bound(value, at: now)
     }
 
-    /// A leader's clock shows this.
+    /// Checks a reading of a leader's clock against the bounds.
     mutating func shows(
         _ clock: ClusterTime, of member: MemberID, in term: Term, at now: MonotonicTime
     ) {

@@ -2,10 +2,12 @@
 
 internal import Raft
 
-/// Watches what becomes of commands with tokens: works out from the log which tokens are remembered, and
-/// so what each command is to be told.
+/// Checks the outcomes of commands with tokens against an independent model of the token table.
+///
+/// The model computes from the committed log which tokens are remembered, and so which outcome each
+/// command must have.
 struct TokenJudge {
-    /// A command with a token where it is committed.
+    /// A committed command with a token.
     struct Record {
         let token: CommandToken
         /// The checksum of the command's bytes.
@@ -13,7 +15,7 @@ struct TokenJudge {
         let outcome: RecordOutcome
         /// The checksum of the output.
         let digest: UInt32
-        /// How many bytes the output has.
+        /// The size of the output in bytes.
         let size: Int
     }
 
@@ -22,26 +24,26 @@ struct TokenJudge {
         let digest: UInt32
         let index: LogIndex
         let begin: ClusterTime
-        /// By the table's own count.
+        /// The size that the members' token table accounts for the token.
         let byteCount: Int
         /// False if the reply was too long to keep.
         let isKept: Bool
     }
 
-    /// For how long no token makes room for another, in milliseconds.
+    /// The minimum age at which a token may be evicted for another one, in milliseconds.
     private static let age: Int64 = 10_000
 
     private let profile: SessionProfile
-    /// Those remembered; looked up only.
+    /// The remembered tokens. Only looked up.
     private var uses: [[UInt8]: Use] = [:]
-    /// Their tokens, in the order in which they end, and then of their use.
+    /// The remembered tokens, sorted by the end of their windows, and then by the order of use.
     private var ends: [(token: [UInt8], end: ClusterTime)] = []
     private var byteCount = 0
-    /// All that were ever used; looked up only.
+    /// All tokens that have ever been used. Only looked up.
     private var everUsed: Set<[UInt8]> = []
-    /// What was reached and is not counted yet.
+    /// The coverage points that were reached and have not been counted yet.
     private var reached: [SimulationMark] = []
-    /// By number of a command that nobody else carries out: how often it was.
+    /// The number of executions of each numbered command. Only one client proposes such a command.
     private var counts: [Int: Int] = [:]
     var docket: Docket
 
@@ -50,7 +52,7 @@ struct TokenJudge {
         self.docket = docket
     }
 
-    /// What was reached since it was asked last.
+    /// Returns and clears the coverage points that were reached since the last call.
     mutating func takeReached() -> [SimulationMark] {
         guard !reached.isEmpty else { return [] }
         defer { reached.removeAll(keepingCapacity: true) }
@@ -60,14 +62,15 @@ struct TokenJudge {
     /// Whether a token was used before.
     func isKnown(_ token: CommandToken) -> Bool { everUsed.contains(token.bytes) }
 
-    /// A command with a token is committed.
-    /// - Parameter number: Which of those commands it is that nobody else carries out; nil if it is none.
-    /// - Parameter expected: The checksum of what such a command gives for the so-manieth time.
+    /// Checks the outcome of a committed command with a token.
+    /// - Parameter number: The number of the workload's command; nil if the executions of this
+    ///   command are not counted.
+    /// - Parameter expected: Returns the checksum of the output for the nth execution of a numbered command.
     mutating func committed(
         _ record: Record, number: Int?, in entry: LogEntry,
         expected: (_ number: Int, _ times: Int) -> UInt32
     ) {
-        // Its member's stream has ended: nobody looks at its token.
+        // The command's member stream has ended, so the command never reached the token table.
         if case .refused(.outcomeUnknown) = record.outcome { return }
         var name: String {
             "a command with token \(Self.hexadecimal(record.token.bytes)) at \(entry.index)"
@@ -108,7 +111,7 @@ struct TokenJudge {
             }
             return known.isKept ? .repeated(known.index) : .refused(.executed(at: known.index))
         }
-        // How long the reply will be is not known yet.
+        // The size of the reply is not known before the execution, so there must be space for the largest one.
         let needed = Self.byteCount(of: CommandToken.lengths.upperBound, SessionModel.replyBytes)
         while uses.count >= profile.tokenLimit || byteCount + needed > profile.tokenBytes {
             guard let first = ends.first, let use = uses[first.token],

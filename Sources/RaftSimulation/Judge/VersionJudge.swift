@@ -2,19 +2,19 @@
 
 internal import Raft
 
-/// Watches the machine version: what the log says is what every member goes by, at the same index.
+/// Checks that every member uses the machine version that the log sets, from the same index on.
 struct VersionJudge {
     private let docket: Docket
-    /// What the log says: from the entry after `index` on, the version is this.
+    /// The committed version changes. Each version is in force from the entry after `index` on.
     private var steps: [(index: LogIndex, version: MachineVersion)] = []
 
     init(docket: Docket) { self.docket = docket }
 
-    /// What is in force after all that is committed; nil until the cluster is founded.
+    /// The version in force after the last committed entry; nil until the cluster is bootstrapped.
     var newest: MachineVersion? { steps.last?.version }
 
-    /// A member takes part in a cluster that was founded in this version.
-    /// - Parameter unable: Members that never ran a program that can.
+    /// Checks the version with which a member starts from the initial state of the cluster.
+    /// - Parameter unable: The members that have never run a program that supports this version.
     mutating func founded(in version: MachineVersion, member: MemberID, unable: [MemberID]) {
         if !unable.isEmpty {
             fail(
@@ -32,7 +32,7 @@ struct VersionJudge {
             expected: "\(first.version)")
     }
 
-    /// An entry was committed.
+    /// Records the version that a committed entry sets, if any, and checks that it is higher than the last.
     mutating func committed(_ entry: LogEntry) {
         guard entry.kind == .versions, let last = steps.last,
             let version = try? entry.versions().machine
@@ -46,8 +46,8 @@ struct VersionJudge {
         steps.append((entry.index, version))
     }
 
-    /// A member has applied an entry, and this is the version that is in force there now.
-    /// - Parameter said: What it says is.
+    /// Checks the version that is in force on a member after it has applied an entry.
+    /// - Parameter said: The version that the member reports, if it reports one.
     mutating func applied(
         _ entry: LogEntry, on member: MemberID, running programs: ClosedRange<MachineVersion>,
         in version: MachineVersion, says said: MachineVersion?
@@ -72,8 +72,8 @@ struct VersionJudge {
                 "the member stops: version \(step.version) is in force since entry \(step.index)")
     }
 
-    /// A leader appends an entry that raises the version.
-    /// - Parameter unable: Members that ran no program that can for an election timeout.
+    /// Checks that all members support the version that a leader raises the cluster to.
+    /// - Parameter unable: The members that have run no program with this version for the last election timeout.
     mutating func raised(to version: MachineVersion, by leader: MemberID, unable: [MemberID]) {
         guard !unable.isEmpty else { return }
         fail(

@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// All times are readings of the member's boot clock.
 struct ElectionChecker {
-    /// The part of a member's state that decides about its vote.
+    /// The part of a member's state that determines how it votes.
     struct Voter {
         let hardState: HardState
         let role: Role
@@ -129,7 +129,8 @@ struct ElectionChecker {
     /// Call this method after all frames of an output have been checked.
     mutating func finishedOutput() { mayGrant.removeAll(keepingCapacity: true) }
 
-    /// - Parameter end: Until when the member itself thinks that it is bound.
+    /// Checks that the member considers itself bound for at least as long as it has promised.
+    /// - Parameter end: The time until which the member itself considers its promise binding.
     func checkPromise(endingAt end: MonotonicTime, at now: MonotonicTime) {
         guard now < promisedUntil, end < promisedUntil else { return }
         docket.note(

@@ -16,7 +16,7 @@ struct RetainedLogReader {
         member.disk.state.directories[directory]?.visible.keys.sorted() ?? []
     }
 
-    /// Whether the durable file of holds has a name, which follows its length in four bytes.
+    /// Whether the durable holds file contains a name. The file stores each name after a four-byte length.
     func hasStoredHold(named name: String) -> Bool {
         var field: ByteWriter = ByteWriter()
         field.write(counted: Array(name.utf8))

@@ -64,7 +64,7 @@ final class RetentionChecker: GroupPart {
     /// Expects nothing more of the current holds. The next check releases them.
     func forgetClaims() { claims = [] }
 
-    /// Takes over the faults that the simulator has injected since the last call.
+    /// Updates the claims for the faults that the simulator has injected since the last call.
     func noteFaults() {
         let history: (errors: Int, shortages: Int) = member.disk.faultHistory
         let old: (errors: Int, shortages: Int, damagedFiles: Int) = exchange(

@@ -2,9 +2,9 @@
 
 internal import Raft
 
-/// Shows one member's messages and disk jobs to the checkers of single protocol rules.
+/// Passes one member's messages and disk jobs to the checkers of individual protocol rules.
 ///
-/// Breaking such a rule loses data only when more bad luck follows. The checkers report it when the rule is broken.
+/// Breaking such a rule loses data only together with further faults. The checkers report the violation itself.
 final class RuleChecker {
     var snapshots: SnapshotChecker
     private var elections: ElectionChecker
@@ -16,7 +16,10 @@ final class RuleChecker {
     private(set) var originIndex = LogIndex.zero
     /// The incarnation in which the member was last asked to shut down.
     private var stoppedLife: Int?
-    /// A follower may drop the heartbeats of a throttled leader. One binds it if it restarts its timer or replies.
+    /// The last heartbeat, until the follower is known to have accepted it.
+    ///
+    /// A follower may drop the heartbeats of a throttled leader. A heartbeat binds the follower
+    /// only if it restarts its election timer or replies.
     private var unansweredHeartbeat:
         (leader: MemberID, term: Term, time: MonotonicTime, promises: Bool)?
 

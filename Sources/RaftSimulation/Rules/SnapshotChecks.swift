@@ -123,7 +123,9 @@ final class SnapshotChecks: GroupPart {
             of: index, partBytes: partBytes, by: &reader, in: files, on: member.id)
     }
 
-    /// A member has taken a snapshot: its log is kept for those who are behind, but not for ever.
+    /// Checks that a member which has taken a snapshot deletes its old log.
+    ///
+    /// The member may keep entries for followers that are behind, but only for a limited number of snapshots.
     func checkCompaction(of member: SimulatedMember, through index: LogIndex, _ byteCount: Int) {
         member.snapshotBytes = byteCount
         // A snapshot at the same index replaces the previous one, and frees no log.

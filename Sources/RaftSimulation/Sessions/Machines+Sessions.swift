@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Commands of sessions, for a world that is not generic.
+// The non-generic interface to commands with sessions and tokens.
 extension Machines where Machine: ~Copyable {
     var hasSessions: Bool { workload.sessions != nil }
 
@@ -55,7 +55,7 @@ extension CommandOutcome {
         }
     }
 
-    /// What the machine gave, now or the first time.
+    /// The output of the command, or of its first execution if this is a repeat.
     var output: Output? {
         switch self {
         case .executed(let output), .repeated(let output, _): output

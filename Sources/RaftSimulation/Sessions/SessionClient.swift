@@ -2,26 +2,26 @@
 
 internal import Raft
 
-/// A client with a session: proposes each command on whatever members, as often as it likes, waits or
-/// not, and compares what it is told.
+/// A session client that proposes each command any number of times on any members, and compares the replies.
 ///
-/// Decides what to do; ``SessionDriver`` does it.
+/// It does not always wait for a reply before it retries. This type only chooses the steps, and
+/// ``SessionDriver`` performs them.
 struct SessionClient {
-    /// A command it has not acknowledged.
+    /// A command that the client has not acknowledged yet.
     struct Command {
         let sequence: UInt64
-        /// The checksum of the output it was told.
+        /// The checksum of the first output that the client has received.
         var answer: UInt32?
-        /// Whether it asks no more: it will be acknowledged.
+        /// True if the client no longer retries the command, and will acknowledge it without a reply.
         var isAbandoned = false
     }
 
     enum Step {
         case operate(SessionOperation)
         case propose(SessionStamp)
-        /// One of its two commands for tokens.
+        /// Proposes one of the client's two token commands, 0 or 1, with this token.
         case name(CommandToken, Int)
-        /// Does not use its session for so long.
+        /// Leaves the session unused for this long.
         case idle(Interval)
         case nothing
     }
@@ -33,11 +33,11 @@ struct SessionClient {
     private(set) var session: ClientSession?
     private var former: ClientSession?
     private(set) var commands: [Command] = []
-    /// The call of an operation under way.
+    /// The call number of the session operation in progress.
     var operation: Int?
-    /// What an open call proposes; looked up by call.
+    /// The stamp of each pending call, by call number. Only looked up.
     private var sequences: [Int: SessionStamp] = [:]
-    /// Whether it was told that its session has ended.
+    /// True once a reply has said that the session has ended.
     private var hasEnded = false
 
     init(_ profile: SessionProfile, number: Int, random: SplitMix64) {
@@ -47,14 +47,14 @@ struct SessionClient {
         oddities = random.split("oddities")
     }
 
-    /// What it does next.
+    /// Draws the client's next step.
     mutating func next() -> Step {
         guard operation == nil else { return .nothing }
         if profile.oddOneIn > 0, oddities.next(below: profile.oddOneIn) == 0 { return oddity() }
         if random.next(below: 5) == 0 { return name() }
         guard let session else { return .operate(.open(lifetime: drawLifetime())) }
         if hasEnded, random.next(below: 4) == 0 {
-            // Enough of what an ended session answers.
+            // Stop using the ended session, so that a later step opens a new one.
             forget()
             return .nothing
         }
@@ -74,7 +74,7 @@ struct SessionClient {
         }
     }
 
-    /// Mostly the usual lifetime; if there are oddities also others, some of them out of bounds.
+    /// Draws the lifetime of a new session. If `oddOneIn` is set, it varies, and is sometimes out of range.
     private mutating func drawLifetime() -> Interval {
         let usual = profile.lifetime.nanoseconds
         let odd: [UInt64] = [0, usual / 4, usual / 2, 100 * 86_400_000_000_000]
@@ -84,8 +84,7 @@ struct SessionClient {
         return Interval(nanoseconds: lifetime)
     }
 
-    /// Asks for a command that is not among those that its session takes next, or of a session that it had
-    /// long ago.
+    /// Draws a command that is outside the window of the current session, or that belongs to an old session.
     private mutating func oddity() -> Step {
         if let former, oddities.next(below: 2) == 0 {
             return .propose(
@@ -102,7 +101,9 @@ struct SessionClient {
                 acknowledgedThrough: acknowledged))
     }
 
-    /// Uses one of a few tokens: a repeat, another command's, or, after its window, a first use again.
+    /// Draws a command with one of a few tokens.
+    ///
+    /// That gives a repeat, a token of another command, or a new first use after the token's window has ended.
     private mutating func name() -> Step {
         let bytes = [number, UInt8(random.next(below: 6))]
         let window: UInt32 = [40, 700, 3000, 60_000][Int(random.next(below: 4))]
@@ -123,7 +124,7 @@ struct SessionClient {
         return .propose(session.stamp(of: command.sequence))
     }
 
-    /// Gives up some of the commands whose outcome it knows; the next stamp says so.
+    /// Acknowledges some commands that were answered or abandoned. The next stamp carries the acknowledgment.
     private mutating func acknowledge() -> Step {
         let count = 1 + random.next(below: profile.window)
         for command in commands.filter({ $0.answer != nil || $0.isAbandoned }).prefix(Int(count)) {
@@ -146,12 +147,12 @@ struct SessionClient {
                 session: session.id, sequence: session.finishedThrough, acknowledgedThrough: 0))
     }
 
-    // MARK: What comes of it
+    // MARK: Outcomes
 
     mutating func proposed(_ stamp: SessionStamp, as call: Int) { sequences[call] = stamp }
 
-    /// A call has ended.
-    /// - Returns: What is wrong with what it was told.
+    /// Records the outcome of a call.
+    /// - Returns: A description of the mismatch if the reply differs from an earlier one for the same command.
     mutating func ended(_ call: Int, _ outcome: RecordOutcome?, digest: UInt32) -> String? {
         if operation == call {
             operation = nil
@@ -204,7 +205,7 @@ struct SessionClient {
     }
 }
 
-/// What a committed command came to, for a world that is not generic.
+/// The outcome of a committed command without its output, so that non-generic code can use it.
 enum RecordOutcome: Hashable {
     case executed
     case repeated(LogIndex)

@@ -59,7 +59,7 @@ final class SessionDriver: GroupPart {
 
     private func propose(_ stamp: SessionStamp, _ client: Int, on member: SimulatedMember) {
         let (batch, digests) = machines.sessionBatch(number(client), stamp)
-        // Known before it is made: it may end at once.
+        // Register the call before making it, because it may end at once.
         sessionClients[client].proposed(stamp, as: group.requests.calls.calls.count)
         _ = group.requests.propose(batch, digests, on: member) { _ in .session(client) }
     }
@@ -74,7 +74,7 @@ final class SessionDriver: GroupPart {
         _ = group.requests.propose(batch, digests, on: member) { _ in .session(client) }
     }
 
-    /// Makes a call that is an operation on sessions.
+    /// Proposes a session operation, and returns the number of its call.
     func operate(
         _ operation: SessionOperation, on member: SimulatedMember, for origin: CallJudge.Origin
     ) -> Int {
@@ -83,7 +83,7 @@ final class SessionDriver: GroupPart {
         return group.requests.propose(batch, digest, on: member) { _ in origin }.lowerBound
     }
 
-    /// Tells a client with a session what it got.
+    /// Passes the outcome of a call to a session client, and checks that a repeat has got the same reply.
     func tellSession(_ client: Int, _ call: Int, _ outcome: RecordOutcome?, digest: UInt32) {
         guard
             let wrong = sessionClients[client].ended(call, outcome, digest: digest)
@@ -91,7 +91,7 @@ final class SessionDriver: GroupPart {
         fail("every reply to a repeat equals the first", found: wrong, expected: "the same reply")
     }
 
-    /// An entry was committed: its commands of sessions are judged.
+    /// Checks the session operations, session commands and token commands of a committed entry.
     func checkSessions(_ entry: LogEntry, _ reference: ReferenceEntry) {
         if world.peer != nil { history.append((sessionJudge, tokenJudge)) }
         // A standby's own entries do not reach its sessions.
@@ -169,7 +169,7 @@ final class SessionDriver: GroupPart {
         }
     }
 
-    /// Notes by which member's life a command came first, and whether that has ended when it comes again.
+    /// Records the member stream of a command's first execution, and counts repeats after that incarnation has ended.
     private func noteStream(
         of record: CommandRecord, _ outcome: RecordOutcome, _ entry: LogEntry
     ) {

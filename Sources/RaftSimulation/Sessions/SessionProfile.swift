@@ -32,7 +32,7 @@ public struct SessionProfile: Hashable, Sendable {
     /// Creates a profile without session clients.
     public init() {}
 
-    /// What the members' tables hold.
+    /// The limits of the members' session and token tables.
     var limits: SessionLimits {
         var limits = SessionLimits()
         limits.sessions = limit

@@ -2,7 +2,7 @@
 
 public import Raft
 
-// Sessions by hand.
+// Direct calls for sessions, for tests that drive the cluster themselves.
 extension SimulatedCluster where Machine: ~Copyable {
     /// Opens, renews or closes a session through a member.
     /// - Parameters:

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Machine versions, for a world that is not generic.
+// The non-generic interface to machine versions.
 extension Machines where Machine: ~Copyable {
     var machineVersions: ClosedRange<MachineVersion> { Machine.machineVersions }
 
@@ -25,7 +25,7 @@ extension Machines where Machine: ~Copyable {
     }
 
     func beginReference(at origin: Origin) {
-        // It runs all versions that any program does.
+        // The reference machine supports the versions of all programs, so this cannot fail.
         try? reference.applier.begin(at: origin)
         log.origin = origin
         twins?.begin(at: origin)

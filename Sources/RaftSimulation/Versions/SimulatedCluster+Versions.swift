@@ -9,8 +9,9 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Returns the highest machine version that a member's program supports.
     public func program(of id: MemberID) -> MachineVersion { member(id).host.program }
 
-    /// Replaces the programs of all that are usable by the newest, one after the other, and demands that the
-    /// machine version follows if these are all members.
+    /// Upgrades the usable members to the newest program, one at a time.
+    ///
+    /// If those are all the members of the group, the machine version must then rise to the newest one.
     func demandRise(of core: [SimulatedMember]) {
         let newest = group.programs.upperBound
         guard group.programs.lowerBound < newest else { return }
@@ -30,7 +31,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "all members at version \(newest)")
     }
 
-    /// How long a member takes at most that reads all of its log back, an entry at a time.
+    /// An upper bound on the time that a member needs to replay its whole log, one entry at a time.
     var replayTime: Interval {
         .milliseconds(10_000 + 5 * group.checks.logs.lastCommitted.rawValue)
     }

@@ -6,7 +6,7 @@ internal import Raft
 final class Upgrades: GroupPart {
     lazy var versionJudge: VersionJudge = VersionJudge(docket: docket)
 
-    /// What the newest program can run.
+    /// The machine versions that the newest program supports.
     static func newestProgram(
         of machine: ClosedRange<MachineVersion>, _ profile: VersionProfile
     ) -> ClosedRange<MachineVersion> {
@@ -35,8 +35,8 @@ final class Upgrades: GroupPart {
         }
     }
 
-    /// Replaces a member's program by a newer one, or an older one if `change` is negative.
-    /// - Returns: Whether there is one.
+    /// Replaces a member's program with a newer one, or with an older one if `change` is negative.
+    /// - Returns: False if there is no such program.
     func upgrade(_ member: SimulatedMember, by change: Int64, downFor time: Interval) -> Bool {
         let (lowest, highest) = (oldestProgram, group.programs.upperBound.rawValue)
         let wanted = Int64(member.host.program.rawValue) + change
@@ -48,7 +48,7 @@ final class Upgrades: GroupPart {
         return true
     }
 
-    /// Has a member run another program: at once if it does not run, else after a restart.
+    /// Installs another program on a member's host. A running member is killed, and restarts after `time`.
     func install(
         _ program: MachineVersion, on member: SimulatedMember, downFor time: Interval
     ) {
@@ -59,7 +59,9 @@ final class Upgrades: GroupPart {
         member.host.program = program
     }
 
-    /// A member stops because its program is too old: whoever looks after it does what it says.
+    /// The verdict on a member that exits because its program is too old.
+    ///
+    /// If a committed version is indeed too new for it, the newest program is installed, as an operator would do.
     func verdictOnVersion(_ member: SimulatedMember) -> LossLedger.Verdict {
         guard let newest = versionJudge.newest, newest > member.host.program else {
             return .unexcused
@@ -90,7 +92,7 @@ final class Upgrades: GroupPart {
         return true
     }
 
-    /// A member takes part in the cluster.
+    /// Checks the machine version with which a member starts from the initial state of the cluster.
     func checkBootstrap(of member: SimulatedMember, at origin: Origin) {
         let version = origin.versions.machine
         let isFirst = versionJudge.newest == nil
@@ -102,10 +104,10 @@ final class Upgrades: GroupPart {
         if isFirst { machines.beginReference(at: origin) }
     }
 
-    /// A member has applied an entry.
+    /// Checks the machine version of a member that has applied an entry.
     /// - Parameters:
-    ///   - version: What is in force on it now.
-    ///   - said: What it says is.
+    ///   - version: The version that is now in force on the member.
+    ///   - said: The version that the member reports, if it reports one.
     func checkVersion(
         of member: SimulatedMember, after entry: LogEntry, in version: MachineVersion,
         says said: MachineVersion?
@@ -114,15 +116,16 @@ final class Upgrades: GroupPart {
             entry, on: member.id, running: group.versions(of: member), in: version, says: said)
     }
 
-    /// A leader that raises the version was told by all members that they can, in answer to a question that
-    /// was asked less than an election timeout ago.
+    /// Checks that every member has supported a new version at some time during the last election timeout.
+    ///
+    /// A leader may raise the version only if all members have confirmed it, in reply to a query that is that recent.
     func checkVersionRise(_ rise: LogIndex?, by leader: SimulatedMember) {
         guard rise != leader.judgedRise else { return }
         leader.judgedRise = rise
         guard let rise, let entry = leader.replica?.log.window.entry(at: rise),
             let version = try? entry.versions().machine
         else { return }
-        // A crystal may be slow by a twentieth.
+        // Add a margin, because the leader's clock may be 5% slow.
         let timeout = profile.options.core.electionTimeoutMaximum.nanoseconds
         let begin = now.minus(Interval(nanoseconds: timeout + timeout / 10))
         let known = leader.replica?.core.configuration
@@ -135,16 +138,16 @@ final class Upgrades: GroupPart {
 }
 
 extension SimulatedMember {
-    /// Notes that its process runs from now on.
+    /// Records the start of an incarnation.
     func beginLife() { lives.append(Life(program: host.program, end: nil)) }
 
-    /// Notes that its process has ended.
+    /// Records the end of the current incarnation.
     func endLife(at now: MonotonicTime) {
         guard let last = lives.indices.last, lives[last].end == nil else { return }
         lives[last].end = now
     }
 
-    /// Whether it ran, since then, a program that can run a version.
+    /// Whether the member has run a program that supports a version at any time since `begin`.
     func hasRun(_ version: MachineVersion, since begin: MonotonicTime) -> Bool {
         lives.contains { $0.program >= version && ($0.end.map { $0 >= begin } ?? true) }
     }
