@@ -2,13 +2,13 @@
 
 internal import Raft
 
-/// Crashes members at ``CrashingCommands``. It also plays their crash recorders, their supervisor and their operator.
+/// Crashes members at ``CrashingCommands``, and simulates their crash recorders, their supervisor and their operator.
 final class CrashInjector {
     /// What one member's crash file and recorder would hold.
     private struct Record {
         var history: CrashHistory = CrashHistory(isNewMember: true)
         var run: RunEnd = RunEnd()
-        /// What `SIGKILL` leaves of `run` once the member has caught up.
+        /// The record that `SIGKILL` leaves in the crash file: a copy of `run` from when the member had caught up.
         var mapped: RunEnd?
         /// The commands that the member skips in the entry that it is applying.
         var skipping: [UInt32] = []
@@ -176,7 +176,7 @@ final class CrashInjector {
             return group.loops.plan(member, after: Interval(nanoseconds: 0))
         case .cannotSkip: guard isOverdue else { return }
         case .noLeader, .waiting, .retrying, .installingSnapshot, .skipping:
-            // These end without an operator, who may still step in at the worst moment.
+            // These halts end without an operator. Sometimes the operator intervenes anyway, to test bad timing.
             guard !group.world.isSettling, random.below(8) == 0 else { return }
         }
         if let index, random.below(3) > 0 { commands.bugs[index].isFixed = true }

@@ -154,6 +154,9 @@ package struct DamageDrill {
         try? group.losses.recover(member, from: disk)
     }
 
+    /// Damages a member's log or snapshot in a way that needs a repair and allows one. It gives up
+    /// after eight attempts.
+    ///
     /// Damage to the end of a log is not repaired, and damage to compacted entries needs no repair.
     private func damageRepairably(_ member: SimulatedMember) {
         for _ in 0..<8 {

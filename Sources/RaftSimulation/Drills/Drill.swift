@@ -140,6 +140,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
+    /// Checks that an idle member counts no reads for log repairs as in progress.
+    ///
     /// A leak would go unnoticed until the limit is used up, and then keep the member from helping with any repair.
     private func checkLentReads(of member: SimulatedMember) {
         guard member.isServing, member.readerJobs.isEmpty, member.inputs.isEmpty,

@@ -9,7 +9,8 @@ struct MembershipDrills {
 
     init(_ drill: Drill) { self.drill = drill }
 
-    /// A leader that nobody hears appends a change. The next leader overwrites it, and the first one restarts.
+    /// A leader that cannot send appends a membership change. The next leader overwrites it, and
+    /// the old leader restarts.
     func overwriteChange() {
         guard let leader = drill.leader, drill.isDispensable(leader),
             let subject = drill.random.pick(drill.healthy.filter { $0 !== leader }),
@@ -49,7 +50,7 @@ struct MembershipDrills {
         change(.promote(subject.id), asking: leader)
     }
 
-    /// The successor is paused for so long that the leader gives the transfer up before the order arrives.
+    /// Pauses the target of a transfer for so long that the leader abandons the transfer before TimeoutNow arrives.
     func delaySuccessor() {
         guard let leader = drill.leader,
             let successor = drill.random.pick(

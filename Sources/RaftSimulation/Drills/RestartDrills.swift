@@ -33,7 +33,8 @@ struct RestartDrills {
             return (shown ?? .zero).milliseconds - late.moment(group.now).wall.milliseconds
         }
         if !drill.wait(until: { offset() > -10_000 }), let leader = drill.leader {
-            // Something would end early, so it takes an operator.
+            // Moving the time forward would make a timer, session or token expire at once, so an
+            // operator has to request it.
             leader.replica?.correctClock(at: leader.moment(group.now))
             group.loops.wake(leader)
         }

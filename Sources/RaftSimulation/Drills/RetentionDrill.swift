@@ -69,7 +69,7 @@ final class RetentionDrill: GroupPart {
             switch random.below(32) {
             case 0: changes.append(checker.release(hold.name))
             case 1, 2:
-                // A report that was delayed must not take the hold back.
+                // A delayed report of an earlier position must not move the hold back.
                 let earlier: LogIndex = LogIndex(hold.index.rawValue / 2)
                 changes.append(
                     .advance(LogHold(hold.name, after: earlier, needsState: hold.needsState)))

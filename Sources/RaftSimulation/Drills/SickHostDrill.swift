@@ -14,7 +14,7 @@ struct SickHostDrill {
 
     func run(_ random: inout SplitMix64) {
         let all: [Sickness] = world.network.profile.isOrdered ? Sickness.allCases : [.slowApplying]
-        // Every fourth victim is any member, and not a leader.
+        // The victim is the leader, except that one time in four it is any serving member.
         guard let group = random.pick(world.groups.filter { $0.leader != nil }),
             let sickness = random.pick(all),
             let victim = random.below(4) == 0
@@ -76,7 +76,7 @@ struct SickHostDrill {
         group.members.filter { $0.host !== host && $0.isServing && group.isMember($0) }
     }
 
-    /// Stands for a write of 2,000 bytes, for any state machine.
+    /// Appends a tick with 2,000 bytes of padding, which simulates a write for any state machine.
     /// - Returns: The end of the leader's log; nil if there is no leader.
     private func appendEntry(to group: SimulatedGroup) -> LogIndex? {
         guard let leader = group.leader, leader.isServing else { return nil }

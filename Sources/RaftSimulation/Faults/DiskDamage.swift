@@ -81,15 +81,16 @@ extension SimulatedDisk {
                 case .rot, .unreadable: random.below(2) == 0 ? atlas.vouched : atlas.writes
                 case .lostWrite, .misdirectedWrite: atlas.writes
                 }
-            // What was written last decides where a log ends, and is the easiest to take for torn; next to it
-            // is what the last segment began with, a copy of what was in doubt when the member started.
+            // Prefer the last write: it determines where the log ends, and its damage is most
+            // easily mistaken for a torn write. Next, prefer the first write of the last segment,
+            // which copies the data that was in doubt at startup.
             let place =
                 switch random.below(4) {
                 case 0, 1: places.last
                 case 2: atlas.beginnings.last ?? places.last
                 default: random.pick(places)
                 }
-            // The zeros that fill a block up count for nothing.
+            // A flipped bit in the zero padding of a block would have no effect.
             let target = damage.kind == .rot ? place.map(withoutPadding) : place
             return hit(damage.kind, target, in: atlas, &random)
         }
@@ -111,13 +112,14 @@ extension SimulatedDisk {
         switch kind {
         case .rot:
             for _ in 0...random.below(3) {
-                // Near each other: a bad cell, or a bad byte.
+                // The flipped bits are close together, as with a bad cell or a bad byte.
                 let byte = min(offset + random.below(8), place.range.upperBound - 1)
                 flipBit(path, at: byte, bit: random.below(8))
             }
         case .lostWrite: loseWrite(path, place.range)
         case .misdirectedWrite:
-            // Where there is room for it that is vouched for, or counts for nothing.
+            // The write lands in a large enough range that holds either log data known to be
+            // durable, or no live data.
             let rooms = (atlas.vouched + atlas.unused).filter {
                 $0.range.count >= place.range.count && $0 != place
             }
@@ -138,10 +140,10 @@ extension SimulatedDisk {
 }
 
 extension SplitMix64 {
-    /// A number below `bound`, which is positive.
+    /// A random number below `bound`, which must be positive.
     mutating func below(_ bound: Int) -> Int { Int(next(below: UInt64(bound))) }
 
-    /// One of `elements`; nil if there are none.
+    /// A random element; nil if the array is empty.
     mutating func pick<Element>(_ elements: [Element]) -> Element? {
         elements.isEmpty ? nil : elements[below(elements.count)]
     }

@@ -8,7 +8,7 @@ final class FaultInjector: GroupPart {
     /// While a fault is injected into hosts: the member on the host that stands for the leader.
     private(set) var aimedLeader: SimulatedMember?
 
-    /// Puts a schedule on the heap; dates are counted from now.
+    /// Schedules faults at times relative to now.
     func plan(_ faults: [DatedFault]) {
         for fault in faults {
             schedule.append(fault)
@@ -22,8 +22,8 @@ final class FaultInjector: GroupPart {
         strike(schedule[index].fault)
     }
 
-    /// Lets a fault happen now; it counts if there is something for it to hit.
-    /// - Parameter target: The group whose leader or member it is meant for; nil for any.
+    /// Injects a fault now, and counts it if it had an effect.
+    /// - Parameter target: The group whose leader or member the fault is aimed at; nil for any group.
     func strike(_ fault: Fault, for target: SimulatedGroup? = nil) {
         aimedLeader = target == nil ? world.hosting?.drawLeader() : target?.leader?.primary
         defer { aimedLeader = nil }
@@ -37,7 +37,7 @@ final class FaultInjector: GroupPart {
         return hit(fault)
     }
 
-    /// - Returns: Whether it changed anything: not if its member is down already, for one.
+    /// - Returns: True if the fault had an effect. For example, crashing a member that is already down has none.
     private func hit(_ fault: Fault) -> Bool {
         switch fault {
         case .crash(let target, let kind, let time):
@@ -78,7 +78,7 @@ final class FaultInjector: GroupPart {
             return group.troubles.planCrash(
                 of: group.resolve(target), kind, within: limit, downFor: time)
         case .fallReading(let limit, let time):
-            // What comes of it counts when it comes.
+            // The fault is only armed here. The partitions that it triggers are counted when they occur.
             group.troubles.plannedFall = PlannedFall(until: now + limit, reading: time)
             return false
         case .wipe(let target, let time):

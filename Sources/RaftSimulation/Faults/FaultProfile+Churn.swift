@@ -3,12 +3,11 @@
 internal import Raft
 
 extension FaultProfile {
-    /// Leaders that fall one after the other, each about an election timeout after the one before, and
-    /// return while the next one leads, or just before.
+    /// Draws faults that depose one leader after another, about an election timeout apart.
     ///
-    /// Single faults seldom meet a leader that has been one for a moment only, and that is where logs
-    /// part: what the fallen appended, and what was on its way to or from it, comes up against what its
-    /// successors did (dissertation, Figure 3.7).
+    /// Each old leader returns while its successor leads, or just before. Independent faults seldom hit a leader that
+    /// has just been elected, but that is when logs diverge. The old leader's entries and delayed messages then
+    /// conflict with what its successors did (dissertation, Figure 3.7).
     func drawChurn(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -31,10 +30,11 @@ extension FaultProfile {
         }
     }
 
-    /// A leader that for a while reaches one follower only, whose answers are held up; that hears then of
-    /// its successor; and that may lead again when the answers come.
+    /// Draws faults that deliver a follower's delayed replies to a leader that has been deposed and elected again.
     ///
-    /// They accept entries that nobody has any more (dissertation §3.3: replies of an older term).
+    /// For a while, the leader reaches only one follower, whose replies are delayed. The leader then hears from its
+    /// successor, and may lead again by the time the replies arrive. Those replies acknowledge entries that no member
+    /// has any more (dissertation §3.3: replies of an older term).
     private func drawRelapse(
         at time: UInt64, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -47,7 +47,8 @@ extension FaultProfile {
         func lasting(_ time: UInt64) -> Interval { Interval(nanoseconds: time) }
         let isSlow = random.next(below: 5) == 0
         let faults: [(UInt64, Fault)] = [
-            // Or its disk is: what one leader sent has yet to be written when the next one replaces it.
+            // Either the follower's replies are delayed, or its disk stalls. With a stalled disk,
+            // one leader's entries are still unwritten when the next leader replaces them.
             (
                 0,
                 isSlow
@@ -55,7 +56,7 @@ extension FaultProfile {
                     : .clog(from: follower, to: .leader, lasting: lasting(heldUp))
             ),
             (0, .partition(.quorumLoss(.leader, keeping: some), lasting: lasting(alone))),
-            // The others have not found a new one yet: it is still the same that leads.
+            // The others have not elected a new leader yet, so `.leader` is still the same member.
             (
                 cutOff,
                 .clog(
@@ -66,10 +67,10 @@ extension FaultProfile {
         return faults.map { DatedFault(at: Interval(nanoseconds: time + $0), $1) }
     }
 
-    /// A leader that nobody hears any more, and that still hears: answers to what it said before were held
-    /// up, and come just in time to keep it from giving up, when another leads already.
+    /// Draws faults that deliver old replies to a leader that can receive but no longer send.
     ///
-    /// They prove nothing about now (dissertation §6.4).
+    /// The delayed replies arrive just in time to keep it from stepping down, when another member
+    /// already leads. They must not count as proof that it is still the leader (dissertation §6.4).
     private func drawEcho(
         at time: UInt64, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -94,7 +95,7 @@ extension FaultProfile {
         let anybody = FaultTarget.member(random.pick(members) ?? members[0])
         let target = random.next(below: 4) == 0 ? anybody : .leader
         let some = members.filter { _ in random.next(below: 2) == 0 }
-        // Often for about as long as it takes the others to find a new leader.
+        // Half of the faults last about as long as the others need to elect a new leader.
         let time: Interval =
             random.next(below: 2) == 0
             ? .milliseconds(100 + random.next(below: 900))
@@ -111,7 +112,7 @@ extension FaultProfile {
         }
     }
 
-    /// All that is on its way to and from a member comes late: answers to a leader that is none any more.
+    /// Delays all traffic to and from a member, so that replies reach a leader after it has been deposed.
     private func holdUp(
         _ target: FaultTarget, _ members: [MemberID], _ time: Interval
     ) -> [Fault] {

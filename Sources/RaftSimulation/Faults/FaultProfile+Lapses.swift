@@ -2,10 +2,12 @@
 
 internal import Raft
 
-// Members that forget: what they knew in one life comes up against what they learn in the next.
+// Fault sequences in which a member restarts or is cut off, and its earlier messages or entries meet a later state.
 extension FaultProfile {
-    /// A follower that is soon up again, then down and up once more, while its leader does not hear it:
-    /// what it asked in one life may be answered in the next, in which it asks by the same means.
+    /// Draws two quick restarts of a follower. After the second, the leader does not hear the follower for a while.
+    ///
+    /// The reply to a request of one incarnation may then reach the next incarnation, which sends
+    /// the same kind of request.
     func drawLapse(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -21,8 +23,9 @@ extension FaultProfile {
         ].map { DatedFault(at: Interval(nanoseconds: $0), $1) }
     }
 
-    /// A leader that is cut off until others campaign, who fall as they write it down: when it is back they know
-    /// of a term of which nobody else has heard.
+    /// Isolates the leader until others campaign, and crashes those while they write the new term.
+    ///
+    /// When the leader returns, they may have a term on disk that no other member has heard of.
     private func drawUnheardCandidacy(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -38,9 +41,11 @@ extension FaultProfile {
             }
     }
 
-    /// A leader that nobody hears goes down, and all the others with it. It is up again before them, with a
-    /// log that is longer than theirs but in memory no more, leads again, and falls while it reads back what
-    /// they lack: what it has read when it leads once more was replaced meanwhile.
+    /// Draws faults that replace a leader's entries while it is reading them from disk.
+    ///
+    /// A leader that cannot send crashes together with all other members, and restarts first. Its log is the longest,
+    /// but is no longer in memory. It is elected again, and is deposed while it reads the entries that the followers
+    /// lack. When the read completes and it leads once more, those entries have been replaced.
     func drawSetback(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -64,10 +69,11 @@ extension FaultProfile {
         return faults
     }
 
-    /// A member that is away for a while, and comes back about when the leader falls: the next one has to find
-    /// out where their logs part.
+    /// Isolates a member until about the time when the leader fails, so that the next leader must
+    /// find where their logs diverge.
     ///
-    /// A follower then lacks all that was committed meanwhile; who led has appended what nobody else has.
+    /// An isolated follower lacks everything that was committed meanwhile. An isolated leader has
+    /// appended entries that no other member has.
     func drawGap(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
@@ -88,8 +94,10 @@ extension FaultProfile {
         ]
     }
 
-    /// A leader that is cut off, and soon after that its successor: both append what nobody else has, and
-    /// whichever leads in the end meets the other.
+    /// Isolates a leader, and soon afterwards its successor.
+    ///
+    /// Both append entries that no other member has. The final leader must then resolve the
+    /// conflict between their logs.
     private func drawTwoTails(
         at time: Interval, _ random: inout SplitMix64
     ) -> [DatedFault] {

@@ -2,13 +2,13 @@
 
 internal import Raft
 
-// Faults of one machine: its disk, its process, its clocks.
+// Faults of one machine's disk, process and clocks.
 extension FaultProfile {
-    /// Draws a fault of one machine: several if one comes seldom alone.
+    /// Draws a fault of one machine, together with any faults that accompany it.
     /// - Parameters:
-    ///   - members: Whom it can hit.
-    ///   - victims: Whom it can destroy.
-    /// - Returns: None if there is nobody it may hit.
+    ///   - members: The members that the fault may hit.
+    ///   - victims: The members whose data the fault may destroy.
+    /// - Returns: No faults if there is no member that the fault may hit.
     func drawMachine(
         _ kind: Kind, at time: Interval, _ members: [MemberID], victims: [MemberID],
         _ random: inout SplitMix64
@@ -19,7 +19,7 @@ extension FaultProfile {
         if case .damageDisk(let target, let damage) = fault, damage.isDestroying,
             random.next(below: 2) == 0
         {
-            // A start reads everything.
+            // A restart makes the member read its files, and so notice the damage.
             let delay = Interval(nanoseconds: random.next(below: 300_000_000))
             let crash = Fault.crash(
                 target, .powerCut(.draw(&random)),
@@ -57,7 +57,7 @@ extension FaultProfile {
             let factor = UInt64(2) << random.next(below: 6)
             return .slowDisk(target(members, &random), factor: factor, lasting: time)
         case .clockDrift:
-            // A crystal is off by a few hundred parts per million; a broken clock source by far more.
+            // An oscillator is off by a few hundred parts per million. A broken clock source is off by far more.
             let largest: UInt64 = random.next(below: 4) == 0 ? 50_000 : 500
             let drift = Int64(random.next(below: 2 * largest + 1)) - Int64(largest)
             return .driftClock(target(members, &random), partsPerMillion: drift)
@@ -67,7 +67,7 @@ extension FaultProfile {
             let successor = random.next(below: 2) == 0 ? target(members, &random) : nil
             return .transfer(asking: target(members, &random), to: successor)
         case .membership:
-            // Now and then all of them at once.
+            // The share of members to remove varies, so that a change sometimes removes all of them.
             let oneIn = 1 + random.next(below: 4)
             return .changeMembers(
                 asking: target(members, &random), adding: random.next(below: 3),
@@ -85,12 +85,11 @@ extension FaultProfile {
         }
     }
 
-    /// One member that goes down again and again, mostly before it has come up: each life lasts for less
-    /// than 30 ms.
+    /// Draws repeated crashes of one member, mostly during its startup. Each incarnation lasts less than 30 ms.
     private func drawStorm(
         at time: Interval, _ members: [MemberID], _ random: inout SplitMix64
     ) -> [DatedFault] {
-        // One in four while the cluster is being founded.
+        // One storm in four happens during the bootstrap.
         var time = random.next(below: 4) == 0 ? random.next(below: 300_000_000) : time.nanoseconds
         guard let member = random.pick(members) else { return [] }
         return (0..<3 + random.next(below: 5)).map { _ in
@@ -120,7 +119,7 @@ extension FaultProfile {
             target(victims, &random), DiskDamage(kind, place, choice: choice))
     }
 
-    /// Whom a run's faults may destroy.
+    /// The members whose data the faults of a run may destroy.
     func victims(among members: [MemberID], _ random: SplitMix64) -> [MemberID] {
         var random = random.split("victims")
         var rest = members
@@ -131,7 +130,7 @@ extension FaultProfile {
 }
 
 extension FaultProfile.Kind {
-    /// Whether members may be lost for good by it.
+    /// Whether this kind of fault can cause the permanent loss of a member.
     var isDestroying: Bool {
         [.wipe, .rot, .lostWrite, .misdirectedWrite, .unreadable].contains(self)
     }

@@ -3,7 +3,7 @@
 internal import Raft
 
 extension FaultProfile {
-    /// Draws one of the network's more particular faults.
+    /// Draws a network fault of one of the kinds that `drawShared` does not handle itself.
     func drawNetworkFault(
         _ kind: Kind, _ target: FaultTarget, _ other: FaultTarget, _ members: [MemberID],
         _ time: Interval, _ random: inout SplitMix64
@@ -17,7 +17,7 @@ extension FaultProfile {
         case .oneWayIsolation:
             return .partition(isEven ? .deaf(target) : .mute(target), lasting: time)
         case .flapping:
-            // Every few milliseconds to every few hundred.
+            // The longest phase ranges from a few milliseconds to a few hundred.
             let longest = UInt64(2_000_000) << random.next(below: 8)
             let down = Interval(nanoseconds: 500_000 + random.next(below: longest))
             let up = Interval(nanoseconds: 500_000 + random.next(below: longest))

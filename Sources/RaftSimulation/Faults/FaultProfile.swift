@@ -128,7 +128,7 @@ extension FaultProfile {
         var faults: [DatedFault] = []
         let victims = victims(among: members, random)
         for rate in rates where rate.perTenSeconds > 0 {
-            // A stream for each kind: one more of these shifts none of those.
+            // Each kind has its own random stream, so that changing one kind's rate does not shift the other kinds.
             var stream = random.split("\(rate.kind)")
             let mean = 10_000_000_000 / rate.perTenSeconds
             var time = stream.next(below: 2 * mean)

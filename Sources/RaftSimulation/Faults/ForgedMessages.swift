@@ -4,8 +4,8 @@ internal import Raft
 
 /// Sends impossible messages to members. Their only effect may be a closed connection.
 final class ForgedMessages: GroupPart {
-    /// A member hears the last frame from another once more, with one of its numbers altered.
-    /// - Returns: False if it has heard nothing yet.
+    /// Delivers a member's last received frame again, with one of its numbers replaced by an impossible value.
+    /// - Returns: False if the member does not serve, or has no last frame with such a number.
     func lie(to member: SimulatedMember) -> Bool {
         guard member.isServing, let (frame, sent) = member.lastFrame else { return false }
         let numbers = Self.numbers(of: frame)
@@ -14,12 +14,13 @@ final class ForgedMessages: GroupPart {
         writer.overwrite(UInt64.max >> world.nemesis.next(below: 12), at: place)
         let lie = Frame(peer: frame.peer, channel: frame.channel, bytes: writer.bytes)
         member.lies.append(lie.bytes)
-        // What it says of time is as old as what was said.
+        // Keep the original time of sending, because any cluster time in the frame is as old as the original.
         group.loops.input(.transport(.received(lie), sent: sent), to: member)
         return true
     }
 
-    /// A member makes nothing of a frame: then nobody may have meant it.
+    /// Handles a frame that a member has rejected. That fails the run, unless the frame was forged
+    /// or a downgrade explains it.
     func refuse(_ frame: Frame, _ why: String, by member: SimulatedMember) {
         if let place = member.lies.firstIndex(of: frame.bytes) {
             member.lies.remove(at: place)
@@ -36,7 +37,7 @@ final class ForgedMessages: GroupPart {
             expected: "a valid message")
     }
 
-    /// Where in a frame terms and indexes stand.
+    /// The byte offsets of the terms and indexes in a frame.
     private static func numbers(of frame: Frame) -> [Int] {
         guard frame.bytes.count > 1, let kind = WireMessage.Kind(rawValue: frame.bytes[1]) else {
             return []

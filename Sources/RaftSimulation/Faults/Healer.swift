@@ -4,11 +4,10 @@ internal import Raft
 
 /// Ends the faults of some hosts, and leaves the others broken.
 final class Healer: GroupPart {
-    /// Mends everything: all run, nothing is cut, stalled or paused, the network is calm.
+    /// Heals all members and the network: starts every member, and ends all partitions, stalls and pauses.
     func heal() { heal(members) }
 
-    /// Mends some members, and the network between them; breaks the others for good, each in a way of its
-    /// own.
+    /// Heals the given members and the network between them, and leaves each other member broken in a random way.
     func heal(_ core: [SimulatedMember]) {
         recorder?.heals(core.map(\.id), at: now)
         world.links.healAll()
@@ -21,7 +20,8 @@ final class Healer: GroupPart {
                 // The others may need its values.
                 mend(member)
             } else if member.trouble.loss != nil {
-                // Nothing is asked of it, and it must not do what it must not.
+                // No liveness is required of a member that has lost data. It runs so that its
+                // safety is still checked.
                 mend(member)
             } else {
                 leaveBroken(member)
@@ -37,7 +37,7 @@ final class Healer: GroupPart {
             for member in hosted { unstall(member) }
         }
         resume(member)
-        // It may be about to end as it was asked to.
+        // A requested shutdown may be in progress. If so, the member must restart after it.
         member.downAfterStop = .milliseconds(10)
         switch member.state {
         case .down: group.supervisor.start(member)
@@ -63,7 +63,7 @@ final class Healer: GroupPart {
         world.network.pause(member.position, until: now, into: &scheduler.heap)
     }
 
-    /// Starts members that may be damaged anew, with nothing in their caches: they have to notice.
+    /// Restarts the members that may be damaged, with empty page caches, so that they must notice the damage.
     func exposeDamage() {
         for member in world.groups.flatMap(\.members) {
             guard case .damaged? = member.trouble.loss else { continue }
@@ -74,7 +74,7 @@ final class Healer: GroupPart {
         }
     }
 
-    /// What the disk has been asked for is done after all.
+    /// Ends a disk stall, and lets the pending disk jobs complete at once.
     private func unstall(_ member: SimulatedMember) {
         member.host.stalledUntil = now
         let soon = now + Interval(nanoseconds: 1000)
@@ -92,9 +92,8 @@ final class Healer: GroupPart {
     private func leaveBroken(_ member: SimulatedMember) {
         let all = Breakage.allCases
         var breakage = all[Int(world.nemesis.next(below: UInt64(all.count)))]
-        // A leader with a disk that hangs goes on leading, and takes nothing more, and so does a candidate that
-        // is elected with what its disk has by then: leadership that follows the disk's health is a step to
-        // come.
+        // Pause a leader or a candidate instead of stalling its disk. A leader with a stalled disk could keep leading
+        // without accepting anything, and so could a candidate that is elected with what is already on its disk.
         if breakage == .stalled {
             switch member.standing?.role {
             case .leader?, .candidate?: breakage = .paused
@@ -125,22 +124,22 @@ final class Healer: GroupPart {
         }
     }
 
-    /// Later than any run lasts.
+    /// A time after the end of any run.
     private static var never: MonotonicTime { MonotonicTime(nanoseconds: 1 << 62) }
 }
 
-/// What is wrong with a member that is not healed when the others are.
+/// The way in which a member stays broken while the others are healed.
 enum Breakage: Hashable, CaseIterable {
-    /// It does not run.
+    /// Its process is down.
     case down
-    /// It stands still.
+    /// Its process is paused.
     case paused
-    /// It reaches nobody, and nobody it.
+    /// It can neither send nor receive.
     case isolated
-    /// It hears nobody, and everybody hears it.
+    /// It can send but not receive.
     case deaf
-    /// It hears everybody, and nobody hears it.
+    /// It can receive but not send.
     case mute
-    /// Its disk does nothing.
+    /// Its disk is stalled.
     case stalled
 }

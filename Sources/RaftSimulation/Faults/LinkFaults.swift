@@ -8,7 +8,7 @@ final class LinkFaults: GroupPart {
     private(set) var healRound: Int = 0
     private var flaps: [Flap] = []
 
-    /// A member's address leads to another one for a while.
+    /// Makes a member's address reach another member for a while.
     func strike(
         wrongAddressOf target: FaultTarget, reaching other: FaultTarget, _ time: Interval
     ) -> Bool {
@@ -19,7 +19,7 @@ final class LinkFaults: GroupPart {
         return true
     }
 
-    /// Some members' addresses lead to another cluster's for a while.
+    /// Makes some members' addresses reach the members of another cluster for a while.
     func strike(foreignClusterAt targets: [MemberID], _ time: Interval) -> Bool {
         let taken = ids.indices.filter { targets.contains(ids[$0]) }
         guard world.network.profile.isOrdered, !taken.isEmpty, ids.count > 1 else { return false }
@@ -30,8 +30,8 @@ final class LinkFaults: GroupPart {
         return true
     }
 
-    /// Cuts what a partition cuts, for a while.
-    /// - Returns: Whether that is anything: a ring of three members is whole.
+    /// Cuts the links of a partition for a while.
+    /// - Returns: False if the partition cuts no link. For example, a ring of three members is fully connected.
     func strike(_ partition: Partition, _ time: Interval) -> Bool {
         let cuts = links(of: partition)
         guard !cuts.isEmpty else { return false }
@@ -40,7 +40,7 @@ final class LinkFaults: GroupPart {
         return true
     }
 
-    /// Cuts it again and again, for a while.
+    /// Cuts and heals the links of a partition repeatedly for a while.
     func strike(
         flapping partition: Partition, down: Interval, up: Interval, _ time: Interval
     ) -> Bool {
@@ -52,7 +52,8 @@ final class LinkFaults: GroupPart {
         return true
     }
 
-    /// Frames from one member to another are lost for a while; not one of the schedule's faults.
+    /// Drops the frames from one member to another for a while. This is not a fault of the
+    /// schedule, and is not counted.
     func cut(_ from: SimulatedMember, _ to: SimulatedMember, _ time: Interval) {
         let cut = Partition.oneWay(from: .member(from.id), to: .member(to.id))
         recorder?.strikes(
@@ -60,13 +61,13 @@ final class LinkFaults: GroupPart {
         impair(.cut(world.network.link(from.position, to.position)), time)
     }
 
-    /// A flapping part goes down once more, unless its time is over.
+    /// Cuts the links of a flapping partition again, unless the fault has ended.
     func flap(_ index: Int) {
         let flap = flaps[index]
         guard now < flap.end else { return }
         let down = min(flap.down, flap.end - now)
         for link in flap.cuts { impair(.cut(link), down) }
-        // A nanosecond at least: or time would stand still.
+        // Wait at least a nanosecond, or virtual time might never advance.
         scheduler.heap.push(
             .flap(index, round: healRound),
             at: now + down + max(flap.up, Interval(nanoseconds: 1)))
@@ -116,7 +117,7 @@ final class LinkFaults: GroupPart {
         world.network.healAll(at: now, into: &scheduler.heap)
     }
 
-    /// Undoes one thing that a fault did.
+    /// Ends one impairment.
     func heal(_ impairment: LinkImpairment) {
         switch impairment {
         case .cut(let link): world.network.heal(link, at: now, into: &scheduler.heap)
@@ -129,7 +130,7 @@ final class LinkFaults: GroupPart {
     }
 }
 
-/// What a fault does to one direction between two members, or to an address, until it is undone.
+/// The effect of a fault on one directed link or on one address, until it is healed.
 enum LinkImpairment {
     case cut(Int)
     case clog(Int)
@@ -137,7 +138,7 @@ enum LinkImpairment {
     case address(of: Int, reaching: Int)
 }
 
-/// A part of the network that goes down and comes up again for a while.
+/// A partition that alternates between being in effect and healed, until `end`.
 struct Flap {
     let cuts: [Int]
     let down: Interval

@@ -7,8 +7,9 @@ final class LossLedger: GroupPart {
     /// True once every initial member has joined the group.
     private(set) var isBootstrapped: Bool = false
 
-    /// Members whose data is damaged, gone or refused: nothing brings them back once that has come to
-    /// light.
+    /// The members whose data is damaged or wiped, or that have exited permanently.
+    ///
+    /// The final checks do not require these members to serve.
     var lost: [SimulatedMember] {
         members.filter { member in
             guard member.trouble.loss == nil else { return true }
@@ -19,25 +20,25 @@ final class LossLedger: GroupPart {
         }
     }
 
-    /// What to make of a member that ends by its own decision.
+    /// How the simulator treats a member that exits with an error.
     enum Verdict {
-        /// Its disk failed; whoever looks after it starts it again.
+        /// The cause is temporary, such as a disk error. The member is restarted, as a supervisor would do.
         case startAgain(after: Interval)
-        /// It has lost something and says so.
+        /// The member has a valid reason to stay down, such as lost data or its removal.
         case lost
-        /// It had no reason to.
+        /// No injected fault explains the exit.
         case unexcused
     }
 
-    /// Members that something has destroyed, or may have: until they have read all they have.
+    /// The members that were wiped or damaged. A damaged member stays listed until it has read all its data intact.
     var hitMembers: [MemberID] { members.filter { $0.trouble.loss != nil }.map(\.id) }
 
-    /// Members that were destroyed and have stopped for good.
+    /// The members that have lost data and have stopped permanently.
     var lostMembers: [MemberID] { members.filter(\.isLost).map(\.id) }
 
-    /// Whether a fault may destroy a member: one that was hit already, or one more if the budget allows it.
+    /// Whether a fault may destroy a member's data: either the member was already hit, or the budget allows one more.
     func mayDestroy(_ member: SimulatedMember) -> Bool {
-        // Before that, nobody could join the others in its place: the founding would never end.
+        // The bootstrap needs every initial member, so it would never finish if one were lost before its end.
         guard isBootstrapped, !member.isSpare, !member.isLost else { return false }
         // The only intact copy of a value may be on any member.
         guard !profile.valueFiles.damagesMajority else { return false }
@@ -47,7 +48,7 @@ final class LossLedger: GroupPart {
         return isAllowed
     }
 
-    /// A member knows that it is of the cluster.
+    /// Records that a member knows that it belongs to the cluster.
     func noteJoined(_ member: SimulatedMember) {
         member.hasJoined = true
         isBootstrapped = isBootstrapped || members.prefix(profile.members).allSatisfy(\.hasJoined)
@@ -62,7 +63,8 @@ final class LossLedger: GroupPart {
         if error.code == .removed { return group.changes.verdictOnRemoval(member) }
         switch member.trouble.loss {
         case .wiped?:
-            // Who was taken in later has no list of others to look for.
+            // A member that was added later has no list of initial members to contact, so it fails
+            // with another error.
             let isFounder = !group.isHosted && member.position < profile.members
             guard error.code != (isFounder ? .foreignCluster : .directoryUnusable) else {
                 mark(.wipedRefused)
@@ -90,7 +92,7 @@ final class LossLedger: GroupPart {
             return .startAgain(after: restartDelay(of: member))
         }
         if error.code == .noSpace, incidents.refusedForSpace > 0, !member.hasJoined {
-            // Nobody misses it yet.
+            // The member has not joined yet, so it may refuse to start on a full disk.
             mark(.foundingRefusedForSpace)
             return .startAgain(after: restartDelay(of: member))
         }
@@ -101,12 +103,13 @@ final class LossLedger: GroupPart {
         return .startAgain(after: restartDelay(of: member))
     }
 
-    /// A member has read all that its files have and found all it had: what was hit counts for nothing,
-    /// unless its cache still hides it.
+    /// Records that a damaged member has recovered its whole log.
+    ///
+    /// The damage then no longer counts against the budget, unless some of it may still be undetected.
     func noteWhole(_ member: SimulatedMember) {
         guard case .damaged? = member.trouble.loss else { return }
         mark(.damageHarmless)
-        // A log that was read anew in the same process says nothing of the identity.
+        // A process that reloads its log does not read the identity file again, so check that file separately.
         guard !member.disk.hidesSomething, (try? Founding.load(from: member.disk.clone())) != nil
         else { return }
         // A start does not read the values.
@@ -114,7 +117,7 @@ final class LossLedger: GroupPart {
         member.trouble.loss = nil
     }
 
-    /// Whether what a member has lost has not come to light yet.
+    /// Whether a damaged member has neither recovered completely nor stopped permanently.
     var isLossHidden: Bool {
         members.contains { member in
             guard case .damaged? = member.trouble.loss else { return false }
@@ -123,7 +126,8 @@ final class LossLedger: GroupPart {
     }
 
     private func verdictOnDamage(_ error: RaftError, _ member: SimulatedMember) -> Verdict {
-        // The log follows the snapshot before the newest, too, once a member has written two.
+        // Once a member has written two snapshots, its log also continues the older one. So it must
+        // survive damage to a single snapshot.
         if case .damaged(let paths)? = member.trouble.loss, member.ownSnapshots > 1,
             Set(paths).count == 1, isOnlyDamagedSnapshot(paths[0], of: member)
         {
@@ -153,20 +157,20 @@ final class LossLedger: GroupPart {
             ?? Interval(nanoseconds: 50_000_000 + member.random.next(below: 450_000_000))
     }
 
-    /// A refused start changes nothing: the next one must end in the same way.
+    /// Checks that a refused start has changed nothing: the next start must fail with the same error.
     private func requireRefusalAgain(_ error: RaftError, _ member: SimulatedMember) {
         let disk = member.disk.clone()
         disk.kill()
         var found = "it started"
         do throws(RaftError) { _ = try recover(member, from: disk) } catch { found = error.message }
-        // What follows from it is said only where a member starts.
+        // Only a real start appends the consequences to the message, so compare the prefix.
         guard !error.message.hasPrefix(found) else { return }
         fail(
             "a member that is damaged is refused every time",
             found: "\(member.id), on the second start: \(found)", expected: error.message)
     }
 
-    /// What a member would start from.
+    /// Runs a member's recovery on a disk, and returns the log that the member would start with.
     func recover(_ member: SimulatedMember, from disk: SimulatedDisk, inMemory: Bool = false)
         throws(RaftError) -> RecoveredLog?
     {
@@ -186,8 +190,10 @@ final class LossLedger: GroupPart {
         return recovered
     }
 
-    /// The log of a member is at rest: it has said on disk how far it is durable, so that damage even to what
-    /// was written last is missed, after a power cut too.
+    /// Checks that an idle log has written its sync watermark, so that recovery detects damage even
+    /// to the last write.
+    ///
+    /// The check cuts the power of a copy of the disk, and flips a bit in that write.
     func requireMark(of member: SimulatedMember, _ random: inout SplitMix64) {
         guard member.trouble.loss == nil, !member.disk.hidesSomething else { return }
         let disk = member.disk.clone()
@@ -205,7 +211,7 @@ final class LossLedger: GroupPart {
             expected: "a refusal to start, or \(durable.lastIndex) entries, \(durable.hardState)")
     }
 
-    /// A member begins to serve: not if it has lost all it had, votes and all.
+    /// Checks that a member does not serve after a wipe has erased its log and its votes.
     func requireWhole(_ member: SimulatedMember) {
         guard case .wiped(wasFounded: true)? = member.trouble.loss else { return }
         fail(
@@ -215,7 +221,7 @@ final class LossLedger: GroupPart {
 }
 
 extension SimulatedMember {
-    /// Whether it has lost something, and stopped for good.
+    /// True if the member has lost data and has stopped permanently.
     var isLost: Bool {
         guard trouble.loss != nil, case .ended = state else { return false }
         return true

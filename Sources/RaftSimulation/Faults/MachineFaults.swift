@@ -7,7 +7,7 @@ final class MachineFaults: GroupPart {
     /// The fault that waits for a leader to read its log.
     var plannedFall: PlannedFall?
 
-    /// A trouble's time is over, or has come.
+    /// Ends a full disk whose time is over, and performs a planned crash that is due.
     func handleDeadline(_ member: SimulatedMember) {
         if now >= member.host.fullUntil { fill(member.primary, nil) }
         if let crash = member.trouble.plannedCrash, now >= crash.time {
@@ -16,7 +16,7 @@ final class MachineFaults: GroupPart {
         }
     }
 
-    /// Mends what can be mended.
+    /// Ends the disk and clock faults of a member's host, and cancels planned crashes. Damaged data stays damaged.
     func repairMachine(of member: SimulatedMember) {
         for member in world.members(on: member.host) {
             member.disk.state.failures.removeAll()
@@ -40,19 +40,20 @@ final class MachineFaults: GroupPart {
         return true
     }
 
-    /// Has a member go down for a moment when its disk has done so many operations in all.
+    /// Plans a brief crash of a member for when its disk has performed `count` operations in total.
     func planCrash(of member: SimulatedMember, _ kind: CrashKind, afterOperations count: Int) {
         member.disk.stop(after: count)
         member.trouble.crashBetweenOperations = kind
     }
 
-    /// - Returns: Whether the log lane has come to where its member was to go down.
+    /// Crashes a member whose disk has reached the planned number of operations.
+    /// - Returns: True if the member was taken down.
     func crashBetweenOperations(_ member: SimulatedMember) -> Bool {
         guard let kind = member.trouble.crashBetweenOperations, member.disk.isStopped else {
             return false
         }
         member.trouble.crashBetweenOperations = nil
-        // It has done what it was to get done.
+        // The disk has performed all operations that it may, so the crash must not run any part of these jobs.
         member.logTaken.removeAll()
         member.readerJobs.removeAll()
         member.values.jobs.removeAll()
@@ -60,7 +61,7 @@ final class MachineFaults: GroupPart {
         return true
     }
 
-    /// The log lane begins something that ends at `time`: a crash that waits for that comes before.
+    /// Moves a planned crash to a random moment within the log write that begins now and ends at `time`.
     func crashWhileWriting(_ member: SimulatedMember, before time: MonotonicTime) {
         guard let crash = member.trouble.plannedCrash, !crash.isDue else { return }
         let delay = world.nemesis.next(below: (time - now).nanoseconds + 1)
@@ -70,8 +71,8 @@ final class MachineFaults: GroupPart {
         group.schedule(.trouble(member: member.position), at: due)
     }
 
-    /// A member begins to read: if that is what a fall waits for, it comes now.
-    /// - Returns: How long it reads, if that is not what it would be.
+    /// Triggers the planned partitions if a leader begins to read uncommitted entries for a follower.
+    /// - Returns: The duration of the read if the fault was triggered; otherwise nil.
     func fallWhileReading(_ read: ReplicaLogRead, _ member: SimulatedMember) -> Interval? {
         guard let fall = plannedFall, !world.isSettling, case .follower(let peer) = read.purpose,
             let commit = member.replica?.core.commitIndex, read.job.through > commit
@@ -85,7 +86,7 @@ final class MachineFaults: GroupPart {
         group.faults.plan([
             DatedFault(
                 at: time(0, 20), .partition(.isolate(.member(member.id)), lasting: time(450, 450))),
-            // The follower is back some time before the end of the reading, to ask for the same again.
+            // The follower returns some time before the read ends, so that it asks for the same entries again.
             DatedFault(
                 at: time(0, 20),
                 .partition(
@@ -111,7 +112,7 @@ final class MachineFaults: GroupPart {
         member.host.volume.fullness = fullness
     }
 
-    /// How long something takes on a member's disk that would take `time` if it were in order.
+    /// The duration of a disk job that takes `time` on a healthy disk, given the current slowness of the host.
     func slowed(_ time: Interval, _ member: SimulatedMember) -> Interval {
         let slowness = member.host.slowness
         return now < slowness.until ? time * slowness.factor : time
@@ -121,7 +122,7 @@ final class MachineFaults: GroupPart {
         (!damage.isDestroying || group.losses.mayDestroy(member)) && self.damage(member, damage)
     }
 
-    /// Damages a member's disk, whatever the fault budget allows.
+    /// Damages a member's disk, regardless of the fault budget.
     /// - Returns: False if the disk has no such data.
     func damage(_ member: SimulatedMember, _ damage: DiskDamage) -> Bool {
         let paths = member.disk.damage(damage)
@@ -158,7 +159,7 @@ final class MachineFaults: GroupPart {
     private func setDrift(of member: SimulatedMember, _ drift: Int64) {
         member.host.clock.setDrift(drift, at: now)
         for group in world.groups { group.checks.times.crystals(drift: world.drifts, at: now) }
-        // A deadline may now come earlier than it was looked for.
+        // With the new drift, a deadline may come before the timer that was set for it.
         for member in world.members(on: member.host) {
             let loops: EventLoops = member.group.loops
             if let deadline = loops.deadline(of: member) {

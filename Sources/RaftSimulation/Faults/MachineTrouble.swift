@@ -2,33 +2,33 @@
 
 internal import Raft
 
-/// A leader is to fall while it reads; see ``Fault/fallReading(within:reading:)``.
+/// A plan to partition a leader while it reads its log; see ``Fault/fallReading(within:reading:)``.
 struct PlannedFall {
     let until: MonotonicTime
     let reading: Interval
 }
 
-/// What is out of order on a member's machine, over all lives of the process.
+/// The faults of a member's machine. They persist across the incarnations of the process.
 struct MachineTrouble {
-    /// What a member has lost that it can't get back by itself.
+    /// Data that a member has lost, and cannot get back by itself.
     enum Loss {
-        /// Bytes in these files; it may not know yet.
+        /// Bytes in these files are damaged. The member may not have noticed yet.
         case damaged([String])
-        /// All of its directory.
+        /// The whole data directory is erased.
         case wiped(wasFounded: Bool)
     }
 
     struct PlannedCrash {
         let kind: CrashKind
         let downFor: Interval
-        /// When it comes at the latest.
+        /// The latest time at which the crash happens.
         var time: MonotonicTime
-        /// Whether the log lane's work has made it a time to keep.
+        /// True once a log write has fixed the time of the crash, so that later writes do not move it.
         var isDue = false
     }
 
     var loss: Loss?
-    /// All files that were ever damaged: what did no harm for long may be found beside what does.
+    /// All files that were ever damaged. A member may report old, harmless damage when it finds newer damage.
     var damagedPaths: Set<String> = []
     /// The value files among them.
     var damagedValues: [String] = []

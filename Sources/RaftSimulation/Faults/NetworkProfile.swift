@@ -52,7 +52,7 @@ public struct NetworkProfile: Hashable, Sendable {
         }
     }
 
-    /// The delays of one ordered pair.
+    /// Draws the latency distribution of one directed link.
     func drawDelay(_ random: inout SplitMix64) -> Delay {
         var percent: UInt64 = 100
         if variesByLink { percent = 50 + random.next(below: 151) }
@@ -69,7 +69,7 @@ public struct NetworkProfile: Hashable, Sendable {
     static func swarm(_ random: SplitMix64) -> NetworkProfile {
         var random = random
         var network = NetworkProfile()
-        // Most of it in order: so run most of those who use this.
+        // Two networks in three are ordered, because most deployments use TCP.
         network.isOrdered = random.next(below: 3) != 0
         network.variesByLink = random.next(below: 2) == 0
         if random.next(below: 3) == 0 { network.slowLinkOneIn = 1 + random.next(below: 6) }

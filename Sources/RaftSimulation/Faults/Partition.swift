@@ -44,7 +44,7 @@ public enum Partition: Hashable, Sendable {
         case .ring: isCut = { !Self.areNeighbours($0, $1, in: members) }
         case .quorumLoss(let target, let keeping):
             let member = resolve(target)
-            // With one fewer than a quorum, itself counted, it leads nobody.
+            // The member and those that it keeps must be at least one short of a quorum.
             let kept = keeping.filter { $0 != member && members.contains($0) }
                 .prefix(max(0, members.count / 2 - 1))
             isCut = { ($0 == member && !kept.contains($1)) || ($1 == member && !kept.contains($0)) }
@@ -73,7 +73,7 @@ public enum Partition: Hashable, Sendable {
         return distance == 1 || distance == members.count - 1
     }
 
-    /// What it is worth to have reached.
+    /// The coverage point for this shape of partition.
     var mark: SimulationMark {
         switch self {
         case .isolate: .isolated

@@ -30,7 +30,7 @@ extension SimulationProfile {
         profile.clients.count = Int(1 + random.next(below: 8))
         profile.clients.pipeline = 1 + random.next(below: 16)
         if random.next(below: 4) == 0 {
-            // In a hurry, until they have made as many calls as others make in a whole run.
+            // Fast clients. The call limit stops them after about as many calls as other clients make in a whole run.
             profile.clients.pause = .microseconds(100, 5000)
             profile.clients.callLimit = 8000 / profile.clients.count
         }
@@ -60,7 +60,7 @@ extension SimulationProfile {
         var leases = random.split("leases")
         profile.options.core.usesLeases = leases.next(below: 2) == 0
         profile.member.switchesLeases = leases.next(below: 3) == 0
-        // As far as faults let crystals drift.
+        // The largest drift that faults give to a clock.
         profile.options.core.clockDrift = 50_000
         profile.drawMemberships(random.split("members"))
         var gaps = random.split("gaps")
@@ -79,14 +79,14 @@ extension SimulationProfile {
         if clients.setLimits, random.next(below: 2) == 0 { becomeQuiet(&random) }
     }
 
-    /// Lets hardly anybody write: else every entry tells the time, and it does not show whether timers go off.
+    /// Makes writes rare. Otherwise every entry advances cluster time, which hides timers that fail to fire.
     private mutating func becomeQuiet(_ random: inout SplitMix64) {
         clients.count = Int(1 + random.next(below: 2))
         clients.pipeline = 1 + random.next(below: 2)
         clients.pause = Delay(.milliseconds(10), .milliseconds(300))
         clients.callLimit = .max
         sessions.count = 0
-        // By what clocks are wrong, limits may pass early or late.
+        // Clock drift lets TTLs expire early or late, so keep it small.
         member.clockDrift = min(member.clockDrift, 100)
     }
 
@@ -106,7 +106,7 @@ extension SimulationProfile {
         member.clockOffset = [0, 10, 1000, 100_000][Int(random.next(below: 4))]
     }
 
-    /// In every other world the log is hardly ever all there, and who is left behind is sent a state.
+    /// For every second seed, compacts the log so often that a member which falls behind needs a snapshot.
     private mutating func drawSnapshots(_ stream: SplitMix64) {
         var random = stream
         guard random.next(below: 2) == 0 else { return }
@@ -143,14 +143,14 @@ extension SimulationProfile {
         sessions.lifetime = .milliseconds(1000 << random.next(below: 5))
         let isCrowded = random.next(below: 3) == 0
         if isCrowded { sessions.limit = Int(1 + random.next(below: 10)) }
-        // Who makes room depends on lifetimes only where they differ.
+        // Lifetimes affect which session is evicted only if they differ, and `oddOneIn` makes them differ.
         if isCrowded || random.next(below: 3) == 0 {
             sessions.oddOneIn = 4 << random.next(below: 4)
         }
         if random.next(below: 3) == 0 { sessions.endedLimit = Int(1 + random.next(below: 8)) }
         if random.next(below: 3) == 0 { sessions.totalBytes = 200 << random.next(below: 4) }
         if random.next(below: 4) == 0 { sessions.tokenLimit = Int(1 + random.next(below: 20)) }
-        // Room for a reply of any length has to be there, or no token is taken in at all.
+        // The table needs space for one token with the largest reply, or it accepts no token at all.
         if random.next(below: 4) == 0 { sessions.tokenBytes = 4320 + 500 << random.next(below: 4) }
     }
 
@@ -171,13 +171,14 @@ extension SimulationProfile {
         }
     }
 
-    /// In every fourth world members come and go.
+    /// For every fourth seed, enables membership changes.
     private mutating func drawMemberships(_ random: SplitMix64) {
         var random = random
         guard random.next(below: 4) == 0 else { return }
         spares = Int(2 + random.next(below: 4))
         members = min(members, 5)
-        // Whoever finds another cluster where most of its peers were would give up, and who these are changes.
+        // A member exits if most of its peers' addresses reach another cluster. With changing
+        // peers, the simulator cannot tell when that is justified.
         faults.rates.removeAll { [.wrongAddress, .foreignCluster].contains($0.kind) }
         faults.rates.append(.init(.membership, perTenSeconds: 1 << random.next(below: 4)))
     }
@@ -190,9 +191,10 @@ extension SimulationProfile {
     }
 
     private mutating func drawFaults(_ random: inout SplitMix64) {
-        // A member that is lost for good takes others' faults their effect: not in every seed.
+        // Only some seeds destroy data, because later faults have no effect on a member that is permanently lost.
         let destroys = random.next(below: 3) == 0
-        // There are many kinds: where all that are on come often, nothing gets done.
+        // Vary the overall rate. There are many kinds, and if all enabled ones are frequent, the
+        // cluster makes no progress.
         let density = random.next(below: 4)
         for kind in FaultProfile.Kind.allCases
         where !kind.isDrawnApart && random.next(below: 2) == 0 {
@@ -213,14 +215,16 @@ extension SimulationProfile {
 }
 
 extension FaultProfile.Kind {
-    /// Whether it is drawn by itself: it needs a world of its own kind (programs that differ, connections, logs that
-    /// grow fast), or came later.
+    /// Whether this kind is enabled separately from the others.
+    ///
+    /// Some kinds need a special profile, with different programs, ordered connections or
+    /// fast-growing logs. The others were added later.
     fileprivate var isDrawnApart: Bool {
         [.upgrade, .wrongAddress, .foreignCluster, .gap, .lie, .transfer, .membership].contains(
             self)
     }
 
-    /// Whether a few of it leave little to be seen of anything else.
+    /// Whether a few faults of this kind disrupt a run so much that little else gets tested.
     fileprivate var isDrastic: Bool {
         [
             .crashAll, .leaderChurn, .lapse, .setback, .restartStorm, .diskFull, .crashWriting,

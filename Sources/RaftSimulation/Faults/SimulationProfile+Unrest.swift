@@ -3,12 +3,11 @@
 internal import Raft
 
 extension SimulationProfile {
-    /// Makes a world one in which no leader lasts, and whatever was said may arrive again, late, in
-    /// another term.
+    /// Changes the profile so that leaders change constantly, and any message may arrive again in a later term.
     ///
-    /// The rules that tell terms apart fail only where several rare things meet: a vote that was given
-    /// two elections ago arrives, an acceptance outlives the log it was given for. Drawn one by one they
-    /// seldom meet; here all of them are frequent, and there is little else, so that a run is short.
+    /// Mistakes in the term rules show only when several rare events coincide. For example, a vote from two elections
+    /// ago arrives, or an acknowledgment outlives the log that it refers to. Independent faults seldom coincide like
+    /// that. This profile makes those events frequent, and has little else, so that a run is short.
     mutating func becomeRestless(_ random: inout SplitMix64) {
         members = [3, 4, 5, 5, 5, 5, 5, 5][Int(random.next(below: 8))]
         network.isOrdered = false
@@ -29,7 +28,7 @@ extension SimulationProfile {
         }
     }
 
-    /// No leader lasts.
+    /// Enables faults that depose one leader after another.
     private mutating func becomeRebellious(_ random: inout SplitMix64) {
         faults.rates = [.init(.leaderChurn, perTenSeconds: 2 + random.next(below: 4))]
         if random.next(below: 2) == 0 { options.logJobsUnderWay = Int(1 + random.next(below: 3)) }
@@ -39,8 +38,10 @@ extension SimulationProfile {
         }
     }
 
-    /// Connections are made anew all the time: a leader asks again and again whether logs agree that do, and its
-    /// question comes twice, the second time when there is more.
+    /// Resets connections constantly, and duplicates many frames.
+    ///
+    /// A leader then keeps probing logs that already match, and the duplicate of a probe arrives
+    /// after the log has grown.
     private mutating func becomeSkittish(_ random: inout SplitMix64) {
         members = 3
         faults.rates = [.init(.reset, perTenSeconds: 40 + random.next(below: 40))]
@@ -51,13 +52,13 @@ extension SimulationProfile {
         clients.pause = .microseconds(100, 50_000)
     }
 
-    /// Members forget what they have asked.
+    /// Restarts followers while their requests are in flight, so that replies reach the next incarnation.
     private mutating func becomeForgetful(_ random: inout SplitMix64) {
         faults.rates = [.init(.lapse, perTenSeconds: 4 + random.next(below: 8))]
         members = random.next(below: 2) == 0 ? 3 : 5
     }
 
-    /// Members keep next to nothing in memory, take long to read it back, and fall while they do.
+    /// Keeps few entries in memory, may slow down log reads, and deposes leaders during those reads.
     private mutating func becomeUnlucky(_ random: inout SplitMix64) {
         faults.rates = [.init(.setback, perTenSeconds: 2 + random.next(below: 2))]
         members = 5
@@ -69,13 +70,14 @@ extension SimulationProfile {
                 stretch: 100 << random.next(below: 3))
         }
     }
-    /// Makes a world one in which logs grow fast and members miss much of them, or have much that nobody else
-    /// has, when a new leader has to find out.
+    /// Changes the profile so that logs grow fast, and a new leader must find where they diverge.
+    ///
+    /// Members then lack many entries, or have many that no other member has.
     mutating func becomeUneven(_ random: inout SplitMix64) {
         members = [3, 3, 3, 4, 5, 5][Int(random.next(below: 6))]
         clients.pause = .microseconds(100, 5000)
         clients.callLimit = 8000 / clients.count
-        // An entry for a command or two, and few of them in a message or in memory.
+        // An entry holds only one or two commands. Some seeds also allow only a few entries per message or in memory.
         options.entryBytes = Int(1 + random.next(below: 100))
         if random.next(below: 2) == 0 {
             options.core.appendBytes = Int(1 + random.next(below: 2000))
