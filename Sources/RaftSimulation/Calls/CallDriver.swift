@@ -12,7 +12,7 @@ final class CallDriver: GroupPart {
         super.init(group)
     }
 
-    /// Calls were made, the newest.
+    /// Passes the calls from number `first` on to the recorder, if there is one.
     func noteCalls(from first: Int) {
         guard let recorder else { return }
         for call in first..<calls.calls.count {
@@ -20,7 +20,7 @@ final class CallDriver: GroupPart {
         }
     }
 
-    /// Makes calls, one for each command of a batch.
+    /// Creates one call for each command of a batch, and queues the batch on a member.
     func propose(
         _ batch: ProposalBatch, _ digests: [UInt32], on member: SimulatedMember,
         for origin: (Int) -> CallJudge.Origin
@@ -41,7 +41,7 @@ final class CallDriver: GroupPart {
         return first..<calls.calls.count
     }
 
-    /// Makes a call that reads.
+    /// Creates a read call, and queues it on a member.
     func read(
         _ consistency: ReadConsistency, on member: SimulatedMember, for origin: CallJudge.Origin
     ) -> Int {
@@ -169,7 +169,7 @@ final class CallDriver: GroupPart {
             if member.standing?.role != .leader { mark(.readByFollower) }
             answer(Int(token), member)
         }
-        // A caller may have taken its read back in the turn in which the member closed, and was told.
+        // The call may have ended already, if its caller cancelled it in the iteration in which the member closed.
         for (token, reason) in output.unreadable
         where calls.calls[Int(token)].outcome == .waiting {
             mark(reason == .deadlineExceeded ? .readGivenUp : .readUnavailable)
@@ -191,7 +191,7 @@ final class CallDriver: GroupPart {
         finish(call, .answered(index))
     }
 
-    /// Ends a call and tells whoever waits for it.
+    /// Ends a call, and passes the outcome to the client or server that made it.
     func finish(_ call: Int, _ outcome: CallOutcome) {
         guard calls.end(call, outcome) else { return }
         recorder?.ended(call, outcome, at: now)
@@ -231,12 +231,12 @@ final class CallDriver: GroupPart {
         }
     }
 
-    /// Tells a server that what it asked for has come to nothing.
+    /// Tells a server that one of its commands or reads has failed.
     private func tell(
         _ server: Int, of round: UInt64, _ ordinal: Int, _ kind: CallJudge.Kind,
         _ outcome: CallOutcome
     ) {
-        // A process that has ended has nobody to tell.
+        // The server is gone if its process has ended.
         guard members[server].isUp else { return }
         switch (kind, outcome) {
         case (.command, .rejected):

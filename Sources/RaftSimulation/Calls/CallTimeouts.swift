@@ -6,15 +6,15 @@ internal import Raft
 final class CallTimeouts: GroupPart {
     private lazy var patience: SplitMix64 = group.random.split("patience")
 
-    /// What a caller does if it has to wait.
+    /// How a caller gives up a call that takes too long.
     enum Impatience {
         /// Sets a deadline with the call.
         case deadline(Interval)
-        /// Takes the call back.
+        /// Cancels the call after this time.
         case withdrawal(Interval)
     }
 
-    /// What the caller of a call does if it has to wait; nil if it waits for as long as it takes.
+    /// How the caller gives up a call; nil if it waits indefinitely.
     func impatience(of call: Int) -> Impatience? {
         let oneIn = profile.clients.impatientOneIn
         guard oneIn > 0, !world.isSettling else { return nil }
@@ -25,14 +25,14 @@ final class CallTimeouts: GroupPart {
         return random.next(below: 2) == 0 ? .deadline(time) : .withdrawal(time)
     }
 
-    /// When calls are to end by their callers' will, on the member's clock.
+    /// The caller's deadline on the member's boot clock; nil if it sets none.
     func deadline(_ impatience: Impatience?, _ moment: Moment) -> MonotonicTime? {
         guard case .deadline(let time)? = impatience else { return nil }
         return moment.monotonic + time
     }
 
-    /// Calls were taken by a member whose callers may give them up.
-    /// - Parameter number: By which the member knows the first of them.
+    /// Records the deadline, or schedules the cancellation, of calls that a member has accepted.
+    /// - Parameter number: The sequence number or read token by which the member knows the first call.
     func begin(
         _ calls: Range<Int>, as number: UInt64, _ impatience: Impatience?,
         _ member: SimulatedMember, _ moment: Moment
@@ -42,7 +42,7 @@ final class CallTimeouts: GroupPart {
         case .deadline(let time):
             member.limits.append(.init(calls: calls, time: moment.monotonic + time))
         case .withdrawal(let time):
-            // A batch cannot be taken back.
+            // A batch cannot be cancelled.
             guard calls.count == 1 else { return }
             group.schedule(
                 .giveUp(
@@ -51,7 +51,7 @@ final class CallTimeouts: GroupPart {
         }
     }
 
-    /// A caller takes a call back that it has not been told about.
+    /// Cancels a call, unless it has already ended.
     func withdraw(
         _ call: Int, _ number: UInt64, _ member: SimulatedMember, _ moment: Moment
     ) {
@@ -67,7 +67,7 @@ final class CallTimeouts: GroupPart {
         }
     }
 
-    /// A turn is over: whatever was to end by now has.
+    /// Checks after an iteration that every call which has timed out or was cancelled has ended.
     func checkTimeouts(_ member: SimulatedMember, _ moment: Moment) {
         guard !member.limits.isEmpty else { return }
         member.limits.removeAll { limit in
@@ -85,7 +85,7 @@ final class CallTimeouts: GroupPart {
         }
     }
 
-    /// A member for which nothing is under way has told everybody.
+    /// Checks that a member with no work in progress has answered every proposal.
     func checkPending(_ member: SimulatedMember) {
         guard member.applying.isEmpty, member.replica?.glanceAtQuiet() == true,
             !member.pending.isEmpty

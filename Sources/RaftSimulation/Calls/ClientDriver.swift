@@ -20,7 +20,7 @@ final class ClientDriver: GroupPart {
         }
     }
 
-    /// Clients begin.
+    /// Starts the clients, the session clients, the retention drill and the maintenance requests.
     func startClients() {
         haveStarted = true
         for client in all.indices { planClient(client) }
@@ -71,7 +71,7 @@ final class ClientDriver: GroupPart {
     /// How many calls clients have made.
     var callsMade: Int { all.reduce(0) { $0 + $1.tickets.made } }
 
-    /// Tells a user something and carries out what it does about it.
+    /// Delivers an event to a user, and performs the user's resulting actions.
     func tellUser(_ user: Int, _ event: UserEvent) {
         var tickets = all[user].tickets
         if world.isSettling { tickets.close() }
@@ -122,24 +122,26 @@ final class ClientDriver: GroupPart {
         tellUser(user, .woken)
     }
 
-    /// How many calls of users have not ended.
+    /// The number of pending calls of all users.
     var openUserCalls: Int { machines.hasFront ? all.reduce(0) { $0 + $1.open } : 0 }
 }
 
-/// A client: makes a few calls at a time on one member, and goes to another when that one is down; or a
-/// user, who has a mind of its own.
+/// The state of one client.
+///
+/// A direct client makes a few calls at a time on one member, and moves to another when that one is
+/// down. If the workload has a front, the client is a user, which decides by itself what to do.
 struct SimulatedClient {
     var member: Int
     var random: SplitMix64
     var tickets: CallTickets
-    /// How many of its calls have not ended.
+    /// The number of its pending calls.
     var open = 0
     /// A user's connection, if it has one.
     var connection: Int?
-    /// Which of its wishes to be woken is the latest.
+    /// The number of the timer that the user set last. Earlier timers are ignored.
     var alarm = 0
 
-    /// A user has made calls and been told of some.
+    /// Takes over the tickets and the change in pending calls from a user's turn.
     mutating func take(_ turn: borrowing UserTurn) {
         tickets = turn.tickets
         open += turn.opened

@@ -6,18 +6,18 @@ internal import Raft
 final class MembershipCalls: GroupPart {
     private var membershipCount: UInt64 = 0
 
-    /// Somebody asks a member for other members.
+    /// Asks a member for a membership change, and returns whether the change was started.
     /// - Parameters:
-    ///   - count: How many are to come, if there are so many spare ones.
-    ///   - isLearning: Whether they are only to learn.
-    ///   - removed: Who is to go.
-    ///   - turned: Who is to get a vote, or to lose it.
+    ///   - count: The number of members to add, if there are enough spares.
+    ///   - isLearning: Whether to add them as learners.
+    ///   - removed: The members to remove.
+    ///   - turned: The learners to promote and the voters to demote.
     func changeMembers(
         asking member: SimulatedMember, adding count: UInt64, learning isLearning: Bool,
         removing removed: [MemberID], turning turned: [MemberID]
     ) -> Bool {
         guard member.isServing, let known = member.replica?.core.configuration else { return false }
-        // What another one is being asked for may take some, too.
+        // A change in progress on another member may have used spares too, so take the highest id on any member.
         let used = members.compactMap { $0.replica?.core.configuration.highestID }.max() ?? 0
         let spare = UInt64(max(0, ids.count - Int(used)))
         var changes = (0..<min(count, spare)).map { number in
@@ -49,7 +49,7 @@ final class MembershipCalls: GroupPart {
         return membershipCount
     }
 
-    /// Those who wanted other members are told.
+    /// Completes the membership calls that have a result in an output, and checks those results.
     func hearMemberships(_ output: ReplicaOutput, _ member: SimulatedMember) {
         for (token, result) in output.memberships {
             guard let place = member.membershipCalls.firstIndex(where: { $0.token == token }) else {
@@ -74,7 +74,7 @@ final class MembershipCalls: GroupPart {
         }
     }
 
-    /// Whoever wants other members knows in time what has come of it.
+    /// Checks that no membership call on a member is overdue.
     func checkMemberships(of member: SimulatedMember, at moment: Moment) {
         guard let call = member.membershipCalls.first, call.until < moment.monotonic else { return }
         fail(
@@ -83,7 +83,7 @@ final class MembershipCalls: GroupPart {
             expected: "a result \((moment.monotonic - call.until).nanoseconds) ns ago")
     }
 
-    /// Members were changed for certain: those who are new are started on directories of their own.
+    /// Handles a committed configuration entry: creates a data directory for each new member, and starts that member.
     func admit(by entry: LogEntry) {
         guard let configuration = try? entry.configuration(),
             let cluster = members.lazy.compactMap({ $0.replica?.cluster }).first
@@ -127,7 +127,7 @@ final class MembershipCalls: GroupPart {
         }
     }
 
-    /// A member ends because the others have removed it.
+    /// The verdict on a member that exits as removed. The exit is valid only if the removal is committed.
     func verdictOnRemoval(_ member: SimulatedMember) -> LossLedger.Verdict {
         guard !group.isMember(member) else { return .unexcused }
         mark(.memberRemoved)

@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// Clients soon leave such members, but a broken read rule shows there. Only the checkers see the replies.
 final class Probes: GroupPart {
-    /// A member leads a new term: for a while others may not have heard of it.
+    /// Schedules reads on the other members after an election, while they may not know of the new term yet.
     func probeOthers(than newest: SimulatedMember) {
         guard profile.probes else { return }
         for member in members where member !== newest && member.isServing {
@@ -14,7 +14,7 @@ final class Probes: GroupPart {
         }
     }
 
-    /// A follower has committed an entry, and no other member knows of that yet.
+    /// Sometimes schedules reads on the other members when a follower is the first to commit an entry.
     func probeAfterCommit(by follower: SimulatedMember) {
         guard profile.probes, world.nemesis.next(below: 16) == 0 else { return }
         for member in members where member !== follower && member.isServing {
@@ -22,7 +22,8 @@ final class Probes: GroupPart {
         }
     }
 
-    /// A member has come up, and remembers nothing of what it asked in its last life.
+    /// Schedules reads on a restarted member, which may still get replies to the requests of its
+    /// previous incarnation.
     func probe(newLife member: SimulatedMember) {
         guard profile.probes else { return }
         planProbes(world.nemesis.next(below: 8), of: member, within: .milliseconds(1500))

@@ -6,8 +6,8 @@ internal import Raft
 final class TransferCalls: GroupPart {
     private var transferCount: UInt64 = 0
 
-    /// Somebody asks a member for another leader.
-    /// - Parameter successor: Who is wanted; nil for whoever can soonest.
+    /// Asks a member for a leadership transfer, and returns whether the transfer was started.
+    /// - Parameter successor: The target of the transfer; nil for the member that can take over soonest.
     func transfer(asking member: SimulatedMember, to successor: FaultTarget?) -> Bool {
         guard member.isServing else { return false }
         // A successor without a vote is refused, for example.
@@ -28,7 +28,7 @@ final class TransferCalls: GroupPart {
         return transferCount
     }
 
-    /// Those who wanted another leader are told.
+    /// Completes the transfer calls that have a result in an output.
     func hearTransfers(_ output: ReplicaOutput, _ member: SimulatedMember) {
         for (token, result) in output.transfers {
             guard let place = member.transfers.firstIndex(where: { $0.token == token }) else {
@@ -47,8 +47,8 @@ final class TransferCalls: GroupPart {
         }
     }
 
-    /// Whoever wants another leader knows in time what has come of it, and a leader whose successor does not take over
-    /// goes on.
+    /// Checks that no transfer call is overdue, and that a leader abandons a transfer whose target
+    /// does not take over.
     func checkTransfers(
         of member: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
@@ -63,7 +63,8 @@ final class TransferCalls: GroupPart {
     private func checkHandOver(
         of member: SimulatedMember, until deadline: MonotonicTime, at moment: Moment
     ) {
-        // It looks whenever it sends heartbeats, as long as it does.
+        // A leader checks the deadline only when it sends heartbeats, so allow two intervals. A
+        // member that no longer takes part sends none.
         guard member.takesPart,
             deadline + profile.options.core.heartbeatInterval * 2 <= moment.monotonic
         else { return }

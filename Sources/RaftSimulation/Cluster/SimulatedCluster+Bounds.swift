@@ -3,7 +3,7 @@
 internal import Raft
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// At rest no log is much longer than the state, unless a snapshot has failed.
+    /// Requires that no log of an idle cluster is much larger than the state, unless a snapshot has failed.
     func demandSnapshots(of core: [SimulatedMember]) {
         let least = group.profile.options.snapshotLogBytes
         func overgrown() -> [MemberID] {
@@ -22,7 +22,9 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "a snapshot")
     }
 
-    /// Among members that are well, a heartbeat or an entry costs a few messages for each follower: nothing is said in circles.
+    /// Requires that a heartbeat or an entry costs only a few messages per follower in a healthy cluster.
+    ///
+    /// This detects messages that trigger each other in a loop.
     func demandEconomy(of core: [SimulatedMember]) {
         guard failure == nil else { return }
         func sent() -> Int { core.reduce(0) { $0 + $1.sentFrames } }

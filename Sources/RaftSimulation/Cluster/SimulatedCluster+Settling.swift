@@ -2,7 +2,8 @@
 
 public import Raft
 
-// After the faults: what is healed must come to rest and serve, whatever becomes of the rest.
+// The liveness checks after the faults have ended: the healed members must converge and serve,
+// whatever the others do.
 extension SimulatedCluster where Machine: ~Copyable {
     /// Heals the cluster in two stages and checks liveness after each.
     ///
@@ -59,7 +60,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandIdleness(of: core)
     }
 
-    /// Whoever was removed learns of it, even if it was away, and ends: unless it knows nobody who is still there.
+    /// Requires that each removed member learns of its removal and exits, even if it was unreachable at the time.
+    ///
+    /// A member is exempt if its configuration lists none of the remaining members.
     private func demandFarewells(of members: [SimulatedMember], within time: Interval) {
         let staying = staying(members).map(\.id)
         func unaware() -> [SimulatedMember] {
@@ -78,8 +81,10 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "removed members exit")
     }
 
-    /// Damages one of the members and has it start again: it is mended by the others, though nobody writes any more and
-    /// they have no reason to take another snapshot but that. Now and then the newest of these is damaged too.
+    /// Damages a member's disk, restarts the member, and requires that the others repair it.
+    ///
+    /// No client writes any more, so the repair is their only reason to take a new snapshot.
+    /// Sometimes the leader's newest snapshot is damaged too.
     private func demandRepair(of members: [SimulatedMember], within time: Interval) {
         var random = SplitMix64(seed: seed).split("repair")
         guard failure == nil, random.next(below: 2) == 0, let victim = random.pick(members),
@@ -104,8 +109,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         demand("a damaged member is mended though nobody writes", of: others, time)
     }
 
-    /// Demands that servers owe nothing any more, also to those who have left, and lets the front look at one of
-    /// the members, after a while in which nobody wrote.
+    /// Requires that the servers owe no replies, even to clients that have disconnected.
+    ///
+    /// The front then inspects the state of one member of the idle cluster.
     private func demandIdleness(of core: [SimulatedMember]) {
         guard failure == nil, let front = machines.front else { return }
         func busy() -> [SimulatedMember] {
@@ -134,13 +140,14 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
-    /// Those of some members that have not been removed.
+    /// The given members that have not been removed.
     private func staying(_ members: [SimulatedMember]) -> [SimulatedMember] {
         members.filter(group.isMember)
     }
 
-    /// A random part of the usable members that can decide; all of these as long as the cluster is not founded, for which
-    /// it takes all.
+    /// Picks a random quorum of the usable members.
+    ///
+    /// Returns all usable members while one of them has not joined, because the bootstrap needs every initial member.
     private func drawCore(of usable: [SimulatedMember]) -> [SimulatedMember] {
         guard usable.allSatisfy(\.hasJoined) else { return usable }
         var random = SplitMix64(seed: seed).split("core")
@@ -152,7 +159,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         return core.sorted { $0.id < $1.id }
     }
 
-    /// Whether some members can decide, by what is committed, and by what may come of changes that are under way.
+    /// Whether the members are a quorum in the committed configuration, and in any that a pending change may lead to.
     private func decides(_ core: [SimulatedMember]) -> Bool {
         let ids = core.map(\.id)
         return group.checks.logs.decides(ids)
@@ -199,7 +206,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     public var isConverged: Bool { isConverged(usableMembers) }
 
     private func isConverged(_ core: [SimulatedMember]) -> Bool {
-        // It may be one whose damage has not come to light.
+        // The leader need not be in `core`: it may be a member whose damage has not been detected yet.
         guard let leader = group.leader, let log = leader.replica?.core.log else { return false }
         let hash = machines.stateHash(leader.position)
         let core = staying(core)
@@ -210,7 +217,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             }
     }
 
-    /// Whether a change of members is on its way that can come to its end.
+    /// Whether a membership change is in progress that the members of `core` can complete.
     private func isChanging(_ leader: SimulatedMember, among core: [SimulatedMember]) -> Bool {
         guard let members = leader.replica?.core.configuration else { return false }
         guard let change = members.change else {
@@ -231,11 +238,11 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
-    /// A read on every member is answered.
+    /// Requires that every member answers a linearizable read.
     private func demandService(of core: [SimulatedMember], within time: Interval) {
         guard failure == nil else { return }
         let property = "a healed majority serves on each of its members"
-        // Nobody's calls: the report does not count them.
+        // These reads are probes, so the report does not count them as client calls.
         let core = staying(core)
         let lastStray: MonotonicTime = world.network.lastStrayArrival
         let expectsStrays: Bool = group.now < lastStray
@@ -257,7 +264,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
-    /// Without faults nobody campaigns, whatever those outside shout.
+    /// Requires that the healed members keep their leader, whatever the members that are still broken send.
     private func demandPeace(of core: [SimulatedMember]) {
         let patience = group.profile.options.core.electionTimeoutMaximum * 4
         // A shutdown that began before healing may still be waiting for one of the host's replicas.
@@ -267,15 +274,16 @@ extension SimulatedCluster where Machine: ~Copyable {
             _ = run(within: .seconds(10)) { stopping.allSatisfy { $0.host.process !== $0 } }
             demand("a leader is found after a late shutdown", of: core, .seconds(10))
         }
-        // Whoever had begun to campaign may be heard only now.
+        // The messages of an election that began before healing may arrive only now.
         _ = run(within: patience) { self.isTermNewest && !self.isLeaderTransferring }
         guard failure == nil, let term = group.leader?.standing?.term else { return }
         let successorsTold = group.checks.logs.successorsTold
         run(for: patience)
         guard failure == nil else { return }
-        // A wish for another leader may have been on its way for long.
+        // A request for a leadership transfer may have been delayed since before healing.
         if group.checks.logs.successorsTold > successorsTold { return demandPeace(of: core) }
-        // So may a request to remove a member.
+        // A request to remove a member may have been delayed too, so only the remaining members
+        // must follow the leader.
         if let leader = group.leader, leader.standing?.term == term,
             isFollowed(leader, by: staying(core))
         {

@@ -2,10 +2,10 @@
 
 internal import Raft
 
-// What a cluster at rest owes: timers that go off, a leader that one bad link does not depose, none that goes on
-// without being heard, and another one when it is wanted.
+// The checks of a settled cluster: timers fire, one bad link does not depose the leader, a leader
+// that hears no majority steps down, and a leadership transfer succeeds.
 extension SimulatedCluster where Machine: ~Copyable {
-    /// Demands all of it, of members that have come to rest and are all that are usable.
+    /// Runs all stability checks. `core` must hold all usable members, and they must have converged.
     func demandStability(of core: [SimulatedMember]) {
         demandTimers(of: core)
         demandTolerance(of: core)
@@ -19,7 +19,8 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     private var electionTimeout: Interval { group.profile.options.core.electionTimeoutMaximum }
 
-    /// When a deadline of the state machine passes, an entry brings the time to it, load or no load.
+    /// Requires that an entry advances cluster time past each deadline of the state machine, even
+    /// without client writes.
     private func demandTimers(of core: [SimulatedMember]) {
         guard failure == nil, !run(within: .seconds(2), until: { !self.isOverdue(core) }),
             failure == nil
@@ -45,8 +46,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
     }
 
-    /// A member that does not hear the leader, while a majority does, must not depose it: neither by what
-    /// it asks the others meanwhile (dissertation §4.2.3) nor by its term when it is back (§9.6).
+    /// Requires that a member which does not hear the leader, while a majority does, cannot depose that leader.
+    ///
+    /// Neither its vote requests during the cut (dissertation §4.2.3) nor its term afterwards (§9.6) may do so.
     private func demandTolerance(of core: [SimulatedMember]) {
         var random = SplitMix64(seed: seed).split("bad link")
         guard failure == nil, let leader = group.leader, let term = leader.standing?.term,
@@ -64,8 +66,9 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "\(leader.id) remains leader in term \(term)")
     }
 
-    /// A leader that hears nobody steps down within an election timeout (dissertation §6.2), and another
-    /// one is found within ten.
+    /// Requires that a leader which hears no peer steps down within an election timeout (dissertation §6.2).
+    ///
+    /// A new leader must then be elected within ten election timeouts.
     private func demandAbdication(of core: [SimulatedMember]) {
         guard failure == nil, core.count > 1, let leader = group.leader,
             let term = leader.standing?.term, !group.checks.logs.decides([leader.id])
@@ -73,7 +76,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         let heartbeat = group.profile.options.core.heartbeatInterval
         let patience = Interval(
             nanoseconds: electionTimeout.nanoseconds + 3 * heartbeat.nanoseconds)
-        // Whoever runs, those apart that were destroyed without a trace so far: they answer too.
+        // Cut the links from all members, not only from `core`. A member with undetected damage still replies.
         for member in group.members where member !== leader {
             world.links.cut(member, leader, patience)
         }
@@ -89,8 +92,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         demand("a leader is found within ten election timeouts", of: core, electionTimeout * 10)
     }
 
-    /// Among members that are well, whoever is wanted leads the next term (dissertation §3.10): in one attempt of ten
-    /// at least, as any of them may meet a slow disk.
+    /// Requires that the target of a leadership transfer leads the next term (dissertation §3.10).
+    ///
+    /// One success in ten attempts is enough, because a slow disk can make any single attempt fail.
     private func demandTransfer(of core: [SimulatedMember]) {
         guard failure == nil, core.count > 1 else { return }
         var random = SplitMix64(seed: seed).split("transfer")
@@ -114,7 +118,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         group.checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
     }
 
-    /// Where all disks have room, nobody goes on refusing what makes the data grow.
+    /// Requires that no member keeps refusing writes that add data once all disks have free space.
     private func demandRoom(of core: [SimulatedMember]) {
         func refusing() -> [MemberID] { core.map(\.id).filter(refusesGrowth) }
         guard failure == nil, !run(within: .seconds(5), until: { refusing().isEmpty }),
@@ -126,7 +130,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             expected: "none of \(core.map(\.id))")
     }
 
-    /// A log that nothing is written to for a while says how far it is durable.
+    /// Requires that an idle log has written its sync watermark, which records how far the log is durable.
     private func demandMarks(of core: [SimulatedMember]) {
         guard failure == nil else { return }
         let syncs = core.map { $0.disk.count(of: .sync) }

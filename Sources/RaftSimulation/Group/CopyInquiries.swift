@@ -4,14 +4,15 @@ internal import Raft
 
 /// Runs the guard against copied data directories. Inquiries are answered at once, across partitions too.
 final class CopyInquiries: GroupPart {
-    /// Lets the guard's closures reach the world. Everything here runs on one thread.
+    /// Gives the guard's closures access to the simulation. Everything here runs on one thread.
     private struct Starter: @unchecked Sendable {
         unowned let inquiries: CopyInquiries
         unowned let member: SimulatedMember
     }
 
-    /// The guard for a process of a member.
-    /// - Parameter isOriginal: Whether it is the process that the world runs, whose start the peers get to know.
+    /// Creates the copy guard for a process of a member.
+    /// - Parameter isOriginal: False for a second process on a copy of the directory. Peers learn
+    ///   only the start id of the original process.
     func copyGuard(for member: SimulatedMember, isOriginal: Bool = true) -> CopyGuard {
         var configuration = NodeConfiguration(member: member.id, initialMembers: group.peers)
         configuration.inquiryAddresses = [member.address]
@@ -31,13 +32,13 @@ final class CopyInquiries: GroupPart {
             start: peer.peerStarts[subject])
     }
 
-    /// A member has connected to a peer, and learns its start as in a handshake.
+    /// Records a peer's start id on a member that has connected to that peer, as the handshake does.
     func learnStart(of id: MemberID, by member: SimulatedMember) {
         guard let start = members.first(where: { $0.id == id })?.start else { return }
         member.peerStarts[id] = start
     }
 
-    /// Somebody copies the directory of a running member and starts a second process on the copy, which must refuse.
+    /// Starts a second process on a copy of a running member's directory, and checks that it refuses to start.
     func startCopy(of member: SimulatedMember) {
         guard member.isServing, member.trouble.loss == nil else { return }
         let copy = member.disk.clone()

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Runs the members' log and reader threads. A job takes effect when its time is over, or partly if the member dies.
 final class DiskThreads: GroupPart {
-    /// Queues a job for a member's log lane.
+    /// Queues a job for a member's log thread.
     func submit(_ job: LogWriter.Job, to member: SimulatedMember) {
         member.logWaiting.append(job)
         if member.logTaken.isEmpty { takeLogJobs(member) }
@@ -23,7 +23,7 @@ final class DiskThreads: GroupPart {
         recorder?.writes(member, at: now)
     }
 
-    /// What the log lane has taken is done then, and no more when it would have been done before.
+    /// Schedules the completion of the log thread's current batch. This replaces any earlier schedule.
     func planLogDone(_ member: SimulatedMember, at time: MonotonicTime) {
         member.logDoneTime = time
         group.schedule(.logDone(member: member.position, life: member.life), at: time)
@@ -50,7 +50,7 @@ final class DiskThreads: GroupPart {
                 trace.add(
                     .loaded, member.id, at: now, founding.map { $0.isEstablished ? 2 : 1 } ?? 0)
             case .needsRoom:
-                // A start keeps but one snapshot then.
+                // During startup, a member whose disk is full keeps only one snapshot.
                 if !member.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
             case .stored, .needsSpare, .foundRoom, .knows, .checked, .recordedPromise, .failed:
                 break
@@ -61,8 +61,10 @@ final class DiskThreads: GroupPart {
         closeIfThreadsAreDone(member)
     }
 
-    /// A member's lanes end: the reader lane when it has done what it is at, then the log lane when it has done
-    /// everything and marked the log's end.
+    /// Shuts down a member's disk threads.
+    ///
+    /// The reader thread finishes only its current job. The log thread finishes all jobs, and
+    /// writes the sync watermark.
     func close(_ member: SimulatedMember) {
         member.isClosing = true
         member.values.jobs.removeAll()
@@ -78,14 +80,14 @@ final class DiskThreads: GroupPart {
         _ = group.actions.carryOut(member, member.moment(now))
     }
 
-    /// Does what the log lane has taken.
+    /// Runs the log thread's current batch of jobs against the disk.
     func performLogJobs(of member: SimulatedMember) -> [LogWriter.Done] {
         var done: [LogWriter.Done] = []
         member.logWriter?.run(member.logTaken) { done.append($0) }
         return done
     }
 
-    /// Queues a job for a member's reader lane.
+    /// Queues a job for a member's reader thread.
     func submit(_ job: LogReader.Job, to member: SimulatedMember) {
         if case .snapshot(let job) = job {
             member.rules.snapshots.submitted(job)
@@ -101,7 +103,7 @@ final class DiskThreads: GroupPart {
     }
 
     private func beginReaderJob(_ member: SimulatedMember) {
-        // What is queued when the member closes is dropped.
+        // A member that is closing drops its queued jobs.
         guard !member.isClosing, let job = member.readerJobs.first else { return }
         if case .read = job, member.random.next(below: 2) == 0 {
             member.readAhead = member.reader?.run(job)
@@ -114,7 +116,7 @@ final class DiskThreads: GroupPart {
         recorder?.reads(job, member, at: now)
     }
 
-    /// What the reader lane is at is done then, and no more when it would have been done before.
+    /// Schedules the completion of the reader thread's current job. This replaces any earlier schedule.
     func planReaderDone(_ member: SimulatedMember, at time: MonotonicTime) {
         member.readerDoneTime = time
         group.schedule(.readerDone(member: member.position, life: member.life), at: time)

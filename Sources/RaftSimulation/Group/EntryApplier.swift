@@ -4,8 +4,8 @@ internal import Raft
 
 /// Applies committed entries and writes snapshots, one slice at a time.
 final class EntryApplier: GroupPart {
-    /// Has a member apply what is committed: within this turn, or beside it.
-    /// - Returns: Whether it has.
+    /// Applies a member's next committed entries, either in this iteration or in a later event.
+    /// - Returns: True if entries were applied in this iteration.
     func applyNext(_ member: SimulatedMember, _ moment: Moment) -> Bool {
         guard !group.values.waitsForValues(member) else {
             member.replica?.awaitValues(at: moment)
@@ -24,7 +24,7 @@ final class EntryApplier: GroupPart {
         return member.appliesInTurns
     }
 
-    /// Has a member write a slice of its snapshot.
+    /// Writes the next slice of a member's snapshot, if one is due or in progress.
     func capture(_ member: SimulatedMember, _ moment: Moment) {
         if let failure = machines.stateFailure(member.position) {
             group.values.failState(of: member, failure)
@@ -32,7 +32,7 @@ final class EntryApplier: GroupPart {
             return
         }
         let need = member.process.snapshotNeed()
-        // Hardly ever is there one: to ask the machine would cost more than to look.
+        // Snapshots are rare, and this test is cheaper than a call into the state machine.
         if case .nothing = need, !member.isCapturing { return }
         guard let part = machines.capture(member.position, need) else {
             if case .nothing = need { member.isCapturing = false }
@@ -57,7 +57,7 @@ final class EntryApplier: GroupPart {
         group.schedule(.applied(member: member.position, life: member.life), at: time)
     }
 
-    /// Applies what a member has in hand, up to an entry that is not done yet.
+    /// Applies the entries that a member has taken, and stops at the first one that cannot be completed yet.
     func applySlice(_ member: SimulatedMember, _ moment: Moment) {
         guard let stream = member.stream, member.takesPart else { return }
         guard !member.isBeingRead else { return }

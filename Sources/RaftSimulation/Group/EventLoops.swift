@@ -10,7 +10,8 @@ final class EventLoops: GroupPart {
         var inputs: [SimulatedMember.Input] = []
         swap(&inputs, &member.inputs)
         member.tunnel?.beginIteration()
-        // Once it was ready nothing of that kind ends it, and once it ends it is too late to ask.
+        // A member that has been ready does not exit because it reaches only another cluster. Ask
+        // the network now, because the answer is gone once the member has begun to close.
         if !group.isHosted, !member.process.isReady, !member.isClosing {
             member.mayDespair = world.network.mayDespair(member.position)
         }
@@ -22,14 +23,15 @@ final class EventLoops: GroupPart {
         member.process.endTurn(at: moment)
         let didSomething = group.actions.carryOut(member, moment)
         guard member.life == life, failure == nil else { return }
-        // Deliveries, completions and calls count when they come in; a timer if something came of it.
+        // Deliveries, completions and calls count as events when they arrive. A timer counts only
+        // if it had an effect.
         if inputs.isEmpty, didSomething { scheduler.events += 1 }
         group.servers.continueReading(member)
         if group.applier.applyNext(member, moment) {
             member.process.endTurn(at: moment)
             _ = group.actions.carryOut(member, moment)
             guard member.life == life, failure == nil else { return }
-            // One turn applies one slice.
+            // An iteration applies only one slice, so the rest needs another iteration.
             if !member.applying.isEmpty || member.replica?.glanceAtBacklog() == true {
                 wake(member)
             }
@@ -53,7 +55,7 @@ final class EventLoops: GroupPart {
         }
         let deadline = member.process.nextDeadline(at: moment)
         group.iterations.checkRest(member, moment, deadline, hadInputs: !inputs.isEmpty)
-        // What the server takes up here plans another turn.
+        // If the server begins new work here, that schedules another iteration.
         group.servers.flushServer(member, moment)
         if let deadline { setTimer(of: member, to: member.worldTime(deadline)) }
         if let next = member.values.deadline { setTimer(of: member, to: member.worldTime(next)) }
@@ -65,7 +67,7 @@ final class EventLoops: GroupPart {
         member.process.usesLeases = (time / 1300 + UInt64(member.life / 2)).isMultiple(of: 2)
     }
 
-    /// When a member wants to be woken, in the world's time.
+    /// The virtual time of a member's next deadline, including those of its value files and its server.
     func deadline(of member: SimulatedMember) -> MonotonicTime? {
         guard member.isUp else { return nil }
         var own = member.process.nextDeadline(at: member.moment(now))
@@ -94,7 +96,7 @@ final class EventLoops: GroupPart {
             }
         case .log(let done):
             member.process.take(done, at: moment)
-            // As in a node, a state machine begins before anybody asks for something.
+            // As in a node, the state machine is set up before any request is handled.
             if case .recovered = done { _ = group.actions.carryOut(member, moment) }
         case .read(let done):
             member.process.take(done, at: moment)
@@ -119,7 +121,7 @@ final class EventLoops: GroupPart {
 
     private func receive(_ frame: Frame, _ member: SimulatedMember, _ moment: Moment) {
         var telling: (message: WireMessage, before: Replica.Glance)?
-        // Nobody has to go by a lie.
+        // A member need not act on a forged frame, so those frames are not checked.
         if member.takesPart, group.checks.logs.isTelling(frame, to: member.position),
             !member.lies.contains(frame.bytes),
             let (_, message) = try? WireMessage.decode(frame.bytes),
@@ -133,13 +135,13 @@ final class EventLoops: GroupPart {
             message, from: frame.peer, by: member.position, before: before, after: after)
     }
 
-    /// Hands something to a member; a turn will find it.
+    /// Queues an input for a member, and schedules an iteration to handle it.
     func input(_ input: SimulatedMember.Input, to member: SimulatedMember) {
         member.inputs.append(input)
         wake(member)
     }
 
-    /// Hands an event of its transport to a member.
+    /// Queues a transport event for a member, and schedules an iteration to handle it.
     func deliver(_ event: TransportEvent, sent: MonotonicTime, to member: SimulatedMember) {
         switch event {
         case .received(let frame):
@@ -168,7 +170,7 @@ final class EventLoops: GroupPart {
         plan(member, after: world.pace.turn.draw(&member.random))
     }
 
-    /// Plans a turn, unless an earlier one is planned.
+    /// Schedules an iteration, unless an earlier one is already scheduled.
     func plan(_ member: SimulatedMember, after delay: Interval) {
         let time = max(now + delay, member.host.pausedUntil)
         if let planned = member.turnTime, planned <= time { return }
@@ -193,7 +195,7 @@ final class EventLoops: GroupPart {
         wake(member)
     }
 
-    /// Has a member looked at when a deadline comes.
+    /// Sets a member's timer, unless it is already set to an earlier time.
     func setTimer(of member: SimulatedMember, to time: MonotonicTime) {
         if let planned = member.timerTime, planned <= time { return }
         let time = max(time, now)

@@ -4,8 +4,8 @@ internal import Raft
 
 /// Performs what a `Member` asks for, after the checkers have seen it.
 final class MemberActions: GroupPart {
-    /// Carries out all that a member wants done.
-    /// - Returns: Whether something left the member.
+    /// Performs all of a member's pending actions and outputs.
+    /// - Returns: True if there was an action, or an output with a frame, log job, failed call or role change.
     func carryOut(_ member: SimulatedMember, _ moment: Moment) -> Bool {
         let life = member.life
         var didSomething = false
@@ -49,7 +49,7 @@ final class MemberActions: GroupPart {
             send([frame], from: member)
         case .refuse(let frame, let why): group.forgeries.refuse(frame, why, by: member)
         case .write(let job):
-            // Whoever reads a log knows that the cluster was founded.
+            // A member that recovers a log knows that the cluster has been bootstrapped.
             if case .recover = job { group.losses.noteJoined(member) }
             group.disks.submit(job, to: member)
         case .read(let job): group.disks.submit(job, to: member)

@@ -87,7 +87,7 @@ final class SimulatedGroup {
 
     // MARK: Members
 
-    /// Makes room for the next member of a hosted group.
+    /// Adds a member to a hosted group, and to the group's checkers.
     func addMember(_ id: MemberID, on host: SimulatedHost) {
         checks.logs.addMember(id)
         requests.calls.addMember()

@@ -2,12 +2,12 @@
 
 internal import Raft
 
-/// One whole member: what in production is a process on a machine.
+/// The state of one simulated member, which in production would be a process on a machine.
 ///
-/// Holds state; what happens to it is in the parts of ``SimulatedGroup``. What the process does is decided by the same ``Member`` as in
-/// production, and carried out here.
+/// The parts of ``SimulatedGroup`` act on this state. The same ``Member`` type as in production
+/// decides what the process does, and the simulator performs its actions.
 final class SimulatedMember {
-    /// What a turn finds.
+    /// An input that waits for the next event-loop iteration.
     enum Input {
         case transport(TransportEvent, sent: MonotonicTime)
         case log(LogWriter.Done)
@@ -22,20 +22,20 @@ final class SimulatedMember {
         case clientLeft(Int)
     }
 
-    /// A life of the process, as far as its program is concerned.
+    /// One incarnation of the process: the program that it ran, and when it ended.
     struct Life {
         let program: MachineVersion
-        /// Nil as long as it lasts.
+        /// nil while the incarnation is running.
         var end: MonotonicTime?
     }
 
-    /// Calls that end by a reading of the member's boot clock.
+    /// Calls that must have ended by a given reading of the member's boot clock.
     struct CallLimit {
         let calls: Range<Int>
         let time: MonotonicTime
     }
 
-    /// What callers were told and the world has yet to hear. Of one thread, as everything here.
+    /// Collects the results of proposals until the simulator takes them. Everything here runs on one thread.
     final class Told: @unchecked Sendable {
         private var results: [(call: Int, result: Result<Applied<Int>, ProposalError>)] = []
 
@@ -54,7 +54,7 @@ final class SimulatedMember {
         /// The process does not run.
         case down
         case running
-        /// The process has ended by its own decision and is not started again.
+        /// The process has exited by itself, and is not restarted.
         case ended(RaftError)
     }
 
@@ -66,85 +66,88 @@ final class SimulatedMember {
     let id: MemberID
     var disk = SimulatedDisk()
     var random: SplitMix64
-    /// What its process ran, and until when.
+    /// All incarnations of the process so far, oldest first.
     var lives: [Life] = []
-    /// Where it last appended an entry that raises the version, as far as that is judged.
+    /// The index of the last version-raising entry of this member that has been checked.
     var judgedRise: LogIndex?
-    /// Counts lives of the process; the even ones are times it does not run.
+    /// The incarnation number. It increases at every start and every stop, so it is even while the process is down.
     var life = 0
     var state = State.down
-    /// What runs, or will.
+    /// The running process, or a placeholder with its configuration while the member is down.
     var process: Member
-    /// The stream of its commands, once the process has read its log in this life.
+    /// The id of its member stream; nil until this incarnation has recovered its log.
     var stream: StreamID?
-    /// The start that its process announces.
+    /// The start id that its process announces to peers.
     var start: StartID?
-    /// The start that its process has last seen of each peer. Never iterated.
+    /// The last start id that its process has seen from each peer. Never iterated.
     var peerStarts: [MemberID: StartID] = [:]
-    /// For how long it is down when it has ended as it was asked to; nil if until all is healed.
+    /// How long it stays down after a requested shutdown; nil to stay down until the cluster is healed.
     var downAfterStop: Interval?
-    /// Whether it applies entries within its turns, as a node does, or beside them.
+    /// True if it applies entries within its iterations, as a node does. False if it does so in separate events.
     var appliesInTurns = false
-    /// Whether it has never been a member.
+    /// True until it is added to the group. False for an initial member.
     var isSpare = false
-    /// Whether it has belonged to the cluster, in this life or an earlier one.
+    /// True once it has joined the cluster, in this incarnation or an earlier one. A wipe resets it.
     var hasJoined = false
-    /// How many snapshots it has written since it went on from another one's.
+    /// The number of its own snapshots since it installed one from another member, or deleted its older one.
+    ///
+    /// With two or more, it must survive damage to the newest snapshot.
     var ownSnapshots = 2
-    /// What those stand for that it has written since its state began.
+    /// The index at which its current state began, followed by the indexes of the snapshots that it
+    /// has written since.
     var snapshots: [LogIndex] = []
     /// Those of ``snapshots`` that could compact the log, because it was on disk beyond the snapshot before.
     var compactingSnapshots: [LogIndex] = []
-    /// How large the newest is; nil if it has only read that.
+    /// The size in bytes of its newest snapshot; nil if it has restored that snapshot and not written one since.
     var snapshotBytes: Int?
     /// The size of the file of the newest snapshot, if that is a manifest; otherwise 0.
     var manifestBytes = 0
-    /// The most content that one of its manifests has had.
+    /// The largest content, in bytes, of any manifest that it has written.
     var largestContentBytes = 0
-    /// Whether it has said in this life that its disk has failed it.
+    /// True if it has reported a disk problem in this incarnation.
     var hadDiskTrouble = false
     var sentFrames = 0
-    /// Whether it has said that its disk hangs, and not that it answers again.
+    /// True from its report of a disk stall until its report that the disk has recovered.
     var isDiskSilent = false
-    /// How often it has led others to a commit since then, and how far.
+    /// How often it has advanced the commit index as leader during the stall, and the last commit index seen.
     var silentCommits = 0
     var silentCommit = LogIndex.zero
     var inputs: [Input] = []
-    /// What another member has said last, and when, and what it was made to say.
+    /// The last frame that it has received with the time of sending, and the forged frames that were sent to it.
     var lastFrame: (Frame, sent: MonotonicTime)?
     var lies: [[UInt8]] = []
 
-    /// Who is to be told what of commands: the outputs are places among those of the entry just applied.
+    /// The callers that wait for commands. Each output is a position among the outputs of the entry just applied.
     var pending = ProposalCallers<Int>()
     let told = Told()
-    /// Who wants another leader, and when it has to be told on the member's boot clock.
+    /// The pending leadership transfer calls, each with the boot clock time by which it must have a result.
     var transfers: [(token: UInt64, until: MonotonicTime)] = []
-    /// Who wants other members, and when it has to be told on the member's boot clock.
+    /// The pending membership change calls, each with the boot clock time by which it must have a result.
     var membershipCalls: [(token: UInt64, until: MonotonicTime)] = []
     /// The pending calls of its server; nil unless that is an ``EventLoopServer``.
     var nodeCalls: NodeCalls?
-    /// By when calls end because their callers give them up.
+    /// The deadlines of calls whose callers have set a timeout or have cancelled them.
     var limits: [CallLimit] = []
 
-    /// The log lane: what waits, and what it has taken.
+    /// The log thread: its writer, its queued jobs, and the batch that it is working on.
     var logWriter: LogWriter?
     var logWaiting: [LogWriter.Job] = []
     var logTaken: [LogWriter.Job] = []
-    /// When what it has taken is done.
+    /// When the log thread finishes its current batch.
     var logDoneTime: MonotonicTime?
-    /// Whether it may take its directory for another cluster's, by whom it has met before this turn.
+    /// True if it has reached so many members of another cluster that it may exit with `foreignCluster`.
     var mayDespair = false
-    /// Whether the process waits for its lanes to end.
+    /// True while the process waits for its disk threads to finish.
     var isClosing = false
-    /// How long the process is down if the fault that was put into its disk comes.
+    /// How long the process stays down if the injected disk error occurs.
     var downAfterFault: Interval?
 
-    /// The reader lane: the first is being done.
+    /// The reader thread and its jobs. The first job is in progress.
     var reader: LogReader?
     var readerJobs = Queue<LogReader.Job>()
-    /// Read when the job began; nil if it is read when the job ends.
+    /// The result of a read that ran at the start of its job; nil if the read runs at the end of the job.
     var readAhead: LogReader.Done?
-    /// When the first is done.
+    /// When the reader thread finishes its current job.
     var readerDoneTime: MonotonicTime?
 
     var values: ValueThreads
@@ -154,17 +157,17 @@ final class SimulatedMember {
     /// Entries that are being applied.
     var applying: [LogEntry] = []
 
-    /// The term it led in at the end of its last turn.
+    /// The term in which it was leader at its last checked output; nil if it was not leader.
     var ledTerm: Term?
-    /// When the next turn is; nil if none is planned.
+    /// The time of the next iteration; nil if none is scheduled.
     var turnTime: MonotonicTime?
     var timerTime: MonotonicTime?
-    /// What is wrong with the machine for ever, as far as anybody can tell.
+    /// How the member stays broken while the others are healed; nil if it is not left broken.
     var breakage: Breakage?
-    /// How many turns in a row ended with a deadline that had passed already.
+    /// The number of consecutive iterations without input that ended with a deadline in the past.
     var idleTurns = 0
 
-    /// What of its machine is out of order.
+    /// The faults that have hit its machine, or are planned for it.
     var trouble = MachineTrouble()
     let rules: RuleChecker
 
@@ -182,13 +185,13 @@ final class SimulatedMember {
         values = ValueThreads(random: random.split("values"))
     }
 
-    /// The process' replica, if it takes part.
+    /// The replica of the process; nil until the process has recovered its log.
     var replica: Replica? {
         _read { yield process.replica }
         _modify { yield &process.replica }
     }
 
-    /// The primary group's member on the same host, whose life is that of the process.
+    /// The primary group's member on the same host, which starts and stops with the process.
     var primary: SimulatedMember { group.world.primary.members[host.position] }
 
     var takesPart: Bool { inspect { $0.takesPart } }
@@ -204,13 +207,13 @@ final class SimulatedMember {
     /// Its transport address.
     var address: String { "member-\(id)" }
 
-    /// Whom it follows, and in which term; nil if it takes no part.
+    /// Its role, term and leader; nil if it has no replica.
     var standing: RoleState? { replica?.glanceAtRole() }
 
-    /// What the member's clocks show.
+    /// Reads the member's clocks.
     func moment(_ now: MonotonicTime) -> Moment { host.clock.moment(now) }
 
-    /// A reading of the member's boot clock in the world's time.
+    /// Converts a reading of the member's boot clock to virtual time.
     func worldTime(_ time: MonotonicTime) -> MonotonicTime { host.clock.worldTime(time) }
 
     var isUp: Bool {
@@ -223,8 +226,8 @@ final class SimulatedMember {
         return true
     }
 
-    /// Forgets everything but the disk.
-    /// - Parameter next: What will run in the next life.
+    /// Discards the state of the process when it starts or stops. The disk is kept.
+    /// - Parameter next: The process of the next incarnation.
     func forget(_ next: consuming Member) {
         life += 1
         process = next

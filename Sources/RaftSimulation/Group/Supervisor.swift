@@ -13,7 +13,7 @@ final class Supervisor: GroupPart {
         member.group.schedule(.restart(member: member.position, life: member.life), at: now + time)
     }
 
-    /// What a member's process is told when it starts.
+    /// The configuration with which a member's process starts.
     static func configuration(
         of member: MemberID, among peers: [Peer], _ profile: SimulationProfile
     ) -> NodeConfiguration {
@@ -26,7 +26,7 @@ final class Supervisor: GroupPart {
         return configuration
     }
 
-    /// The process of a member's next life.
+    /// Creates the process for a member's next incarnation.
     private func process(of member: SimulatedMember) -> Member {
         let random = SplitMix64(seed: member.random.next())
         var secrets = random.split("secret")
@@ -41,7 +41,7 @@ final class Supervisor: GroupPart {
             configuration.initialMembers =
                 member.disk.visibleImage(Backup.path) == nil ? [] : group.peers
         }
-        // Long enough for the members of its earlier cluster to call.
+        // Delay the bootstrap long enough for the members of its former cluster to connect.
         if case .wiped(wasFounded: true)? = member.trouble.loss {
             configuration.bootstrapDelay = .seconds(3)
         }
@@ -51,7 +51,7 @@ final class Supervisor: GroupPart {
             location: member.disk.location, random: random, secret: secrets.next())
     }
 
-    /// Starts a member's process on what its disk holds.
+    /// Starts a member's process from the contents of its disk.
     func start(_ member: SimulatedMember) {
         guard !member.isUp, !member.isSpare else { return }
         member.forget(process(of: member))
@@ -86,7 +86,7 @@ final class Supervisor: GroupPart {
         if !group.isHosted, let process = member.host.process { world.hosting?.onStart(process) }
     }
 
-    /// Has a member go down, and come up again when it has been down for so long; when all is healed if nil.
+    /// Stops or crashes a member, and restarts it after `time`. If `time` is nil, it stays down until it is healed.
     func takeDown(_ member: SimulatedMember, _ kind: CrashKind, for time: Interval?) {
         if group.isHosted {
             return world.primary.supervisor.takeDown(member.primary, kind, for: time)
@@ -108,11 +108,11 @@ final class Supervisor: GroupPart {
         let moment = member.moment(now)
         member.process.stop(at: moment)
         _ = group.actions.carryOut(member, moment)
-        // A paused process is asked, too, and finds it out later.
+        // A paused process also gets the request, and continues its shutdown when it resumes.
         group.loops.wake(member)
     }
 
-    /// Ends a member's process, in the middle of whatever its lanes are at.
+    /// Ends the process of a member's host at once, in the middle of any disk jobs.
     func crash(_ member: SimulatedMember, _ kind: CrashKind) {
         member.host.process?.end(kind)
         world.primary.supervisor.kill(member.primary, kind)
@@ -129,13 +129,13 @@ final class Supervisor: GroupPart {
         switch kind {
         case .stop, .kill:
             member.disk.kill()
-            // Whether the pages are still there when it is started again is anybody's guess.
+            // The page cache may or may not survive until the restart.
             if member.random.next(below: 2) == 0 { member.disk.dropCaches() }
         case .powerCut(let policy):
             isSilent = true
             member.disk.crash(policy, random: &member.random)
             if member.disk.incidents.filesCutShort > 0 { mark(.unsyncedLost) }
-            // Another boot, another boot clock.
+            // After a reboot, the boot clock has an unrelated value.
             if !group.isHosted {
                 member.host.clock.bootOffset = member.random.next(below: 1_000_000_000_000)
             }
@@ -162,7 +162,7 @@ final class Supervisor: GroupPart {
         }
     }
 
-    /// The lanes get some way through what they are at, and no further.
+    /// Runs the current disk jobs for a random number of disk operations, so that a crash leaves them partly done.
     private func abandonWork(of member: SimulatedMember) {
         guard !member.logTaken.isEmpty || !member.readerJobs.isEmpty else { return }
         let operations = Int(member.random.next(below: 10))
@@ -175,7 +175,7 @@ final class Supervisor: GroupPart {
         _ = group.disks.performLogJobs(of: member)
     }
 
-    /// A member's process has ended by itself: as it was asked to, or because it cannot or will not go on.
+    /// Handles a process that has exited by itself, after a requested shutdown or with an error.
     func ended(_ member: SimulatedMember, because error: RaftError?) {
         if group.isHosted { group.servers.failCalls(of: member) }
         defer { if group.isHosted { member.host.process?.ended(member, because: error) } }
@@ -210,7 +210,7 @@ final class Supervisor: GroupPart {
         }
     }
 
-    /// A member that was asked to end leaves nobody waiting.
+    /// Checks that a member has completed every call before it exits on request.
     private func checkNoPendingCalls(by member: SimulatedMember) {
         guard let call = group.requests.calls.open(of: member.position).first else { return }
         fail(
@@ -237,7 +237,7 @@ final class Supervisor: GroupPart {
         if !group.isHosted { world.transports.stopTransport(of: member, silently: silently) }
     }
 
-    /// A member that is down loses all that is on its disk.
+    /// Erases the disk of a member that is down.
     func wipe(_ member: SimulatedMember) {
         precondition(!member.isUp, "wiping the disk under member \(member.id) while it runs")
         member.host.volume.lose(member.disk)
@@ -249,8 +249,9 @@ final class Supervisor: GroupPart {
         group.checks.logs.wiped(member.position)
     }
 
-    /// Somebody starts the program once more on a directory that is in use: that process ends with a clear
-    /// word, and the first one does not notice. So does a process on a copy of the directory.
+    /// Starts a second process on a directory that is in use, and another on a copy of that directory.
+    ///
+    /// Both must exit with an error, without affecting the original process.
     /// - Returns: False if the directory is not in use yet.
     func startTwice(_ member: SimulatedMember) -> Bool {
         guard member.isUp, member.stream != nil else { return false }

@@ -2,14 +2,14 @@
 
 internal import Raft
 
-/// Looks whether values are the same when they have been written and read.
+/// Checks that values survive a round trip through their encoding.
 struct CodecJudge {
     let docket: Docket
     private var count = 0
 
     init(_ docket: Docket) { self.docket = docket }
 
-    /// Compares a value with what was read of its bytes.
+    /// Checks that a value's bytes decode to an equal value, and that this value encodes to the same bytes.
     mutating func check<Value>(
         _ kind: String, _ value: Value, _ bytes: [UInt8],
         read: (inout ByteReader) throws(DecodingFailure) -> Value,
@@ -55,11 +55,12 @@ struct CodecJudge {
         if let value = value as? any Equatable {
             if Self.equals(value, copy) { return true }
         } else {
-            // Text takes its time: all of the first ones, and some of the others.
+            // Comparing descriptions is slow, so check the first values, and then only every 16th.
             count += 1
             guard count < 64 || count % 16 == 0 else { return true }
         }
-        // What is not a number equals nothing. In any order, as sets have none.
+        // Compare descriptions, because NaN is not equal to itself. Sort their bytes, because sets
+        // have no fixed order.
         return "\(value)".utf8.sorted() == "\(copy)".utf8.sorted()
     }
 

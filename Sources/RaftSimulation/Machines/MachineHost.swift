@@ -2,48 +2,48 @@
 
 internal import Raft
 
-/// The members' state machines, servers and users, as far as a world that is not generic can see them.
+/// The non-generic interface to the members' state machines, their servers and the users.
 ///
-/// One call for each entry and each read crosses into generic code; everything else is compiled once.
+/// Only one call per entry or read crosses into generic code. The rest of the simulator is compiled once.
 protocol MachineHost: AnyObject {
     var recorder: SimulationRecorder? { get set }
 
     /// Adds a member to a hosted group.
     func addMember(_ id: MemberID, running versions: ClosedRange<MachineVersion>)
 
-    /// A member starts with a machine as it is before the first entry, and a server without connections.
+    /// Gives a starting member a state machine in its initial state, and a server without connections.
     /// - Parameter versions: The machine versions that its program can run.
     func reset(_ member: Int, running versions: ClosedRange<MachineVersion>, at now: MonotonicTime)
 
-    /// Gives a member a machine as it is before the first entry, and keeps its server.
+    /// Gives a member a state machine in its initial state, and keeps its server.
     func renew(_ member: Int, running versions: ClosedRange<MachineVersion>)
 
-    /// A member takes part in a group that begins so, or goes on from what was restored.
+    /// Starts a member's state machine from a restored snapshot, or from the group's initial state if `state` is nil.
     func begin(
         _ member: Int, at origin: Origin, _ state: (any RestoredState)?, values: ValueDirectory?,
         running versions: ClosedRange<MachineVersion>
     ) throws(RaftError)
 
-    /// A member's last capture lies on its disk.
+    /// Tells a member's state machine that its last snapshot is on disk, and can be read from there.
     func rest(_ member: Int, on state: StoredState)
 
-    /// Why a member's machine could not read some of its state there.
+    /// The error with which a member's state machine has failed to read its state from disk, if any.
     func stateFailure(_ member: Int) -> RaftError?
 
-    /// What makes a member's machine of what a snapshot holds.
+    /// The means to restore a state machine from a snapshot.
     func restoration(running versions: ClosedRange<MachineVersion>, values: ValueDirectory?)
         -> Restoration
 
-    /// Does a slice of what is to be done for a member's snapshot.
+    /// Performs the next slice of work on a member's snapshot.
     func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart?
 
     /// True if no capture can begin until further iterations have cleared the machine's deferred work.
     func isClearingForCapture(_ member: Int) -> Bool
 
-    /// The machine that never fails begins so.
+    /// Starts the reference machine, which never fails, from the group's initial state.
     func beginReference(at origin: Origin)
 
-    /// Gives that machine the state of a backup.
+    /// Gives the reference machine the state of a backup.
     func restoreReference(_ state: any RestoredState)
 
     /// The machine version in force on a member.
@@ -52,7 +52,7 @@ protocol MachineHost: AnyObject {
     /// The versions that the machine declares.
     var machineVersions: ClosedRange<MachineVersion> { get }
 
-    /// Whether bytes are a command of the machine's.
+    /// Tests whether bytes are a valid command of the state machine.
     var commandCheck: CommandCheck { get }
 
     var inspector: CommandInspector { get }
@@ -60,16 +60,16 @@ protocol MachineHost: AnyObject {
     /// The commands that a member's state has skipped ahead of their decisions.
     func skipped(on member: Int) -> [CommandPosition]
 
-    /// Makes a member's state that of one which has executed an inert command.
+    /// Removes the record that a member has skipped an inert command, as if the member had executed it.
     func forgetSkip(of command: CommandPosition, on member: Int)
 
-    /// Applies an entry, or a part of it; called again with the same one until it is done.
-    /// - Returns: nil if there is more of it to do.
+    /// Applies an entry, or a part of it. Call it again with the same entry until that entry is complete.
+    /// - Returns: nil if the entry is not complete yet.
     func apply(
         _ entry: LogEntry, on member: Int, awaiting stream: StreamID
     ) throws(RaftError) -> AppliedEntry?
 
-    /// Applies an entry that was just committed to the machine that never fails.
+    /// Applies a newly committed entry to the reference machine.
     func commit(_ entry: LogEntry) throws(RaftError) -> ReferenceEntry
 
     /// The checksum of an output of the entry just applied.
@@ -78,7 +78,7 @@ protocol MachineHost: AnyObject {
     /// Keeps the output of a call.
     func keep(_ output: Int, of member: Int, for call: Int)
 
-    /// Evaluates a read on a member's machine as it is.
+    /// Evaluates a read on a member's current state.
     func observe(_ call: Int, on member: Int)
 
     /// The last entry applied on a member, and its time.
@@ -87,21 +87,21 @@ protocol MachineHost: AnyObject {
     /// A hash of the state on a member.
     func stateHash(_ member: Int) -> UInt64
 
-    /// When a member's machine wants to be woken.
+    /// The next deadline of a member's state machine.
     func nextDeadline(_ member: Int) -> ClusterTime?
     /// Whether a member's state has sessions or tokens.
     func hasSessionClients(_ member: Int) -> Bool
 
-    /// What a client calls next, with a stream of its own.
+    /// Draws a client's next call from the given random stream.
     func draw(_ client: Int, firstCall: Int, random: SplitMix64) -> DrawnCall
 
-    /// Whether clients want to know what became of one call before they make the next.
+    /// Whether clients are stateful, and need the outcome of each call before they make the next.
     var hasMinds: Bool { get }
 
-    /// A call of a client has ended.
+    /// Passes the outcome of a call to a stateful client.
     func tell(_ client: Int, _ call: Int, _ outcome: CallOutcome)
 
-    /// What a call asks, and what it was answered, as far as that is known.
+    /// Descriptions of a call's command and output, where they are known.
     func words(_ call: Int) -> (command: String?, output: String?)
 
     // MARK: Value files
@@ -117,7 +117,7 @@ protocol MachineHost: AnyObject {
     /// Describes the state of which a member begins a snapshot.
     func capturedState(_ member: Int) -> CapturedState
 
-    /// Why the body of a snapshot is not that of a state; nil if it is.
+    /// Describes how the body of a snapshot differs from a state; nil if it matches.
     func problem(withBody body: [UInt8], of state: CapturedState) -> String?
 
     // MARK: Log shipping
@@ -127,7 +127,7 @@ protocol MachineHost: AnyObject {
 
     // MARK: Sessions
 
-    /// Whether clients with sessions have something to call.
+    /// Whether the workload has commands for session clients.
     var hasSessions: Bool { get }
 
     /// A command with a token, encoded.
@@ -140,10 +140,10 @@ protocol MachineHost: AnyObject {
         _ client: Int, _ stamp: SessionStamp
     ) -> (batch: ProposalBatch, digests: [UInt32])
 
-    /// The checksum of what a client's command gives when it is carried out for the so-manieth time.
+    /// The expected checksum of the output for the nth execution of a client's command.
     func sessionDigest(_ client: Int, times: Int) -> UInt32
 
-    /// What a command of the entry just applied came to.
+    /// The outcome of a command of the entry just applied.
     func outcome(_ output: Int, of member: Int) -> RecordOutcome
 
     // MARK: The front
@@ -154,7 +154,7 @@ protocol MachineHost: AnyObject {
     /// Whether a script drives the run.
     var isScripted: Bool { get }
 
-    /// Something happens to a member's server.
+    /// Delivers an event to a member's server.
     func tell(_ server: Int, _ event: ServerEvent)
 
     /// Connects the node of a member's new server to its state machine; nil if the server has no node.
@@ -163,31 +163,33 @@ protocol MachineHost: AnyObject {
     /// The applied index and the state hash that a status reports; nil while an entry is partly applied.
     func wholeState(_ member: Int) -> (index: LogIndex, hash: UInt64?)?
 
-    /// The next round that a member's server wants carried out.
+    /// Takes the next round of requests from a member's server.
     func takeRound(of server: Int) -> ServerRound?
 
-    /// A command of a server's round has ended; an output is that of the entry just applied.
+    /// Completes a command of a server's round. An output refers to the entry just applied.
     func finish(_ round: UInt64, ordinal: Int, of server: Int, _ end: ServerCommandEnd)
 
-    /// An operation that a server asked for has ended; an output is that of the entry just applied.
+    /// Completes a session operation of a server. An output refers to the entry just applied.
     func finish(operation: UInt64, of server: Int, _ end: ServerCommandEnd)
 
-    /// A read round of a server can be answered, or can't.
+    /// Lets a server answer a round of reads, or fails that round with an error.
     func finishRead(_ round: UInt64, of server: Int, _ error: ReadError?)
 
-    /// What a member's server sends.
+    /// Takes the pending output of a member's server.
     func flush(_ server: Int) -> [ServerOutput]
 
-    /// A user is told something.
+    /// Delivers an event to a user.
     func take(_ event: UserEvent, by user: Int, _ turn: inout UserTurn)
 
-    /// What is wrong with what users saw in a run in which cluster time was so wrong.
+    /// Checks the history that users observed, allowing for the given error of cluster time.
     func verdict(within bounds: TimeBounds) -> SimulationFailure?
 }
 
-/// What applying one entry gave.
+/// The result of applying one entry on a member.
 struct AppliedEntry {
-    /// The sequences of own commands, in log order; their outputs are kept by position until the next.
+    /// The sequence numbers of the member's own commands, in log order.
+    ///
+    /// Their outputs are available by position until the next entry is applied.
     let own: [UInt64]
     let deadline: ClusterTime?
     /// The machine version in force after it.
@@ -197,15 +199,15 @@ struct AppliedEntry {
     let wantsSnapshot: Bool
 }
 
-/// What applying one entry gives on a machine that never fails nor restarts.
+/// The result of applying one entry on the reference machine, which never fails or restarts.
 struct ReferenceEntry {
     /// The checksums of all outputs, in log order.
     let outputs: [UInt32]
-    /// What all commands came to, in log order.
+    /// The outcomes of all commands, in log order.
     let outcomes: [RecordOutcome]
-    /// How many bytes the outputs have; none if there are no sessions in it.
+    /// The sizes of the outputs in bytes; empty unless `hasSessions` is true.
     let sizes: [Int]
-    /// Whether any of them has to do with sessions.
+    /// Whether any command of the entry involves a session or a token.
     let hasSessions: Bool
     let stateHash: UInt64
     /// The hash of the copy that replaces that state, if the entry installs one.
@@ -222,7 +224,7 @@ enum DrawnCall {
     case nothing
 }
 
-/// What happens to a server.
+/// An event for a server.
 enum ServerEvent {
     case turn(MonotonicTime, ClusterTime, refusesGrowth: Bool)
     case ready
@@ -231,7 +233,7 @@ enum ServerEvent {
     case disconnected(Int)
 }
 
-/// What a server wants carried out.
+/// A request from a server to its member.
 enum ServerRound {
     case operate(UInt64, SessionOperation)
     case propose(UInt64, ProposalBatch, digests: [UInt32])
@@ -241,7 +243,7 @@ enum ServerRound {
 
 /// How a command of a server's round ended.
 enum ServerCommandEnd {
-    /// Its output is in this place among those of the entry just applied.
+    /// The position of the command's output among the outputs of the entry just applied.
     case output(Int, at: LogIndex)
     case failed(ProposalError)
 }

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Servers and users, for a world that is not generic.
+// The non-generic interface to servers and users.
 extension Machines where Machine: ~Copyable {
     var hasFront: Bool { front != nil }
     var isScripted: Bool { workload.script != nil }

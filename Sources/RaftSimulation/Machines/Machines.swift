@@ -2,9 +2,9 @@
 
 internal import Raft
 
-/// The state machines of all members, what clients want of them, and what stands in front.
+/// Owns the state machines of all members, the clients' workload, and the servers in front of the members.
 final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
-    /// Owns one machine; an array cannot hold what is not copyable.
+    /// Owns one state machine. It is a class because an array cannot hold noncopyable values.
     final class Station {
         var applier: Applier<Machine>
         var outputs: [AppliedCommand<Machine.Output>] = []
@@ -16,7 +16,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             _ environment: Machine.Environment, _ limits: SessionLimits,
             _ versions: ClosedRange<MachineVersion>
         ) {
-            // Does everything in one go: what members do in parts has to come to the same.
+            // Apply each entry without pausing. Members that apply entries in parts must get the same result.
             applier = Applier(
                 environment, sessions: limits, abilities: Abilities(machine: versions),
                 steps: 1 << 40)
@@ -25,15 +25,15 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
 
     let environment: Machine.Environment
     let limits: SessionLimits
-    /// After how many steps members pause, see ``ApplyContext/steps``.
+    /// The number of steps after which a member pauses within an entry; see ``ApplyContext/steps``.
     let steps: Int
     private(set) var ids: [MemberID]
     private(set) var stations: [Station]
     /// The stations' servers.
     private(set) var seats: [ServerSeat]
-    /// Applies what is committed, when it is, and never restarts: what all others have to equal.
+    /// The reference machine, which every member must match. It applies each entry on commit, and never restarts.
     let reference: Station
-    /// Not for machines behind servers, which are large, and whose members restart often enough.
+    /// nil for state machines behind servers, because those are large, and their members restart often enough.
     let twins: Twins<Machine>?
     let log: CommittedLog<Machine>
     /// The committed entries with parts of a copy, since the last one was installed.
@@ -47,19 +47,19 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     private let readsFromDisk: Bool
     let front: SimulatedFront<Machine>?
     var users: [any SimulatedUser] = []
-    /// What clients have called; looked up by call.
+    /// The commands that clients have proposed, by call number. Only looked up.
     private var commands: [Int: Machine.Command] = [:]
-    /// Clients that remember, by number, and what they were answered last.
+    /// The stateful clients by number, and the last answer that each has got.
     private var minds: [SimulationWorkload<Machine>.Mind] = []
     private var answers: [SimulationWorkload<Machine>.Answer?] = []
     let audits: [any StepAudit]
     private var observations: [Int: (borrowing Machine) -> String] = [:]
-    /// Results of calls made by hand; looked up by call.
+    /// The results of calls that did not go through a server, by call number. Only looked up.
     private(set) var outputs: [Int: Machine.Output] = [:]
     private(set) var results: [Int: CommandOutcome<Machine.Output>] = [:]
     private(set) var observed: [Int: String] = [:]
     private let docket: Docket
-    /// Looks on, if a picture is wanted.
+    /// nil unless a timeline is being recorded.
     var recorder: SimulationRecorder?
 
     init(
@@ -115,7 +115,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         seats[member].calls = nil
     }
 
-    /// Gives a member a machine as it is before the first entry.
+    /// Gives a member a state machine in its initial state.
     func renew(_ member: Int, running versions: ClosedRange<MachineVersion>) {
         stations[member].applier = Applier(
             environment, sessions: limits, abilities: Abilities(machine: versions), steps: steps)
@@ -140,7 +140,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart? {
-        // None can begin before they are gone, and no entry may come that would clear them.
+        // A snapshot cannot begin until the deferred work is done, and there may be no further entry to do it.
         _ = stations[member].applier.clearLeftovers()
         return stations[member].applier.capture(need) { _ in true }
     }
@@ -174,7 +174,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             stateHash: stateHash, wantsSnapshot: result.wantsSnapshot)
     }
 
-    // Generic code looks its types up anew wherever it begins to use them: what few entries need stands apart.
+    // Generic code looks up type metadata on entry to a function. So code that few entries need is kept out of line.
 
     @inline(never)
     private func checkInvariants(on member: Int, after entry: LogEntry) {
@@ -193,7 +193,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         stations[member].applier.stateFailure
     }
 
-    /// Has a member's server look at its machine.
+    /// Passes a member's current state to its server.
     @inline(never)
     func showState(of station: Station) {
         station.server?.applied(station.applier.machine, at: station.applier.index)
@@ -251,7 +251,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             sourceIndex: sourceIndex)
     }
 
-    /// What an entry came to on a machine beside the members'.
+    /// The footprint of an entry on a state machine that belongs to no member, such as a twin.
     func look(
         _ applier: inout Applier<Machine>, _ applied: Applier<Machine>.Applied
     ) -> Footprint {
@@ -268,7 +268,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     @inline(__always)
     private func stateHash(of applier: inout Applier<Machine>, at index: LogIndex) -> UInt64 {
         if let hash = applier.stateHash { return hash }
-        // Writing the whole state is slow, so not after every entry.
+        // Encoding the whole state is slow, so do it only for every 16th entry.
         guard index.rawValue % 16 == 0 else { return 0 }
         var writer = ByteWriter()
         Machine.write(applier.machine.capture(), to: &writer)
@@ -318,7 +318,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         observations[call] = body
     }
 
-    /// Reads a member's machine as it is, behind everybody's back.
+    /// Reads a member's current state directly, without affecting the simulation.
     func peek<Value>(_ member: Int, _ body: (borrowing Machine) -> Value) -> Value {
         body(stations[member].applier.machine)
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where a member's server is found without looking the type of its machine up.
+/// Gives access to a member's server without a lookup of the state machine's type metadata.
 final class ServerSeat {
     var server: SimulatedConnections?
     var calls: NodeCalls?

@@ -2,27 +2,29 @@
 
 internal import Raft
 
-/// What an entry came to on a machine: checksums of its answers, and a hash of the state if there is one.
+/// The result of an entry on a state machine: the checksums of its outputs, and the state hash if there is one.
 struct Footprint: Equatable {
     let answers: [UInt32]
     let state: UInt64
 }
 
-/// Two machines that get by other ways to where the one is that never fails: what a codec has lost, and what a machine does
-/// without having named a deadline for it, shows in what they answer.
+/// Two extra state machines that must give the same results as the reference machine.
+///
+/// One is regularly restored from a snapshot, which reveals state that the encoding loses. The other gets extra calls
+/// of `advance(to:)`, which reveal work for which the state machine has announced no deadline.
 final class Twins<Machine: StateMachine & ~Copyable> {
     typealias Look = (inout Applier<Machine>, Applier<Machine>.Applied) -> Footprint
 
-    /// Goes on, every so many entries, from what was captured.
+    /// The twin that is regularly replaced by one restored from a snapshot of the reference machine.
     private var restored: Applier<Machine>?
-    /// Is told the time before every entry too, if nothing is due by then.
+    /// The twin whose time is also advanced before each entry, if no deadline is due by then.
     private var punctual: Applier<Machine>
     /// The index of the snapshot that `restored` was made from.
     private var restoredAt = LogIndex.zero
     private let log: CommittedLog<Machine>
     private let docket: Docket
 
-    /// After how many entries a machine is made anew of what was captured.
+    /// The number of entries after which `restored` is replaced.
     private static var renewal: Int { 32 }
 
     init(_ log: CommittedLog<Machine>, _ docket: Docket) {
@@ -113,7 +115,8 @@ final class Twins<Machine: StateMachine & ~Copyable> {
         var copies: [ReplayInstance<Machine>] = []
         // A set of two elements has the same order in half of the copies.
         for _ in 0..<24 { copies.append(try log.makeInstance()) }
-        // Side by side, because a collection that reuses another's memory also has its order.
+        // Run the copies side by side, because a collection that reuses another's memory also gets
+        // its iteration order.
         for record in log.records {
             for copy in copies {
                 guard

@@ -2,11 +2,11 @@
 
 internal import Raft
 
-/// What is to happen, earliest first; what happens at the same time happens in the order it was added.
+/// A priority queue of events, earliest first. Events with the same time keep the order in which they were added.
 struct EventHeap<Element> {
-    /// Small, as it is moved about: the element stays where it is.
+    /// A heap node. It refers to its element by slot, so that sifting moves only a few bytes.
     private struct Item {
-        /// The time above, the order below.
+        /// The sort key: the time in the high 64 bits, and the insertion order in the low 64 bits.
         let rank: UInt128
         let slot: Int
     }
@@ -16,16 +16,16 @@ struct EventHeap<Element> {
     private var freeSlots: [Int] = []
     private var added: UInt64 = 0
 
-    /// How many things are to happen.
+    /// The number of pending events.
     var count: Int { items.count }
 
-    /// When the earliest happens.
+    /// The time of the earliest event, or the maximum time if the heap is empty.
     var nextTime: MonotonicTime {
         MonotonicTime(
             nanoseconds: items.first.map { UInt64(truncatingIfNeeded: $0.rank >> 64) } ?? .max)
     }
 
-    /// Adds something.
+    /// Adds an event.
     /// - Complexity: O(log n).
     mutating func push(_ element: Element, at time: MonotonicTime) {
         added += 1
@@ -44,7 +44,7 @@ struct EventHeap<Element> {
         heap[position] = item
     }
 
-    /// Takes the earliest, unless it happens after `end`.
+    /// Removes and returns the earliest event, unless its time is after `end`.
     /// - Complexity: O(log n).
     mutating func pop(before end: MonotonicTime) -> (time: MonotonicTime, element: Element)? {
         guard let first = items.first else { return nil }
@@ -56,7 +56,7 @@ struct EventHeap<Element> {
         return (time, elements[first.slot])
     }
 
-    /// Puts an item in the place of the first, and then where it belongs.
+    /// Replaces the root with an item, and sifts the item down.
     private mutating func sink(_ item: Item) {
         var heap = items.mutableSpan
         var position = 0

@@ -51,7 +51,7 @@ package final class Scheduler {
         other.docket.report(to: docket, from: "cluster \(name)")
     }
 
-    /// Adds a line to the trace, if somebody reads it.
+    /// Adds a line to the trace, if the trace has an observer.
     package func log(_ text: @autoclosure () -> String) { trace.noteObserver?(now, text()) }
 
     package func after(_ delay: Interval, _ body: @escaping () -> Void) {

@@ -2,31 +2,31 @@
 
 internal import Raft
 
-/// A member's clocks: both count the beats of one crystal, which may run fast or slow.
+/// A host's boot clock and wall clock, both driven by one oscillator that may run fast or slow.
 ///
-/// The boot clock begins anywhere and never goes back. The wall clock has an offset, can be set, and can
-/// stand still for a while.
+/// The boot clock starts at an arbitrary value and never goes back. The wall clock has an offset,
+/// can be stepped, and can be frozen for a while.
 struct SimulatedClock {
     private static let million: UInt64 = 1_000_000
 
-    /// What the boot clock shows when the crystal has counted nothing.
+    /// The reading of the boot clock when the oscillator's count is zero.
     var bootOffset: UInt64 = 0
-    /// By how many milliseconds the wall clock is wrong besides what drift has made of it.
+    /// The error of the wall clock in milliseconds, not counting the error caused by drift.
     var wallOffset: Int64 = 0
-    /// How many parts per million the crystal is too fast; negative if it is too slow.
+    /// The oscillator's drift in parts per million: positive if it is fast, negative if it is slow.
     private(set) var drift: Int64 = 0
-    /// When the crystal began to run at its speed, and what it had counted then, in nanoseconds.
+    /// The virtual time of the last change of drift, and the oscillator's count at that time, in nanoseconds.
     private var since: UInt64 = 0
     private var counted: UInt64 = 0
     private var frozen: (wall: ClusterTime, until: MonotonicTime)?
 
-    /// Beats in a million nanoseconds.
+    /// The oscillator's ticks per million nanoseconds of virtual time.
     private var speed: UInt64 { UInt64(Int64(Self.million) + drift) }
 
-    /// Milliseconds since the epoch when the world's clock shows zero.
+    /// The Unix time in milliseconds at virtual time zero.
     static let epoch: Int64 = 1_700_000_000_000
 
-    /// What the crystal has counted, in its own nanoseconds.
+    /// The oscillator's count at a virtual time, in its own nanoseconds.
     private func beats(at now: MonotonicTime) -> UInt64 {
         let passed = now.nanoseconds - since
         guard drift != 0 else { return counted + passed }
@@ -34,7 +34,7 @@ struct SimulatedClock {
         return counted + Self.million.dividingFullWidth(product).quotient
     }
 
-    /// What the clocks show at a moment, which is not before the crystal last changed its speed.
+    /// Reads both clocks. `now` must not be before the last change of drift.
     func moment(_ now: MonotonicTime) -> Moment {
         let beats = beats(at: now)
         var wall = ClusterTime(
@@ -44,13 +44,14 @@ struct SimulatedClock {
             monotonic: MonotonicTime(nanoseconds: beats + bootOffset), wall: wall)
     }
 
-    /// How many milliseconds the crystal has counted more than true time.
+    /// How far drift has put the oscillator ahead of virtual time, in milliseconds.
     func driftError(at now: MonotonicTime) -> Int64 {
         (Int64(beats(at: now)) - Int64(now.nanoseconds)) / Int64(Self.million)
     }
 
-    /// The first moment at which the boot clock shows at least `reading`; some earlier one if that was
-    /// before the crystal last changed its speed.
+    /// The first virtual time at which the boot clock shows at least `reading`.
+    ///
+    /// If that was before the last change of drift, the result is only an approximation.
     func worldTime(_ reading: MonotonicTime) -> MonotonicTime {
         guard reading.nanoseconds > bootOffset else { return .zero }
         let beats = reading.nanoseconds - bootOffset
@@ -72,7 +73,7 @@ struct SimulatedClock {
         return isTooMuch ? .max : sum
     }
 
-    /// Lets the crystal run at another speed from now on; what it has counted stays.
+    /// Changes the drift from now on. The oscillator's count does not jump.
     mutating func setDrift(_ partsPerMillion: Int64, at now: MonotonicTime) {
         precondition(
             abs(partsPerMillion) < Int64(Self.million), "a drift of \(partsPerMillion) ppm")
@@ -81,11 +82,11 @@ struct SimulatedClock {
         drift = partsPerMillion
     }
 
-    /// Lets the wall clock stand still; afterwards it shows again what it would have shown.
+    /// Freezes the wall clock until `end`. It then jumps to the time that it would have shown without the freeze.
     mutating func freeze(at now: MonotonicTime, until end: MonotonicTime) {
         frozen = (moment(now).wall, end)
     }
 
-    /// Lets the wall clock run again.
+    /// Ends a freeze of the wall clock.
     mutating func thaw() { frozen = nil }
 }

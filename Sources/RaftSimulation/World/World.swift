@@ -4,9 +4,9 @@ internal import Raft
 
 /// Owns one run: its scheduler, the network between the hosts, and the Raft groups.
 ///
-/// The primary group has one member on each host, and that member's life is the life of the host's process. Any further
-/// groups run inside those processes, as they do in a `RaftHost`. Nothing here is generic: the state machines are
-/// behind ``MachineHost``.
+/// The primary group has one member on each host, which starts and stops with the host's process.
+/// Any further groups run inside those processes, as they do in a `RaftHost`. Nothing here is
+/// generic: the state machines are behind ``MachineHost``.
 final class World {
     let profile: SimulationProfile
     let scheduler: Scheduler
@@ -119,7 +119,7 @@ final class World {
     }
 }
 
-/// What a run has reached, in all its groups.
+/// The coverage and fault counts of a run, summed over all its groups.
 struct RunTally {
     var marks: [Int] = Array(repeating: 0, count: SimulationMark.allCases.count)
     var valueMarks: [Int] = Array(repeating: 0, count: ValueMark.allCases.count)

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What the heap holds. Members are named by position; a life that has ended meanwhile is not bothered.
+/// An event in the scheduler's heap.
+///
+/// Members are identified by position. `life` is a member's incarnation; an event for one that has ended is ignored.
 enum WorldEvent {
     /// An event of the group with this ``SimulatedGroup/number``.
     case group(Int, GroupEvent)
-    /// Something happens in the network.
+    /// An event of the simulated network.
     case network(NetworkEvent)
-    /// A member tries to connect to another; where frames keep no order.
+    /// A member tries to connect to another. Unordered networks only.
     case connect(from: Int, to: Int, life: Int)
-    /// A member learns that another's connection broke; where frames keep no order.
+    /// A member learns that the connection from another member has broken. Unordered networks only.
     case disconnected(at: Int, from: Int, life: Int)
-    /// What a fault did to a link is undone.
+    /// A link fault ends.
     case heal(LinkImpairment, round: Int)
-    /// A flapping part of the network fails once more.
+    /// A flapping partition takes effect again.
     case flap(Int, round: Int)
     /// A closure of ``Scheduler/after(_:_:)`` is due.
     case task(Int)
@@ -20,25 +22,25 @@ enum WorldEvent {
 
 /// An event that concerns one group.
 enum GroupEvent {
-    /// A member takes what has arrived.
+    /// A member runs an event-loop iteration.
     case turn(member: Int, life: Int)
-    /// A member's deadline may have come.
+    /// A member's timer fires. Its deadline may have moved since the timer was set.
     case timer(member: Int, life: Int)
-    /// The log lane has done all it had taken.
+    /// The log thread finishes its current batch of jobs.
     case logDone(member: Int, life: Int)
-    /// The reader lane has done its job.
+    /// The reader thread finishes its current job.
     case readerDone(member: Int, life: Int)
     /// A job for the value files may be done.
     case valuesDone(member: Int, life: Int)
     /// A slice of entries has been applied.
     case applied(member: Int, life: Int)
-    /// A member comes up.
+    /// A member restarts.
     case restart(member: Int, life: Int)
-    /// A fault of the schedule comes.
+    /// The fault at this index of the schedule is due.
     case fault(Int)
-    /// Something that is out of order on a member's machine may be over, or come.
+    /// A member's planned crash may be due, or its full disk may have free space again.
     case trouble(member: Int)
-    /// A member that may have missed something is asked.
+    /// A probe reads from a member that may be out of date.
     case probe(member: Int, life: Int)
     /// An operator requests a snapshot or a backup.
     case maintenance
@@ -46,12 +48,12 @@ enum GroupEvent {
     case haltVisit
     /// A client makes its next calls.
     case client(Int)
-    /// The caller of a call that a member knows by a number wants it no more.
+    /// A caller cancels its call. `number` is the sequence number or read token by which the member knows the call.
     case giveUp(call: Int, number: UInt64, member: Int, life: Int)
-    /// A client with a session does something.
+    /// A client with a session takes its next step.
     case session(Int)
-    /// Something arrives on a connection between a user and a server.
+    /// A delivery arrives on a connection between a user and a server.
     case parcel(slot: Int)
-    /// A user is woken, if this is still what it wished for last.
+    /// A user's timer fires. It is ignored unless `number` is that of the timer that the user set last.
     case alarm(user: Int, number: Int)
 }
