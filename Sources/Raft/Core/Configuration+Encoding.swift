@@ -77,8 +77,8 @@ extension Configuration: WireCodable {
 }
 
 extension LogEntry {
-    /// The members from a ``Kind/configuration`` entry on.
-    /// - Throws: If it does not hold a configuration and nothing else.
+    /// Decodes the configuration in a ``Kind/configuration`` entry.
+    /// - Throws: If the payload is not exactly one valid configuration.
     package func configuration() throws(DecodingFailure) -> Configuration {
         var reader = ByteReader(bytes, in: Self.headerLength..<bytes.count)
         let configuration = try Configuration(from: &reader)
@@ -86,7 +86,7 @@ extension LogEntry {
         return configuration
     }
 
-    /// What the core has to know of it.
+    /// The part of this entry that the core sees: its term, its size, and its configuration if it has one.
     var stub: EntryStub {
         guard kind == .configuration, let configuration = try? configuration() else {
             return EntryStub(term: term, byteCount: bytes.count)

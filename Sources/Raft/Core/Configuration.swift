@@ -15,7 +15,7 @@ public struct Configuration: Sendable, Hashable {
     public let joining: [MemberID]
     /// The pending change, or `nil` if no voters are being replaced.
     public let change: Change?
-    /// The highest id that any member ever had: none is given out twice.
+    /// The highest id that any member has ever had. New members get higher ids, so no id is reused.
     package let highestID: UInt16
 
     /// A replacement of voters that is in progress.
@@ -31,7 +31,7 @@ public struct Configuration: Sendable, Hashable {
         public let isJoint: Bool
     }
 
-    /// - Parameter highestID: If it was another member's that is gone.
+    /// - Parameter highestID: The highest id assigned so far. It matters only if that member has been removed.
     package init(
         members: [Peer], voters: [MemberID], joining: [MemberID] = [], change: Change? = nil,
         highestID: UInt16 = 0
@@ -43,7 +43,7 @@ public struct Configuration: Sendable, Hashable {
         self.highestID = max(highestID, self.members.last?.id.rawValue ?? 0)
     }
 
-    /// That of a group which all of these found.
+    /// Creates the first configuration of a group, in which all initial members are voters.
     package init(founders: [Peer]) { self.init(members: founders, voters: founders.map(\.id)) }
 
     /// The most voters a group may have.
@@ -55,17 +55,17 @@ public struct Configuration: Sendable, Hashable {
     /// Returns whether a member belongs to this configuration, as a voter or otherwise.
     public func contains(_ member: MemberID) -> Bool { members.contains { $0.id == member } }
 
-    /// Whether a member was one and is none any more, rather than not yet.
+    /// True if the member has been removed. False for a current member, and for an id that is not assigned yet.
     func hasRemoved(_ member: MemberID) -> Bool {
         !contains(member) && member.rawValue <= highestID
     }
 
-    /// Whether a member's vote counts, of whichever voters it is one.
+    /// True if the member is a voter. During joint consensus, both the old and the new voters are.
     package func hasVote(_ member: MemberID) -> Bool {
         voters.contains(member) || successors?.contains(member) ?? false
     }
 
-    /// Whether a member that leads may go on: not if it is about to lose its vote.
+    /// True if the member may remain the leader. During joint consensus, only the new voters may.
     package func mayKeepLeading(_ member: MemberID) -> Bool {
         (successors ?? voters).contains(member)
     }
@@ -91,16 +91,16 @@ public struct Configuration: Sendable, Hashable {
         return voters.contains(member) ? .voter : joining.contains(member) ? .joining : .learner
     }
 
-    /// The voters besides ``voters``, if there are any.
+    /// The new voters during joint consensus, when ``voters`` holds the old ones; nil at any other time.
     private var successors: [MemberID]? {
         guard let change, change.isJoint else { return nil }
         return change.voters
     }
 
-    /// The highest value that a majority of voters has reached, given what each has; while voters are replaced, of
-    /// the old ones and of the new.
+    /// Returns the highest value that a majority of the voters has reached, such as a match index.
     ///
-    /// Recomputed from scratch every time: an incremental tracker is where quorum bugs live.
+    /// During joint consensus, both a majority of the old voters and a majority of the new ones must have reached it.
+    /// The result is recomputed on every call, because incremental tracking is a common source of quorum bugs.
     package func reachedByQuorum<Value: Comparable>(_ value: (MemberID) -> Value) -> Value {
         let reached = Self.reached(voters, value)
         guard let successors else { return reached }
@@ -123,7 +123,9 @@ public struct Configuration: Sendable, Hashable {
         return reached
     }
 
-    /// Whether a majority of voters satisfies a condition; while they are replaced, one of the old and one of the new.
+    /// True if a majority of the voters satisfies a condition.
+    ///
+    /// During joint consensus, both a majority of the old voters and a majority of the new ones must satisfy it.
     package func quorumSatisfies(_ condition: (MemberID) -> Bool) -> Bool {
         func satisfies(_ voters: [MemberID]) -> Bool {
             voters.count(where: condition) >= Self.quorum(of: voters)
@@ -155,12 +157,12 @@ extension Configuration: CustomStringConvertible {
     }
 }
 
-/// The configurations of a log, in log order; the newest is in force, committed or not.
+/// The configurations in a log, in log order. The newest one is in effect, whether or not it is committed.
 ///
-/// A configuration takes effect when appended (dissertation §4.1), so a history is needed to take one back when the
-/// log is truncated, and to know which one held where a state stands.
+/// A configuration takes effect when it is appended (dissertation §4.1). The earlier ones are kept for two reasons:
+/// truncating the log can bring one back into effect, and a snapshot needs the configuration at its own index.
 package struct ConfigurationHistory: Sendable, Equatable {
-    /// A configuration and the entry that brought it.
+    /// A configuration and the index of the entry that contains it.
     package struct Step: Sendable, Hashable {
         package let index: LogIndex
         package let configuration: Configuration
@@ -171,26 +173,26 @@ package struct ConfigurationHistory: Sendable, Equatable {
         }
     }
 
-    /// The one in force.
+    /// The configuration that is in effect.
     package private(set) var newest: Step
     private var earlier: [Step] = []
 
-    /// - Parameter first: What the group was founded with, or what a state says.
+    /// - Parameter first: The group's initial configuration, or the one in the snapshot that the log follows.
     package init(_ first: Step) { newest = first }
 
-    /// A configuration is in force from an entry on.
+    /// Records the configuration in the entry at `index`. It takes effect immediately.
     package mutating func append(_ configuration: Configuration, at index: LogIndex) {
         precondition(index > newest.index, "a configuration at \(index) after \(newest.index)")
         earlier.append(newest)
         newest = Step(index: index, configuration: configuration)
     }
 
-    /// Entries from an index on are void, and so is what they brought.
+    /// Discards the configurations at `index` and later, whose entries were truncated.
     package mutating func truncate(from index: LogIndex) {
         while newest.index >= index, let last = earlier.popLast() { newest = last }
     }
 
-    /// Nobody will ask any more what held before an entry.
+    /// Discards the configurations older than the one that was in effect at `index`.
     package mutating func compact(through index: LogIndex) {
         if newest.index <= index { return earlier.removeAll() }
         if let first = earlier.lastIndex(where: { $0.index <= index }) {
@@ -207,7 +209,7 @@ package struct ConfigurationHistory: Sendable, Equatable {
         }
     }
 
-    /// What held after an entry.
+    /// Returns the configuration that was in effect at `index`, or the oldest known one if that has been discarded.
     package func step(at index: LogIndex) -> Step {
         if newest.index <= index { return newest }
         return earlier.last { $0.index <= index } ?? earlier.first ?? newest

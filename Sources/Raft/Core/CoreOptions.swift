@@ -62,17 +62,19 @@ public struct CoreOptions: Sendable, Hashable {
         return now + Interval(nanoseconds: interval - now.nanoseconds % interval)
     }
 
-    /// How long a lease lasts from when the heartbeat was sent that won it, by the leader's clock: while that may be slow and
-    /// a voter's fast, the voter's promise lasts longer (dissertation, §6.4.1).
+    /// The length of a lease on the leader's clock, measured from the sending of the heartbeat that earned it.
+    ///
+    /// It is the minimum election timeout, shortened by the clock drift. So the lease ends before a voter's promise
+    /// does, even if the leader's clock is slow and the voter's is fast (dissertation §6.4.1).
     var leaseDuration: Interval {
         let (part, whole) = (UInt64(1_000_000 - clockDrift), UInt64(1_000_000 + clockDrift))
         return Interval(nanoseconds: electionTimeoutMinimum.nanoseconds / whole * part)
     }
 
-    /// How long those who usually answer first are waited for before all are asked whether this member leads.
+    /// How long the leader waits for its fastest followers to confirm a read round before it asks all followers.
     var readPatience: Interval { Interval(nanoseconds: heartbeatInterval.nanoseconds / 16) }
 
-    /// What is wrong with the options, in one sentence; nil if nothing is.
+    /// A one-sentence description of the first invalid option; nil if all options are valid.
     package var problem: String? {
         if heartbeatInterval.nanoseconds == 0 { return "the heartbeat interval is zero" }
         if electionTimeoutMinimum < heartbeatInterval * 4 {

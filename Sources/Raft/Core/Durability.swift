@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is on disk, what is on its way there, and what waits for it.
+/// Tracks pending disk writes, and holds back the messages that depend on them.
 ///
-/// The only way for a ``Promise`` to leave a member leads through here (dissertation §3.8):
-/// messages that promise durability exist only inside what they depend on.
+/// This type implements "persist before you send" (dissertation §3.8). Each persist request gets a token, and
+/// requests complete in token order. A ``Promise`` whose state is not on disk yet is stored here with a token, and is
+/// released only when that request has completed.
 package struct Durability: Sendable {
     /// What a persist request changes besides the log.
     package enum HardStateChange: Sendable {
         case nothing
-        /// A vote in the term that was already there.
+        /// A vote in the current term.
         case vote
         /// A new term, with or without a vote.
         case term
@@ -19,7 +20,7 @@ package struct Durability: Sendable {
         case message(Message, MemberID)
         case promise(Promise, MemberID)
 
-        /// Whether nothing is lost if this is sent and the other, which is older, is not.
+        /// True if this message makes an older held message redundant, so that the older one can be dropped.
         func supersedes(_ other: Held) -> Bool {
             switch (self, other) {
             case (.message(let new, let receiver), .message(let old, let otherReceiver)):
@@ -31,15 +32,15 @@ package struct Durability: Sendable {
         }
     }
 
-    /// The newest request made.
+    /// The token of the newest persist request.
     package private(set) var lastToken: UInt64 = 0
-    /// The newest request completed.
+    /// The token of the newest persist request that has completed.
     package private(set) var persistedToken: UInt64 = 0
-    /// The log is durable up to here.
+    /// The index of the last log entry that is on disk.
     package private(set) var durableIndex: LogIndex
-    /// The request that carries the current term and vote.
+    /// The token of the request that writes the current term and vote.
     private var hardStateToken: UInt64 = 0
-    /// The request that carries the current term.
+    /// The token of the request that writes the current term.
     private var termToken: UInt64 = 0
 
     private var requests = Queue<(token: UInt64, last: LogIndex)>()
@@ -53,10 +54,10 @@ package struct Durability: Sendable {
     /// Whether the current term and the vote in it are on disk.
     package var isHardStateDurable: Bool { hardStateToken <= persistedToken }
 
-    /// Counts a new request.
+    /// Registers a new persist request and returns its token.
     /// - Parameters:
-    ///   - last: The last entry of the log once the request is done.
-    ///   - hardState: What of term and vote is new in it.
+    ///   - last: The last index of the log once the request has completed.
+    ///   - hardState: Whether the request writes a new term or a new vote.
     package mutating func request(last: LogIndex, bringing hardState: HardStateChange) -> UInt64 {
         lastToken += 1
         requests.append((lastToken, last))
@@ -70,7 +71,10 @@ package struct Durability: Sendable {
         return lastToken
     }
 
-    /// Entries from `index` on are void: completions of older requests no longer speak for them.
+    /// Records that the log was truncated from `index` on.
+    ///
+    /// Pending requests may still write the old entries. Their last indexes are lowered, so that their completion
+    /// does not mark the replacement entries as durable.
     package mutating func truncate(from index: LogIndex) {
         durableIndex = min(durableIndex, index.previous)
         for position in 0..<requests.count where requests[position].last >= index {
@@ -78,22 +82,23 @@ package struct Durability: Sendable {
         }
     }
 
-    /// Keeps a message until everything requested so far is durable.
+    /// Holds a message until all requests made so far have completed.
     package mutating func hold(_ message: Held) { hold(message, until: lastToken) }
 
-    /// Keeps a message until the current term is durable.
+    /// Holds a message until the current term is on disk.
     package mutating func holdForTerm(_ message: Held) { hold(message, until: termToken) }
 
-    /// Keeps a message, in place of an older one that would leave with it and say no more.
+    /// Holds a message until a request has completed, and drops older messages for that request that it supersedes.
     ///
-    /// So what waits for a disk that hangs is bounded by the requests under way, not by how long it hangs.
+    /// So if the disk hangs, the number of held messages is bounded by the pending requests, and does not grow with
+    /// time.
     private mutating func hold(_ message: Held, until token: UInt64) {
         held.removeAll { $0.token == token && message.supersedes($0.message) }
         held.append((token, message))
     }
 
-    /// Notes a completion.
-    /// - Returns: What may leave now; nothing for a completion that came before.
+    /// Records that all requests through `token` have completed.
+    /// - Returns: The held messages that may be sent now. It is empty if this completion was already reported.
     package mutating func completed(through token: UInt64) -> [Held] {
         precondition(token <= lastToken, "completion \(token) of a request never made")
         guard token > persistedToken else { return [] }
@@ -113,7 +118,7 @@ package struct Durability: Sendable {
 }
 
 extension Message {
-    /// Whether the newer of the two makes the older superfluous; true of answers and of heartbeats.
+    /// True if both messages are of the same kind, and only the newest message of that kind matters.
     fileprivate func isSameKind(as other: Message) -> Bool {
         switch (self, other) {
         case (.preVoteReply, .preVoteReply), (.voteRefused, .voteRefused),

@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What the core is told.
+/// An input to the core.
 package enum Event: Sendable {
     /// A message arrived.
     case received(Message, from: MemberID)
-    /// A message arrived whose sender had made something durable first.
+    /// A vote request, granted vote or append acceptance arrived. Its sender had persisted the state behind it.
     case receivedPromise(Promise, from: MemberID)
-    /// Entries arrived, or a probe without any.
+    /// An AppendEntries message arrived. A probe may have no entries.
     case receivedEntries(AppendHeader, [EntryStub], from: MemberID)
-    /// The deadline passed.
+    /// The core's timer has expired: the election timeout, or on a leader the heartbeat or read round timer.
     case deadlinePassed
-    /// Everything up to this persist request is on disk.
+    /// All persist requests through this token are on disk.
     case persisted(through: UInt64)
-    /// Append entries of one's own; only to a leader.
+    /// Append new entries to the log. Only a leader that is not transferring leadership may get this event.
     case append([EntryStub])
-    /// A read arrived here. Its id comes back with ``Effect/readable(_:at:)`` or
+    /// A local read needs a read index. Its id comes back in ``Effect/readable(_:at:)`` or
     /// ``Effect/readRefused(_:)``.
     case read(UInt64)
     /// Entries for a follower were read back from disk.
     case fetched(MemberID, from: LogIndex, through: LogIndex, byteCount: Int)
-    /// A member has been sent a state that stands for the log up to here.
+    /// A snapshot that covers the log through this entry has been delivered to a member.
     case snapshotSent(MemberID, through: LogEnd)
-    /// The log begins after this committed entry from now on.
+    /// The log was compacted through this committed entry.
     case compacted(LogEnd)
     /// Entries up to this index are no longer in memory.
     case evicted(through: LogIndex)
-    /// Hand leadership over to a member, or to whoever can take it soonest.
+    /// Transfer leadership to a member. With nil, the successor is the first eligible voter to have the whole log.
     case transferLeadership(to: MemberID?)
     /// Stop leading, so that the others elect a leader.
     case resign
@@ -33,17 +33,17 @@ package enum Event: Sendable {
     case announceCommit(to: MemberID)
     /// Send a ``SyncNotice`` to a follower that waits for an entry, if that is allowed.
     case announceSync(to: MemberID, through: LogIndex)
-    /// A new connection to a member was made; what was sent before may be lost.
+    /// A new connection to a member is open. Messages that were sent on the previous one may have been lost.
     case connected(MemberID)
-    /// A member's connection to this one broke: it may be gone.
+    /// A member's connection to this one broke. That member may have crashed.
     case disconnected(MemberID)
 }
 
-/// All the core knows of an entry besides its index.
+/// What the core knows about a log entry, apart from its index. The core never sees the commands.
 package struct EntryStub: Sendable, Hashable {
     package let term: Term
     package let byteCount: Int
-    /// Nil for nearly all.
+    /// The configuration in a configuration entry; nil for all other entries.
     package let meaning: EntryMeaning?
 
     package init(term: Term, byteCount: Int, meaning: EntryMeaning? = nil) {
@@ -53,52 +53,57 @@ package struct EntryStub: Sendable, Hashable {
     }
 }
 
-/// What of an entry's contents concerns the core. Indirect: it stands beside every entry, and is hardly ever there.
+/// The contents of an entry that affect consensus.
+///
+/// The enum is indirect to keep `EntryStub` small: every stub has this field, and it is almost always nil.
 package indirect enum EntryMeaning: Sendable, Hashable {
     case configuration(Configuration)
 }
 
-/// What the core wants done, in this order.
+/// An output of the core. The caller must perform effects in the order in which the core emits them.
 package enum Effect: Sendable, Hashable {
     /// Send a message at once.
     case send(Message, to: MemberID)
-    /// Send a promise; what it promises is durable.
+    /// Send a promise. The state that it depends on is already on disk.
     case release(Promise, to: MemberID)
-    /// Send the entries after `header.previous` up to `through`; they are in memory or just fetched.
+    /// Send the entries after `header.previous` up to `through`. They are in memory, or have just been fetched.
     case sendEntries(AppendHeader, through: LogIndex, to: MemberID)
-    /// Read entries from disk for a follower, starting here; answer with ``Event/fetched(_:from:through:byteCount:)``.
+    /// Read entries from disk for a follower, starting at this index. Report the result with
+    /// ``Event/fetched(_:from:through:byteCount:)``.
     case fetch(from: LogIndex, for: MemberID)
-    /// Send a state: the log does not hold any more what this member lacks. Said once until it is connected anew;
-    /// answer with ``Event/snapshotSent(_:through:)``.
+    /// Send a snapshot, because the member needs entries that have been compacted.
+    ///
+    /// The core does not repeat this effect while it waits, unless the member reconnects. Report the delivery with
+    /// ``Event/snapshotSent(_:through:)``.
     case sendSnapshot(to: MemberID)
-    /// Make something durable; answer with ``Event/persisted(through:)``.
+    /// Write and sync the hard state and log changes. Report the completion with ``Event/persisted(through:)``.
     case persist(PersistRequest)
-    /// The entry that starts the leader's term has this index: build it, it is part of the next persist.
+    /// Build the new leader's first (no-op) entry at this index. The next persist request includes that entry.
     case startTerm(Term, at: LogIndex)
     /// Everything up to this index is committed.
     case commit(LogIndex)
-    /// A read that arrived here may be answered once this index is applied.
+    /// The local read with this id may be answered once the state machine has applied this index.
     case readable(UInt64, at: LogIndex)
-    /// A read that arrived here is not taken: this member does not lead, or too many wait already.
+    /// The local read with this id is refused, because this member is not the leader or too many reads are waiting.
     case readRefused(UInt64)
-    /// Reads that arrived here were not confirmed: this member leads no more.
+    /// This member has stepped down, so it will not confirm the local reads that are still waiting.
     case readsLost
     /// Role, term or leader changed.
     case roleChanged(RoleState)
 }
 
-/// Term and vote, and what of the log is new, to be made durable as one.
+/// A request to write the term, the vote and changes of the log to disk as one unit.
 package struct PersistRequest: Sendable, Hashable {
-    /// Counts requests.
+    /// The sequence number of the request.
     package let token: UInt64
     package let hardState: HardState
-    /// Entries from here on are void.
+    /// The first index to delete from the log before appending; nil if nothing is deleted.
     package let truncateFrom: LogIndex?
     /// Entries to append.
     package let appended: Range<LogIndex>
 }
 
-/// Collects effects; reused from step to step.
+/// A buffer for the effects of a step. It is reused to avoid allocations.
 package struct Effects: Sendable {
     package var list: [Effect] = []
 

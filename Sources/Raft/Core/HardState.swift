@@ -15,7 +15,8 @@ public struct HardState: Hashable, Sendable {
 }
 
 extension HardState {
-    /// Whether a member may go from `earlier` to this: terms never fall, a vote is for a whole term.
+    /// True if this hard state may follow `earlier`: the term never decreases, and a vote never changes within a
+    /// term.
     func follows(_ earlier: HardState) -> Bool {
         if term != earlier.term { return term > earlier.term }
         return earlier.vote == nil || vote == earlier.vote

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Everything a member knows only because it leads; ends with its leadership.
+/// The state that only a leader has. It is created when the member wins an election, and discarded when it steps
+/// down.
 package struct Leadership: Sendable {
-    /// One for every other member, in order of their ids; also for those that have left and not gone yet.
+    /// The replication state of every other member, sorted by id. It includes removed members that still respond.
     package internal(set) var progress: [Progress]
     var heartbeatDeadline: MonotonicTime
     var reads = ReadRounds()
     var lease = Lease()
     var announcements: SyncAnnouncements = SyncAnnouncements()
-    /// While it is handed over.
+    /// The leadership transfer in progress, if any.
     package internal(set) var transfer: Transfer?
 
-    /// When there is something to say by itself.
+    /// When the leader next has to act: to send the periodic heartbeat, or to extend a read round to all followers.
     var deadline: MonotonicTime {
         reads.patienceEnd.map { min($0, heartbeatDeadline) } ?? heartbeatDeadline
     }
@@ -21,8 +22,9 @@ package struct Leadership: Sendable {
         self.heartbeatDeadline = heartbeatDeadline
     }
 
-    /// Takes note of who is a member, besides the leader.
-    /// - Parameter next: The first entry that those may lack who are new.
+    /// Starts to track the progress of each of `members` that is not tracked yet.
+    /// - Parameter members: The members of the configuration, without the leader.
+    /// - Parameter next: The initial next index of the new members.
     mutating func admit(_ members: [MemberID], next: LogIndex, now: MonotonicTime) {
         for member in members where position(of: member) == nil {
             progress.append(Progress(member: member, next: next, now: now))
@@ -30,7 +32,7 @@ package struct Leadership: Sendable {
         progress.sort { $0.member < $1.member }
     }
 
-    /// Where a member stands in ``progress``; nil if it is none of the others.
+    /// Returns a member's index in ``progress``; nil for the leader itself and for unknown members.
     package func position(of member: MemberID) -> Int? {
         progress.position(of: member)
     }
@@ -41,20 +43,24 @@ extension [Progress] {
     func position(of member: MemberID) -> Int? { indices.first { self[$0].member == member } }
 }
 
-/// For how long a leader certainly is the only one, without asking (dissertation §6.4.1).
+/// A leader lease: the period in which no other leader can be elected (dissertation §6.4.1).
+///
+/// While the lease holds, the leader serves reads without a heartbeat round.
 struct Lease: Sendable {
-    /// Rounds of heartbeats that no majority has answered yet, and when they were sent.
+    /// The heartbeat rounds that a majority has not yet answered with a promise, and when each was sent.
     private var sent = Queue<(round: UInt64, at: MonotonicTime)>()
-    /// Until when a majority votes for nobody else.
+    /// The end of the lease. Until then, a majority has promised to vote for no other candidate.
     private(set) var end = MonotonicTime.zero
-    /// Whether it can't count on that any more in this term.
+    /// True once the leader has sent `TimeoutNow`, which disables the lease for the rest of the term.
+    ///
+    /// Voters ignore their promises for a transfer, and the successor may receive that message at any later time.
     var isVoid = false
 
     private static let mostSent = 64
 
     func holds(at now: MonotonicTime) -> Bool { !isVoid && now < end }
 
-    /// Ends it until another round is answered.
+    /// Ends the lease until a majority answers another round.
     mutating func forget() { end = .zero }
 
     mutating func sending(_ round: UInt64, at now: MonotonicTime) {
@@ -62,8 +68,10 @@ struct Lease: Sendable {
         sent.append((round, now))
     }
 
-    /// A majority has answered a round, and promised to vote for nobody else for at least `duration` and what clocks
-    /// may differ by. Not when the answers came counts, but when the question left.
+    /// Extends the lease after a majority has answered `round` with a promise to vote for no other candidate.
+    ///
+    /// The promises last for at least `duration` plus the allowed clock drift. The lease is measured from when the
+    /// heartbeat was sent, not from when the replies arrived, because a promise starts somewhere between the two.
     mutating func renew(through round: UInt64, for duration: Interval) {
         while let first = sent.first, first.round <= round {
             end = first.at + duration
@@ -72,12 +80,13 @@ struct Lease: Sendable {
     }
 }
 
-/// Reads that wait until leadership is confirmed, in rounds (dissertation §6.4).
+/// The reads that wait for a heartbeat round to confirm that this member is still the leader (dissertation §6.4).
 ///
-/// All reads that arrive while a round is under way wait for the next one together. A heartbeat
-/// carries the number of the newest round; an answer confirms that round and all before it, never a later.
+/// A round confirms only the reads that arrived before it started. So all reads that arrive during a round share the
+/// next one. Each heartbeat carries the number of the newest round. A reply confirms that round and all earlier ones,
+/// but never a later one.
 struct ReadRounds: Sendable {
-    /// Whom to tell.
+    /// The source of a read, with its id: this member, or a follower that asked for a read index.
     enum Origin: Sendable {
         case local(UInt64)
         case peer(MemberID, UInt64)
@@ -85,9 +94,9 @@ struct ReadRounds: Sendable {
 
     struct Waiting: Sendable {
         let origin: Origin
-        /// Confirmed once this round is.
+        /// The first round that can confirm this read.
         let round: UInt64
-        /// The read index when it arrived; nil until the leader has committed in its own term.
+        /// The read index at the time the read arrived; nil until the leader has committed an entry of its own term.
         var index: LogIndex?
     }
 
@@ -97,11 +106,13 @@ struct ReadRounds: Sendable {
     var confirmed: UInt64 = 0
     var waiting = Queue<Waiting>()
 
-    /// Who answered first when all were asked last; at most as many as make a majority with the leader.
+    /// The voters that replied first after the last broadcast heartbeat: just enough for a majority with the leader.
     ///
-    /// They are asked alone: what the others say of a round comes too late to matter, and costs everybody a message.
+    /// Read rounds go only to these voters. Replies from the others would arrive too late to matter, and would cost
+    /// extra messages.
     var quickest: [MemberID] = []
-    /// When all are asked, as those who were asked alone have not answered; nil if nobody was.
+    /// When to send the current round to all followers if `quickest` have not confirmed it; nil if no such round is
+    /// open.
     var patienceEnd: MonotonicTime?
 
     /// Whether some read waits for a round that has not been started.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What one core says to another. Every message but a pre-vote carries its sender's term.
+/// A message between the cores of two members.
 ///
-/// Messages that promise that something is durable are not here: see ``Promise``.
+/// Every message carries its sender's term, except for pre-vote requests and granted pre-votes.
+///
+/// Messages that vouch for state on the sender's disk have their own type: see ``Promise``.
 package enum Message: Sendable, Hashable {
     case preVoteRequest(PreVoteRequest)
     case preVoteReply(PreVoteReply)
@@ -19,7 +21,7 @@ package enum Message: Sendable, Hashable {
 }
 
 extension Message {
-    /// The term in which it was said; for a granted pre-vote the one it would be granted in.
+    /// The sender's term. For a pre-vote request or a granted pre-vote, it is the term of the prospective election.
     package var term: Term {
         switch self {
         case .preVoteRequest(let request): request.prospectiveTerm
@@ -38,19 +40,19 @@ extension Message {
     }
 }
 
-/// A message that may leave only once something is on disk.
+/// A message that may be sent only after the state that it reports is on disk.
 ///
-/// The core emits one as ``Effect/release(_:to:)`` and only from the completion of the job it depends
-/// on; no other effect can carry it.
+/// The core emits a promise only as ``Effect/release(_:to:)``, and only when the write that it depends on has
+/// completed. No other effect can carry one.
 package enum Promise: Sendable, Hashable {
-    /// "I am a candidate of this term": the sender's own vote is durable.
+    /// Requests a vote. The candidate's new term and its vote for itself are on disk.
     case voteRequest(VoteRequest)
-    /// "I vote for you": the vote is durable.
+    /// Grants a vote. The vote is on disk, so the sender cannot vote again in this term after a restart.
     case voteGranted(VoteGranted)
-    /// "My log equals yours up to here": it does so on disk.
+    /// Acknowledges entries. The sender's log matches the leader's through the given index, and is on disk that far.
     case appendAccepted(AppendAccepted)
 
-    /// The term in which it was made.
+    /// The sender's term when it made the promise.
     package var term: Term {
         switch self {
         case .voteRequest(let request): request.term
@@ -60,7 +62,7 @@ package enum Promise: Sendable, Hashable {
     }
 }
 
-/// The last entry of a log, which decides whose log is newer (dissertation §3.6.1).
+/// The term and index of a log's last entry, which determine which log is more up to date (dissertation §3.6.1).
 package struct LogEnd: Sendable, Hashable, Comparable {
     package let term: Term
     package let index: LogIndex
@@ -70,34 +72,36 @@ package struct LogEnd: Sendable, Hashable, Comparable {
         self.index = index
     }
 
-    /// That of a log without entries.
+    /// The end of an empty log.
     package static let zero = LogEnd(term: .zero, index: .zero)
 
-    /// The term decides before the length does.
+    /// Compares the terms first, and the indexes only if the terms are equal.
     package static func < (a: LogEnd, b: LogEnd) -> Bool {
         (a.term, a.index) < (b.term, b.index)
     }
 }
 
-/// "Would you vote for me in this term?" Changes nothing at the receiver (dissertation §9.6).
+/// Asks whether the receiver would vote for the sender. It changes no state at the receiver (dissertation §9.6).
 package struct PreVoteRequest: Sendable, Hashable {
-    /// The term the sender would campaign in; its own is one less.
+    /// The term in which the sender would campaign: its current term plus one.
     package var prospectiveTerm: Term
     package var logEnd: LogEnd
 }
 
 /// The answer to a pre-vote request.
 package struct PreVoteReply: Sendable, Hashable {
-    /// The prospective term if granted; the answerer's own term if not, so that terms propagate.
+    /// The prospective term if the pre-vote is granted. Otherwise the voter's own term, so that a sender that is
+    /// behind learns of it.
     package var term: Term
     package var isGranted: Bool
 }
 
-/// "Vote for me" (RequestVote, dissertation Figure 3.1).
+/// A candidate's request for a vote (RequestVote, dissertation Figure 3.1).
 package struct VoteRequest: Sendable, Hashable {
     package var term: Term
     package var logEnd: LogEnd
-    /// Whether the leader wanted the election: then nobody has to wait until it is silent (§3.10).
+    /// True if the leader started this election for a leadership transfer (§3.10). Voters then grant their votes even
+    /// though they have heard from that leader recently.
     package var isTransfer = false
 }
 
@@ -109,50 +113,53 @@ package struct VoteRefused: Sendable, Hashable {
     package var term: Term
 }
 
-/// The head of an AppendEntries message (dissertation Figure 3.1); entries follow on the wire.
+/// The header of an AppendEntries message (dissertation Figure 3.1). The entries follow it on the wire.
 package struct AppendHeader: Sendable, Hashable {
     package var term: Term
     package var previous: LogEnd
     package var commit: LogIndex
-    /// Which of the leader's attempts to find where the logs part this belongs to, see ``Progress``.
+    /// The number of the leader's current attempt to find where the two logs diverge. See ``Progress``.
     package var attempt: UInt64
 }
 
 package struct AppendAccepted: Sendable, Hashable {
     package var term: Term
-    /// The follower's log equals the leader's up to here, durably.
+    /// The follower's log matches the leader's through this index, and is on disk that far.
     package var match: LogIndex
 }
 
-/// The entry before the new ones is not the leader's.
+/// Rejects an AppendEntries message that failed the log consistency check, or that has a stale term.
 package struct AppendRejected: Sendable, Hashable {
     package var term: Term
-    /// The index that was asked about, so that an old rejection is recognised.
+    /// The previous index of the rejected message, which lets the leader recognize a stale rejection.
     package var rejected: LogIndex
     /// The last entry that may be common to both logs, as far as the follower can tell.
     package var hint: LogEnd
-    /// The attempt of the message that is rejected; zero, which is none, if that was of an earlier term: what
-    /// it asked then says nothing of the logs now.
+    /// The attempt number of the rejected message, or zero if that message was from an earlier term.
+    ///
+    /// Zero matches no attempt, so the leader ignores the rejection. It says nothing about the logs in the current
+    /// term.
     package var attempt: UInt64
 }
 
-/// "I lead"; small and urgent, on the control connection.
+/// Asserts the sender's leadership. It is sent on the control connection, so that it does not queue behind entries.
 package struct Heartbeat: Sendable, Hashable {
     package var term: Term
-    /// How far the leader's log is committed; perhaps the receiver is not there yet.
+    /// The leader's commit index. It may be beyond the end of the receiver's log.
     package var commit: LogIndex
-    /// The newest round of read confirmations; an answer confirms it and all earlier ones.
+    /// The number of the newest read round. A reply confirms this round and all earlier ones.
     package var round: UInt64
 }
 
 package struct HeartbeatReply: Sendable, Hashable {
     package var term: Term
     package var round: UInt64
-    /// How far the follower's log is known, to itself, to equal this leader's, in memory.
+    /// The last index at which the follower knows that its log matches this leader's. The entries may not be on disk
+    /// yet.
     package var received: LogIndex
-    /// How much of that is on disk.
+    /// The last of those entries that is on the follower's disk.
     package var durable: LogIndex
-    /// For how long the follower votes for nobody else, by its own clock.
+    /// How long the follower promises, by its own clock, to vote for no other candidate. Zero means no lease promise.
     package var promise = Interval(nanoseconds: 0)
 }
 
@@ -162,12 +169,12 @@ package struct CommitNotice: Sendable, Hashable {
     package var commit: LogIndex
 }
 
-/// "From which index on may I answer a read that arrived before this message left?"
+/// A follower's request for a read index, for the reads that it received before it sent this message.
 package struct ReadIndexRequest: Sendable, Hashable {
     package var term: Term
-    /// The sender's name for all reads that wait with it.
+    /// The id that the sender has given to this batch of reads. The reply repeats it.
     package var id: UInt64
-    /// Whether a ``SyncNotice`` will do as the answer. It is a flag of the frame.
+    /// Whether the leader may reply with a ``SyncNotice``. On the wire, this is a flag in the frame header.
     package var takesSyncNotice: Bool
 
     static var syncNoticeFlag: UInt16 { 128 }
@@ -185,14 +192,14 @@ package struct ReadIndexReply: Sendable, Hashable {
     package var index: LogIndex
 }
 
-/// "Somebody here wants another leader than you."
+/// Forwards a request for a leadership transfer to the leader.
 package struct TransferRequest: Sendable, Hashable {
     package var term: Term
-    /// Who is to lead; nil for whoever can soonest.
+    /// The member that should become the leader; nil for the first eligible voter to have the whole log.
     package var successor: MemberID?
 }
 
-/// "You have all of my log: campaign at once" (TimeoutNow, dissertation §3.10).
+/// Tells a successor that has the leader's whole log to start an election now (TimeoutNow, dissertation §3.10).
 package struct TimeoutNow: Sendable, Hashable {
     package var term: Term
 }

@@ -1,63 +1,74 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a leader knows of one follower's log.
+/// The leader's replication state for one follower.
 ///
 /// Invariant: `match < next`.
 package struct Progress: Sendable {
     /// How entries are sent.
     package enum Mode: Sendable, Hashable {
-        /// It is not known where the logs part: one message at a time.
+        /// The leader does not know where the two logs diverge, so it sends one message at a time.
         case probe(isAwaitingReply: Bool)
-        /// The logs agree up to `match`: messages follow each other without waiting.
+        /// The logs match through `match`, so the leader pipelines messages without waiting for replies.
         case replicate
-        /// It lacks what the log does not hold any more, and is sent a state.
+        /// The follower needs entries that have been compacted, so it gets a snapshot and no entries.
         case snapshot
     }
 
     package let member: MemberID
-    /// The follower's log equals the leader's up to here, durably.
+    /// The follower's log matches the leader's through this index, and is on disk that far (matchIndex).
     package private(set) var match: LogIndex = .zero
-    /// The next entry to send.
+    /// The index of the next entry to send (nextIndex).
     package private(set) var next: LogIndex
     package private(set) var mode: Mode = .probe(isAwaitingReply: false)
-    /// When the follower last said anything in this term.
+    /// When the leader last received a reply from the follower in this term, or else began to track it.
     package var lastContact: MonotonicTime { didSet { isDisconnected = false } }
-    /// Whether its connection has broken since. Not told by a time: all that arrives in one turn has the same.
+    /// True if the follower's connection has broken since `lastContact`.
+    ///
+    /// A timestamp could not show that order, because all events of one event-loop iteration have the same time.
     package var isDisconnected = false
     /// The newest read round the follower confirmed.
     package var confirmedRound: UInt64 = 0
-    /// The newest of them with a promise for a lease.
+    /// The newest round whose reply included a lease promise.
     var promisedRound: UInt64 = 0
-    /// The newest of them whose reply showed unsynced entries. Other replies may understate the disk, after a restart.
+    /// The newest round whose reply showed entries that the follower had received but not synced.
+    ///
+    /// Only such a reply gives an upper bound on what the follower has synced. After a restart, other replies may
+    /// report less than is on its disk.
     var unsyncedRound: UInt64 = 0
-    /// Whether entries for it are being read from disk.
+    /// True while entries for this follower are being read from disk.
     package var isFetching = false
 
-    /// Counts attempts to find where the logs part. Rejections of what an earlier one sent may still be on
-    /// their way, and must not start another; the attempt that they name tells them from news.
+    /// The number of the current attempt to find where the two logs diverge.
+    ///
+    /// Each append message carries this number, and a rejection repeats it. Rejections from an earlier attempt may
+    /// still be in flight. The number identifies them as stale, so that they do not restart probing.
     package private(set) var attempt: UInt64 = 1
     private var inflight = Queue<Inflight>()
-    /// Bytes of entries under way; those of a probe too.
+    /// The bytes of entries in flight, including those of a probe.
     private var inflightBytes = 0
-    /// What had been sent one and two heartbeat intervals ago, and what the last reply said had come.
+    /// The last index that had been sent at each of the last two periodic heartbeats, and the `received` index of the
+    /// follower's last heartbeat reply.
     private var sentBeforeHeartbeat: LogIndex = .zero
     private var sentBeforePreviousHeartbeat: LogIndex = .zero
     private var lastReceived: LogIndex?
     private var probeSent = MonotonicTime.zero
-    /// Since when nothing has arrived although something was sent.
+    /// When the follower last reported progress, or when entries were sent with none in flight, whichever is later.
     private var quietSince = MonotonicTime.zero
-    /// For how many heartbeat intervals an answer is waited for before the same is sent again.
+    /// The retransmission timeout, in heartbeat intervals.
     ///
-    /// Doubled whenever that is done, halved by answers in time (RFC 6298 §5.5): on a connection that
-    /// takes longer for a message than that, copies would pile up before all that is new, and for good.
+    /// Each retransmission doubles it (RFC 6298 §5.5), and each timely acknowledgment halves it. Without this
+    /// backoff, on a connection whose delay exceeds the timeout, duplicates would pile up ahead of new entries
+    /// indefinitely.
     private var patience: UInt64 = 1
-    /// Whether the next acceptance may answer a copy as well as the first, and says nothing about time.
+    /// True after a retransmission. The next acknowledgment may be for either copy, so it does not shorten the
+    /// timeout.
     private var hasRepeated = false
 
-    /// The longest ``patience``.
+    /// The upper limit of ``patience``.
     private static let longestPatience: UInt64 = 64
-    /// For as many bytes under way an answer may take a heartbeat interval longer: a second copy of a long entry
-    /// would hold up the first.
+    /// Each multiple of this many bytes in flight allows one more heartbeat interval for a reply.
+    ///
+    /// A large entry takes long to transfer, and retransmitting it too early would only delay it further.
     private static let bytesPerInterval: UInt64 = 1 << 20
 
     private struct Inflight {
@@ -71,13 +82,13 @@ package struct Progress: Sendable {
         lastContact = now
     }
 
-    /// The last entry that is known to have arrived, on disk or not.
+    /// The last entry that the follower is known to have received, whether or not it has synced it.
     var received: LogIndex { max(match, lastReceived ?? .zero) }
 
-    /// How many append messages are on their way.
+    /// The number of append messages in flight.
     package var inflightCount: Int { inflight.count }
 
-    /// Whether another append message may leave.
+    /// True if flow control allows another append message to be sent.
     package func canSend(_ options: CoreOptions) -> Bool {
         switch mode {
         case .probe(let isAwaitingReply): !isAwaitingReply && !isFetching
@@ -88,7 +99,7 @@ package struct Progress: Sendable {
         }
     }
 
-    /// Notes that entries up to `last` were sent.
+    /// Records that the entries through `last` were sent.
     package mutating func sent(through last: LogIndex, byteCount: Int, at now: MonotonicTime) {
         switch mode {
         case .probe:
@@ -105,8 +116,8 @@ package struct Progress: Sendable {
         }
     }
 
-    /// Notes an acceptance.
-    /// - Returns: Whether it says something new.
+    /// Records that the follower has acknowledged the entries through `index`.
+    /// - Returns: True if the match index has advanced.
     package mutating func accepted(_ index: LogIndex) -> Bool {
         arrived(through: index)
         let isNew = index > match
@@ -127,7 +138,8 @@ package struct Progress: Sendable {
         return isNew
     }
 
-    /// Notes that entries have arrived, on disk or not: others may follow them.
+    /// Frees the in-flight window for the entries through `index`, which the follower has received but may not have
+    /// synced.
     package mutating func arrived(through index: LogIndex) {
         while let oldest = inflight.first, oldest.last <= index {
             inflightBytes -= oldest.byteCount
@@ -135,23 +147,24 @@ package struct Progress: Sendable {
         }
     }
 
-    /// Notes a rejection; entries from `next` on have to be sent again.
-    /// - Parameter attempt: The attempt of the message that was rejected.
-    /// - Returns: False if the rejection is an old one.
+    /// Handles a rejected append message: returns to probing, at `resumption` if the match index allows.
+    /// - Parameter attempt: The attempt number of the rejected message.
+    /// - Returns: False if the rejection is stale, and was ignored.
     package mutating func rejected(
         _ index: LogIndex, in attempt: UInt64, resumingAt resumption: LogIndex
     ) -> Bool {
         guard mode != .snapshot, attempt == self.attempt, index < next else { return false }
-        // Its disk has lost what it had: damage to the last write before a crash passes for a torn one.
+        // The follower has lost entries that it acknowledged, so the match index has to go back. This can happen if
+        // its last write before a crash is damaged: recovery takes that for a torn write and discards it.
         if index <= match { match = min(match, resumption.previous) }
         startProbing(at: max(match.next, min(index, resumption)))
         return true
     }
 
-    /// A new connection: whatever was under way may be lost; asks again where the logs part.
+    /// Restarts probing after a reconnect, because the messages in flight may have been lost.
     ///
-    /// As long as nothing is known to match it asks where it asked last: to begin with the first entry would
-    /// send the whole log again.
+    /// In replicate mode, probing starts after the match index. In the other modes it starts at the current next
+    /// index, because the match index may still be zero, and starting there would send the whole log again.
     package mutating func connected() {
         patience = 1
         hasRepeated = false
@@ -161,17 +174,19 @@ package struct Progress: Sendable {
         }
     }
 
-    /// Entries cannot help the follower on.
-    /// - Returns: Whether that is news.
+    /// Switches to snapshot mode, because the follower's next entry has been compacted.
+    /// - Returns: False if the follower was already in snapshot mode.
     package mutating func startSnapshot() -> Bool {
         guard mode != .snapshot else { return false }
         mode = .snapshot
         return true
     }
 
-    /// The follower has a state that stands for the log up to an entry, or will have it soon: asks whether it does.
+    /// Starts to probe after `last`, once a snapshot through that index has been delivered.
+    ///
+    /// The follower may still be installing the snapshot. The probe finds out when it has finished.
     package mutating func snapshotSent(through last: LogIndex) {
-        // It may have asked for one itself, and not have listened to anything else meanwhile.
+        // The follower requested this snapshot itself, and may have ignored all append messages while it waited.
         guard mode == .snapshot else { return connected() }
         startProbing(at: max(last, match).next)
     }
@@ -185,17 +200,17 @@ package struct Progress: Sendable {
         isFetching = false
     }
 
-    /// Notes that a whole heartbeat interval has passed.
+    /// Records how much has been sent, for loss detection. The leader calls it once per heartbeat interval.
     package mutating func heartbeatIntervalPassed() {
         sentBeforePreviousHeartbeat = sentBeforeHeartbeat
         sentBeforeHeartbeat = next.previous
     }
 
-    /// Notes how much a heartbeat's answer says has arrived, and resumes if messages were lost.
+    /// Records the `received` index of a heartbeat reply, and restarts probing if append messages appear to be lost.
     ///
-    /// Lost means: not there although a whole heartbeat interval has passed, and no sign of more coming
-    /// for as long as this follower has needed before. Answers come at the pace of read rounds too, so
-    /// they say nothing about how much time has passed.
+    /// Entries count as lost if they have not arrived a whole heartbeat interval after they were sent, and the
+    /// follower has made no progress for the retransmission timeout. Counting replies would not measure that time,
+    /// because read rounds also cause heartbeat replies.
     package mutating func heardReceived(
         _ received: LogIndex, interval: Interval, at now: MonotonicTime
     ) {

@@ -1,28 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Who has answered a campaign, or the question whether to start one.
+/// The votes collected in a pre-vote or an election.
 struct Campaign: Sendable {
-    /// Those who said yes, each once.
+    /// The members that have granted their vote, without duplicates.
     var votes: [MemberID] = []
 }
 
-// Elections (dissertation §3.4), asked about first so that nobody is disturbed in vain (§9.6).
+// Leader election (dissertation §3.4). A pre-vote comes first (§9.6), so that a member that cannot win does not raise
+// its term and depose a working leader.
 extension RaftCore {
-    /// Whether a living leader was heard too recently for an election to make sense (§6.2, §9.6).
+    /// True if this member must assume that there is a working leader, and so supports no election (§6.2, §9.6).
+    ///
+    /// That is the case if it is the leader, is bound by a lease promise, or has heard from the leader within the
+    /// minimum election timeout. While the leader may be busy with a long entry, an older contact counts too.
     private func isLeaderAlive(at now: MonotonicTime) -> Bool {
         if role == .leader || now < promisedUntil { return true }
         guard let contact = leaderContact else { return false }
         return now - contact < options.electionTimeoutMinimum || now < busyUntil
     }
 
-    /// Whether it may have to lead: also if it is to lose its vote by an entry that is not committed yet. Those who stay
-    /// may lack that entry, and could not win against whoever has it (§4.2.2).
+    /// True if this member may campaign: it is a voter in the newest or in the committed configuration.
+    ///
+    /// A member that loses its vote through an uncommitted entry may still be needed as the leader. The remaining
+    /// voters may lack that entry, and then cannot get the vote of a member that has it (§4.2.2).
     private var mayLead: Bool {
         configuration.hasVote(id)
             || configurations.step(at: commitIndex).configuration.hasVote(id)
     }
 
-    /// Asks the voters whether a campaign would succeed.
+    /// Starts a pre-vote, which asks the voters whether this member could win an election, without raising the term.
     mutating func startPreVote(at now: MonotonicTime, into effects: inout Effects) {
         // A campaign includes a vote for itself, which a lease promise forbids.
         let earliest: MonotonicTime = max(promisedUntil, campaignsFrom)
@@ -35,8 +41,9 @@ extension RaftCore {
         leader = nil
         leaderContact = nil
         if yields, yieldCount < 4 { return yieldCount += 1 }
-        // It asks all whom it knows, whoever has a vote, and without one itself: if it is no member any more, it is told
-        // so, and perhaps by nobody but those who were learners when it left.
+        // The request goes to learners too, and is sent even if this member is not a voter. If this member was
+        // removed without knowing it, a receiver replies with a dismissal. The only members left to do so may be ones
+        // that were learners when it was removed.
         let request = PreVoteRequest(prospectiveTerm: term.next, logEnd: logEnd)
         for member in configuration.members where member.id != id {
             effects.add(.send(.preVoteRequest(request), to: member.id))
@@ -55,8 +62,8 @@ extension RaftCore {
         electionDeadline = now + draw(delay.lowerBound, delay.upperBound)
     }
 
-    /// Asks for votes in the next term.
-    /// - Parameter isTransfer: Whether the leader wants it to.
+    /// Becomes a candidate: increments the term, votes for itself, and requests the other voters' votes.
+    /// - Parameter isTransfer: True if the leader has asked for this election with `TimeoutNow`.
     mutating func startCampaign(
         forTransfer isTransfer: Bool = false, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -74,10 +81,11 @@ extension RaftCore {
         where member.id != id && configuration.hasVote(member.id) {
             promise(.voteRequest(request), coveringLogTo: .zero, to: member.id, into: &effects)
         }
-        // The vote for oneself counts when it is durable, like any other: see `persisted`.
+        // The candidate's own vote is counted only once it is on disk, like any other vote. See `persisted`.
     }
 
-    /// Counts a vote for what this member is asking for at the moment; any other is stale.
+    /// Counts a vote or pre-vote, and with a majority starts the election or becomes the leader.
+    /// - Parameter asked: The role in which the vote was requested. If the role has changed since, the vote is stale.
     mutating func countVote(
         of voter: MemberID, as asked: Role, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -96,9 +104,10 @@ extension RaftCore {
         _ request: PreVoteRequest, from sender: MemberID, at now: MonotonicTime,
         into effects: inout Effects
     ) {
-        // Nothing changes here whatever the answer. The freshness of the log counts, or a member that
-        // cannot win would keep asking for real; and a refusal carries the term up, or a member
-        // with the longer log and the lower term could never win.
+        // A pre-vote changes no state here, whether or not it is granted.
+        // The logs are compared as for a real vote. Otherwise a member that cannot win would keep starting elections.
+        // A refusal carries this member's term. Otherwise a member with the most up-to-date log but a lower term
+        // would never learn the higher term, and could never win.
         let isGranted =
             request.prospectiveTerm > term && request.logEnd >= logEnd && !isLeaderAlive(at: now)
         if isGranted {
@@ -126,9 +135,11 @@ extension RaftCore {
         _ request: VoteRequest, from sender: MemberID, at now: MonotonicTime,
         into effects: inout Effects
     ) {
-        // A candidate that a living leader has lost sight of must not depose it. If the candidate's term
-        // is really the higher one, the leader learns of it from the answer to its next heartbeat.
-        // That leader's successor may, unless it has come too late: the leader has gone on.
+        // While the leader is alive, ignore the request and its term, so that a candidate that is cut off from the
+        // leader cannot depose it (§4.2.3). If the candidate's term really is higher, the leader learns that from the
+        // reply to its next heartbeat.
+        // The successor in a leadership transfer is exempt, unless its log is behind. In that case its request is
+        // late: the leader has given up the transfer and appended more entries.
         if request.term > term, isLeaderAlive(at: now),
             !request.isTransfer || request.logEnd < logEnd
         {
@@ -145,15 +156,15 @@ extension RaftCore {
             hardState.vote = sender
             persist(bringing: .vote, into: &effects)
         }
-        // Whoever was only thinking of a campaign thinks no more.
+        // Granting a vote ends this member's own pre-vote, if any, and restarts its election timer.
         becomeFollower(of: nil, at: now, into: &effects)
         promise(
             .voteGranted(VoteGranted(term: term)), coveringLogTo: .zero, to: sender, into: &effects)
     }
 
-    /// A connection from the leader broke: if its process is gone, there is no point in waiting.
+    /// Shortens the election timeout when the leader's connection breaks, because the leader has probably crashed.
     ///
-    /// Safe whatever the reason was: whoever still hears the leader refuses the pre-vote.
+    /// This is harmless if the leader is alive: the members that still hear from it refuse the pre-vote.
     mutating func disconnected(_ member: MemberID, at now: MonotonicTime) {
         guard role == .follower, member == leader else { return }
         leaderContact = nil

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What a follower does with a leader's messages (AppendEntries, dissertation Figure 3.1).
+// How a follower handles the leader's messages (AppendEntries, dissertation Figure 3.1).
 extension RaftCore {
-    /// Whether a leader's message is of this term; afterwards the sender is the leader followed.
-    ///
-    /// A leader of an older term is answered, so that it learns of this one and steps down.
+    /// Accepts the sender as the leader and restarts the election timer, unless its term is stale.
+    /// - Returns: False if the sender's term is older than this member's. The caller still replies, so that the old
+    ///   leader learns the new term and steps down.
     private mutating func follows(
         _ sender: MemberID, of leaderTerm: Term, at now: MonotonicTime,
         into effects: inout Effects
@@ -59,7 +59,9 @@ extension RaftCore {
             to: sender, into: &effects)
     }
 
-    /// Whether a leader's entry is in the log, or was: what is compacted is committed, so the leader has the same.
+    /// True if the log has an entry with this index and term (the consistency check of AppendEntries).
+    ///
+    /// A compacted index counts as a match. That entry is committed, so the current leader has the same one.
     func has(_ entry: LogEnd) -> Bool {
         switch log.term(at: entry.index) {
         case .term(let term): term == entry.term
@@ -68,10 +70,11 @@ extension RaftCore {
         }
     }
 
-    /// Takes note of the leader's commit index; it counts as far as the log is known to be the leader's.
+    /// Advances the commit index to the leader's, but not beyond the entries known to match the leader's log.
     ///
-    /// Remembered is what entries under way can reach. Whoever lacks more is told again with every append; and a
-    /// false word would commit all that ever follows.
+    /// The leader's index is remembered, so that entries still in flight are committed when they arrive. An index
+    /// more than 2^20 entries beyond the log is not remembered: if it were corrupt, it would commit every later entry
+    /// on arrival. A follower that really is so far behind gets the index again with every append message.
     mutating func follow(commit index: LogIndex, into effects: inout Effects) {
         if index <= log.lastIndex + (1 << 20) { leaderCommit = max(leaderCommit, index) }
         commit(through: min(max(leaderCommit, index), matched), into: &effects)
@@ -82,7 +85,8 @@ extension RaftCore {
     ) {
         let common = log.lastIndex(
             upTo: header.previous.index, withTermAtMost: header.previous.term)
-        // Nothing is known of the term where only a leader of an older term can ask.
+        // The term at `common` is unknown only if that entry is compacted. A compacted entry passes the consistency
+        // check, so this happens only when the sender's term is stale. The hint then has term zero.
         var hint = LogEnd(term: .zero, index: common)
         if case .term(let term) = log.term(at: common) { hint = LogEnd(term: term, index: common) }
         say(
@@ -93,7 +97,10 @@ extension RaftCore {
             to: sender, into: &effects)
     }
 
-    /// Appends what is missing; what is there already and equal is left alone, however old the message.
+    /// Appends the entries that the log lacks, after truncating it at the first conflict, if there is one.
+    ///
+    /// Entries that are already in the log are skipped. So a delayed or duplicated message never truncates entries
+    /// that the follower has since acknowledged.
     private mutating func store(
         _ entries: [EntryStub], after previous: LogIndex, into effects: inout Effects
     ) {

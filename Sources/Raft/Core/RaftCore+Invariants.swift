@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension RaftCore {
-    /// What is wrong with the state, in one sentence; nil if nothing is.
+    /// A description of the first invariant that does not hold; nil if all hold.
     ///
-    /// Checked after every event in debug builds, and after every turn in simulation.
+    /// Debug builds check this after every event. The simulator checks it after every event-loop iteration.
     package var invariantViolation: String? {
         if commitIndex > log.lastIndex { return "commit \(commitIndex) beyond \(log.lastIndex)" }
         if matched > log.lastIndex { return "matched \(matched) beyond \(log.lastIndex)" }

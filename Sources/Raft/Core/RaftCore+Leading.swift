@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What a leader does: replicate, count, commit (dissertation §3.5, §3.6.2).
+// The leader's side of log replication and commitment (dissertation §3.5, §3.6.2).
 extension RaftCore {
     mutating func becomeLeader(at now: MonotonicTime, into effects: inout Effects) {
         precondition(durability.isTermDurable, "leader of a term that is not durable")
@@ -10,7 +10,7 @@ extension RaftCore {
         leaderContact = nil
         leadership = Leadership(heartbeatDeadline: options.heartbeatDeadline(after: now))
         admitMembers(next: log.lastIndex.next, at: now)
-        // The first entry of the term: only with it do older entries count as committed (§3.6.2).
+        // Append a no-op entry. Entries of earlier terms are committed only together with one of this term (§3.6.2).
         let index = log.lastIndex.next
         effects.add(.startTerm(term, at: index))
         appendOwn(
@@ -19,6 +19,7 @@ extension RaftCore {
         broadcastHeartbeat(at: now, into: &effects)
     }
 
+    /// Appends new entries to the leader's log, and writes and replicates them in parallel (§10.2.1).
     mutating func appendOwn(
         _ entries: [EntryStub], at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -38,10 +39,11 @@ extension RaftCore {
         replicateToAll(at: now, into: &effects)
     }
 
+    /// Handles the leader's timer: checks the quorum, maintains a transfer, and sends heartbeats.
     mutating func leaderDeadlinePassed(at now: MonotonicTime, into effects: inout Effects) {
         guard let leadership else { return }
         guard now >= leadership.heartbeatDeadline else {
-            // Whoever was asked alone whether this member still leads does not say.
+            // The followers that were asked to confirm a read round have not replied in time, so ask all of them.
             return broadcastHeartbeat(at: now, into: &effects)
         }
         let heard = configuration.reachedByQuorum { member in
@@ -50,7 +52,7 @@ extension RaftCore {
                 : leadership.position(of: member).map { leadership.progress[$0].lastContact }
                     ?? .zero
         }
-        // CheckQuorum: a leader that nobody hears must not go on believing in itself (§6.2).
+        // CheckQuorum: step down if a majority has not replied within the maximum election timeout (§6.2).
         if now - heard >= options.electionTimeoutMaximum, now >= busyUntil {
             becomeFollower(of: nil, at: now, into: &effects)
             return
@@ -61,22 +63,25 @@ extension RaftCore {
         for position in self.leadership?.progress.indices ?? 0..<0 {
             self.leadership?.progress[position].heartbeatIntervalPassed()
         }
-        // Not whenever reads have it say so: they would put off all that is done here.
+        // Only the periodic heartbeat moves this deadline. If heartbeats for read rounds moved it too, a steady
+        // stream of reads would postpone the checks above indefinitely.
         self.leadership?.heartbeatDeadline = options.heartbeatDeadline(after: now)
         broadcastHeartbeat(at: now, into: &effects)
     }
 
-    /// Follows up with all members from now on.
-    /// - Parameter next: The first entry that those may lack who are new.
+    /// Starts to track the progress of any new members in the current configuration.
+    /// - Parameter next: The initial next index of the new members.
     private mutating func admitMembers(next: LogIndex, at now: MonotonicTime) {
         let others = configuration.members.map(\.id).filter { $0 != id }
         leadership?.admit(others, next: next, now: now)
-        // Those who have promised something may decide nothing any more.
+        // The voters whose promises support the lease may not be a majority of the new configuration.
         leadership?.lease.forget()
     }
 
-    /// Whoever is no member any more is served as before until it has gone: so it learns of it, and can finish what
-    /// its clients wait for.
+    /// Stops replicating to removed members that have disconnected or no longer reply.
+    ///
+    /// Until then, a removed member keeps getting entries. That lets it learn of its removal, and finish the requests
+    /// that its clients are waiting for.
     private mutating func forgetDeparted(at now: MonotonicTime) {
         guard let progress = leadership?.progress, progress.count >= configuration.members.count
         else { return }
@@ -86,18 +91,20 @@ extension RaftCore {
         leadership?.progress = served
     }
 
-    /// How many are served that have left and not gone yet.
+    /// The number of removed members that the leader still replicates to.
     package var departedCount: Int {
         guard let count = leadership?.progress.count else { return 0 }
         return max(0, count + 1 - configuration.members.count)
     }
 
-    /// Whether a follower was heard of late, and its connection is there.
+    /// True if the follower is connected and has replied within the minimum election timeout.
     package func isHeard(_ progress: Progress, at now: MonotonicTime) -> Bool {
         !progress.isDisconnected && now - progress.lastContact < options.electionTimeoutMinimum
     }
 
-    /// Says "I lead" to everybody, with the number of the newest read round.
+    /// Sends every follower a heartbeat with the number of the newest read round.
+    ///
+    /// With leases, each broadcast starts a new round, whose replies renew the lease.
     mutating func broadcastHeartbeat(at now: MonotonicTime, into effects: inout Effects) {
         guard var leadership else { return }
         if usesLeases {
@@ -127,11 +134,11 @@ extension RaftCore {
         for position in 0..<count { replicate(to: position, at: now, into: &effects) }
     }
 
-    /// Sends a follower what it lacks, as far as its window allows.
+    /// Sends a follower the entries that it lacks, as far as flow control allows.
     private mutating func replicate(
         to position: Int, at now: MonotonicTime, into effects: inout Effects
     ) {
-        // Moved out, so that none of its arrays is copied.
+        // Move the value out of `self`, so that mutating it does not copy its arrays.
         guard var leadership = leadership.take() else { return }
         replicate(to: &leadership.progress[position], at: now, into: &effects)
         self.leadership = leadership
@@ -141,7 +148,7 @@ extension RaftCore {
         to progress: inout Progress, at now: MonotonicTime, into effects: inout Effects
     ) {
         guard progress.next > log.base.index else {
-            // What it lacks first is compacted: entries cannot help it on.
+            // The follower's next entry has been compacted, so it needs a snapshot.
             if progress.startSnapshot() { effects.add(.sendSnapshot(to: progress.member)) }
             return
         }
@@ -158,7 +165,8 @@ extension RaftCore {
             } else if progress.mode == .replicate {
                 return
             }
-            // A probe of a follower that lacks nothing has no entries: it asks whether the logs agree.
+            // If the next index is past the end of the log, this is an empty probe that only checks whether the logs
+            // match.
             let previousBytes = sizes.byteCount(after: previous)
             send(
                 through, byteCount: previousBytes - sizes.byteCount(after: through),
@@ -166,7 +174,7 @@ extension RaftCore {
         }
     }
 
-    // Mutating only so that the core is not copied for it.
+    // This method is mutating only to keep the compiler from copying the core for the call.
     private mutating func send(
         _ through: LogIndex, byteCount: Int, to progress: inout Progress,
         at now: MonotonicTime, into effects: inout Effects
@@ -191,7 +199,8 @@ extension RaftCore {
             leadership.progress[position].isFetching
         else { return }
         leadership.progress[position].isFetching = false
-        // What comes before may have been compacted since they were asked for.
+        // While the entries were being read, the next index may have moved, or the log may have been compacted past
+        // them.
         if leadership.progress[position].next == first, first > log.base.index, last >= first,
             last <= log.lastIndex
         {
@@ -254,7 +263,8 @@ extension RaftCore {
         guard let position = leadership?.position(of: sender) else { return }
         leadership?.progress[position].lastContact = now
         if reply.durable > leadership?.progress[position].match ?? .zero {
-            // Says what a lost acceptance said.
+            // The reply reports synced entries whose acknowledgment has not arrived and may be lost, so it counts as
+            // one.
             accepted(reply.durable, at: position, now, into: &effects)
         }
         leadership?.progress[position].heardReceived(
@@ -275,16 +285,17 @@ extension RaftCore {
         replicate(to: position, at: now, into: &effects)
     }
 
-    /// Whether a follower's disk owes so little that it may be sent more than it has written.
+    /// True if the follower's backlog of received but unsynced entries is small enough for it to be sent more.
     ///
-    /// So a disk that hangs keeps its member neither from applying what others have on theirs nor from reading.
+    /// Flow control then counts entries as delivered when they are received, not when they are synced. So a follower
+    /// whose disk hangs can still apply the entries that the others have committed, and serve reads.
     private func isWriting(_ reply: HeartbeatReply) -> Bool {
         guard reply.durable.next >= sizes.first else { return false }
         let unsynced = sizes.byteCount(after: reply.durable)
         return unsynced - sizes.byteCount(after: reply.received) < options.unwrittenBytes
     }
 
-    /// A new connection: whatever was under way may be lost.
+    /// Probes a follower again after a reconnect, because the messages in flight may have been lost.
     mutating func connected(
         _ member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -293,7 +304,11 @@ extension RaftCore {
         replicate(to: position, at: now, into: &effects)
     }
 
-    /// Commits what a majority has on disk, if the last of it is of the own term (§3.6.2).
+    /// Advances the commit index to the highest index that a majority has on disk, if that entry is of the current
+    /// term.
+    ///
+    /// An entry of an earlier term is never committed by counting replicas, because a later leader could still
+    /// overwrite it (§3.6.2, Figure 3.7). The leader counts itself only for the entries that it has synced (§10.2.1).
     mutating func advanceCommit(at now: MonotonicTime, into effects: inout Effects) {
         guard let progress = leadership?.progress else { return }
         let (id, durable): (MemberID, LogIndex) = (id, durability.durableIndex)

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What no sane member could say: asked before a message counts. A member that lies with care can still do harm;
-// one that is broken, or a stranger, cannot end the process, nor leave something behind that the next start
-// does not survive.
+// Validation of incoming messages. The caller runs it before `step`, and drops any message that no correct member
+// could have sent. So a faulty or unknown peer cannot crash this process, or make it persist state that would prevent
+// its next start. This is not Byzantine fault tolerance: a peer that sends plausible lies can still do harm.
 extension RaftCore {
-    /// How far beyond this member's own the term of another can be: years of one election after the other.
+    /// The most by which a peer's term may exceed this member's. It would take years of back-to-back elections.
     static let termLead: UInt64 = 1 << 32
-    /// How many entries another member can have more: decades of them.
+    /// The most by which a peer's index may exceed this member's last index. It would take decades of writes.
     static let indexLead: UInt64 = 1 << 48
 
-    /// What another member should have said instead; nil if it can be true as far as this one can tell.
+    /// Checks an incoming message against this member's state.
+    /// - Returns: A description of what was expected instead, or nil if the message is plausible.
     package func objection(to event: Event) -> String? {
         switch event {
         case .received(let message, let sender): objection(to: message, from: sender)
@@ -77,7 +78,10 @@ extension RaftCore {
         return "a log that ends before term \(term), not in term \(logEnd.term)"
     }
 
-    /// A committed entry that a leader's message contradicts. Terms never fall along a log, so this also finds compacted ones.
+    /// Returns the index of a committed entry that a leader's append message contradicts; nil if there is none.
+    ///
+    /// Terms never decrease along a log. So an entry at or before the commit index with a higher term than the last
+    /// committed entry is a contradiction too, even if the local entry has been compacted.
     func lostEntry(by header: AppendHeader, _ entries: [LogEntry]) -> LogIndex? {
         guard header.term >= term, case .term(let committed) = log.term(at: commitIndex) else {
             return nil
@@ -87,20 +91,22 @@ extension RaftCore {
         return claims.first { $0.index <= commitIndex && ($0.term > committed || !has($0)) }?.index
     }
 
-    /// A term has one leader (Election Safety, dissertation Figure 3.2).
+    /// Rejects a second leader in the current term (Election Safety, dissertation Figure 3.2).
     private func objection(toLeader sender: MemberID, of theirs: Term) -> String? {
         guard theirs == term, let leader, leader != sender else { return nil }
         return "no leader of term \(term) besides \(leader)"
     }
 
-    /// Nobody has more of a leader's log than the leader.
+    /// Rejects a follower's claim to match the leader's log beyond the end of that log.
     private func objection(toMatch index: LogIndex) -> String? {
         guard index > log.lastIndex else { return nil }
         return "entries up to \(log.lastIndex), not \(index)"
     }
 
-    /// What is committed stands in the log of every later leader (Leader Completeness), and a leader replaces
-    /// nothing that it has said in its term (Leader Append-Only).
+    /// Rejects entries that conflict with a committed entry, or with one that the same leader sent earlier.
+    ///
+    /// Every later leader has all committed entries (Leader Completeness), and a leader never overwrites its own log
+    /// (Leader Append-Only).
     private func objection(to entries: [EntryStub], after header: AppendHeader) -> String? {
         let settled = header.term == term ? max(commitIndex, matched) : commitIndex
         guard header.term >= term, header.previous.index < settled, has(header.previous) else {

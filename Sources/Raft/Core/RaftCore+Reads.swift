@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Linearizable reads without log writes (dissertation §6.4).
+// Linearizable reads that bypass the log, using a read index (dissertation §6.4).
 extension RaftCore {
+    /// Handles a request for a read index. It is answered at once if possible, and otherwise waits for the next
+    /// round.
     mutating func read(
         _ origin: ReadRounds.Origin, at now: MonotonicTime, into effects: inout Effects
     ) {
         guard let waiting = leadership?.reads.waiting.count, waiting < options.waitingReads,
             let started = leadership?.reads.started
         else {
-            // A peer asks again by itself; it is told nothing rather than something wrong.
+            // A follower gets no reply. It repeats its request after a timeout.
             if case .local(let id) = origin { effects.add(.readRefused(id)) }
             return
         }
@@ -25,10 +27,11 @@ extension RaftCore {
         startReadRoundIfNeeded(at: now, into: &effects)
     }
 
-    /// Whether those who took part in asking are a majority already.
+    /// True if the leader and the member that asked are a majority, so that no heartbeat round is needed.
     ///
-    /// A follower asked after the read had arrived there, in this term: whoever might have been elected
-    /// since would have needed its vote or this member's. In a group of three no round is needed.
+    /// A follower sends its request after the read has arrived, and the request carries the current term. So neither
+    /// member had voted in a later term when the read arrived. If the two are a majority, no later leader can have
+    /// existed at that time. In a group of three voters, the leader and any other voter are a majority.
     private func isAttested(_ origin: ReadRounds.Origin) -> Bool {
         switch origin {
         case .local: configuration.quorumSatisfies { $0 == id }
@@ -47,6 +50,7 @@ extension RaftCore {
         }
     }
 
+    /// Starts a heartbeat round if a read waits for one and the previous round has been confirmed.
     private mutating func startReadRoundIfNeeded(
         at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -62,12 +66,12 @@ extension RaftCore {
         confirmReads(at: now, into: &effects)
     }
 
-    /// Whether others are a majority together with this member.
+    /// True if `others` and this member together are a majority.
     private func isMajority(_ others: [MemberID]) -> Bool {
         configuration.quorumSatisfies { $0 == id || others.contains($0) }
     }
 
-    /// Notes who has answered, as long as it takes more to make a majority.
+    /// Adds a voter that has replied to the fastest followers, unless they already are a majority with the leader.
     mutating func noteQuickness(of member: MemberID) {
         guard let quickest = leadership?.reads.quickest, !isMajority(quickest),
             !quickest.contains(member), configuration.hasVote(member)
@@ -75,7 +79,7 @@ extension RaftCore {
         leadership?.reads.quickest.append(member)
     }
 
-    /// The connection from a member broke: it may not answer any more.
+    /// Stops relying on a disconnected member for read rounds. If a round is waiting for it, all followers are asked.
     mutating func forgetQuickness(
         of member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -87,7 +91,7 @@ extension RaftCore {
         }
     }
 
-    /// Until when this member certainly is the only leader; nil if it would have to ask.
+    /// Returns the end of this leader's lease; nil if it holds none at `now`.
     package func leaseEnd(at now: MonotonicTime) -> MonotonicTime? {
         leadership.flatMap { $0.lease.holds(at: now) ? $0.lease.end : nil }
     }
@@ -105,7 +109,7 @@ extension RaftCore {
         promisedUntil = now + max(length, options.electionTimeoutMinimum)
     }
 
-    /// A follower has promised something: perhaps a majority has by now.
+    /// Extends the lease to the newest round that a majority has answered with a promise.
     mutating func renewLease() {
         guard usesLeases, let leadership else { return }
         let round = configuration.reachedByQuorum { member in
@@ -118,7 +122,7 @@ extension RaftCore {
 
     /// Answers the reads whose round a majority has confirmed.
     mutating func confirmReads(at now: MonotonicTime, into effects: inout Effects) {
-        // Moved out, so that none of its arrays is copied.
+        // Move the value out of `self`, so that mutating it does not copy its arrays.
         guard
             leadership?.reads.waiting.isEmpty == false
                 || leadership?.reads.confirmed != leadership?.reads.started,
@@ -149,7 +153,7 @@ extension RaftCore {
         startReadRoundIfNeeded(at: now, into: &effects)
     }
 
-    /// The first entry of the own term is committed: what had to wait for it now has an index.
+    /// Gives a read index to the reads that arrived before the leader had committed an entry of its own term.
     mutating func releaseEarlyReads(at now: MonotonicTime, into effects: inout Effects) {
         guard var leadership, hasCommittedInTerm else { return }
         for position in 0..<leadership.reads.waiting.count

@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A leadership on its way to another member.
+/// The state of a leadership transfer in progress.
 package struct Transfer: Sendable {
-    /// Who is wanted; nil for whoever has all of the log first.
+    /// The requested successor; nil for the first eligible voter to have the whole log.
     let wanted: MemberID?
-    /// Who was told to campaign.
+    /// The member that was sent `TimeoutNow`, if any.
     var successor: MemberID?
-    /// When the leader gives it up and goes on.
+    /// When the leader abandons the transfer and resumes appending.
     package let deadline: MonotonicTime
 }
 
-// Handing leadership over (dissertation §3.10): the leader appends nothing more, waits until its successor has all
-// of its log, and has it campaign at once.
+// Leadership transfer (dissertation §3.10). The leader stops appending entries, waits until its successor has the
+// whole log, and then sends it `TimeoutNow`, which starts an election immediately.
 extension RaftCore {
-    /// Whether the next entry may be appended: by a leader, unless it is handing over.
+    /// True if this member may append new entries: it is the leader, and is not transferring leadership.
     package var mayAppend: Bool { role == .leader && !isHandingOver }
 
-    /// Whether this member leads, and wants another one to.
+    /// True while this member is the leader and a leadership transfer is in progress.
     package var isHandingOver: Bool { leadership?.transfer != nil }
 
-    /// Begins to hand over; does nothing if this member does not lead, is at it already, or hears nobody who
-    /// could take over.
-    /// - Parameter successor: Who is to lead; nil for whoever has all of the log first.
+    /// Starts a leadership transfer.
+    ///
+    /// It does nothing if this member is not the leader, a transfer is already in progress, or no eligible successor
+    /// is responsive.
+    /// - Parameter successor: The member that should lead; nil for the first eligible voter to have the whole log.
     mutating func transferLeadership(
         to successor: MemberID?, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -35,7 +37,9 @@ extension RaftCore {
         tellSuccessor(at: now, into: &effects)
     }
 
-    /// Has the successor campaign, if it has all of the log by now. Told twice, it campaigns once.
+    /// Sends `TimeoutNow` to the successor if it has the whole log.
+    ///
+    /// Repeating the message is harmless. The first one raises the successor's term, so it ignores the others.
     mutating func tellSuccessor(at now: MonotonicTime, into effects: inout Effects) {
         guard isHandingOver, let leadership, let transfer = leadership.transfer else { return }
         let successor = leadership.progress.first {
@@ -43,7 +47,8 @@ extension RaftCore {
         }
         guard let successor else { return }
         self.leadership?.transfer?.successor = successor.member
-        // Whenever it campaigns, others may follow.
+        // The successor may campaign at any time from now on, and lease promises do not stop votes for a transfer. So
+        // the lease is unsafe for the rest of this term, even if the transfer is abandoned.
         self.leadership?.lease.isVoid = true
         effects.add(.send(.timeoutNow(TimeoutNow(term: term)), to: successor.member))
     }
@@ -61,13 +66,16 @@ extension RaftCore {
             && !degradedMembers.contains(progress.member)
     }
 
-    /// Goes on leading if the successor has not taken over in time.
+    /// Abandons the transfer if its deadline has passed, so that the leader resumes appending.
     mutating func giveUpTransfer(at now: MonotonicTime) {
         guard let transfer = leadership?.transfer, now >= transfer.deadline else { return }
         leadership?.transfer = nil
     }
 
-    /// A member's connection to this leader broke: if it was to lead, somebody else has to, or nobody.
+    /// Marks a follower as disconnected.
+    ///
+    /// If it was the successor in a transfer, the leader picks another one, or abandons the transfer if none is
+    /// eligible.
     mutating func lost(
         _ member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -82,7 +90,8 @@ extension RaftCore {
         tellSuccessor(at: now, into: &effects)
     }
 
-    /// The leader wants this member to lead.
+    /// Starts an election immediately, without a pre-vote, because the leader is transferring leadership to this
+    /// member.
     mutating func receive(
         _ order: TimeoutNow, from sender: MemberID, at now: MonotonicTime,
         into effects: inout Effects

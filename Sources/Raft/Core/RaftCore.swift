@@ -1,40 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The Raft consensus algorithm as a value: events and time in, effects out.
+/// The Raft consensus algorithm as a deterministic state machine that takes events and emits effects.
 ///
-/// Ongaro, *Consensus: Bridging Theory and Practice* (2014): leader election (§3.4), replication (§3.5),
-/// the safety rules of §3.6, PreVote (§9.6), CheckQuorum (§6.2), reads by index (§6.4), leadership
-/// transfer (§3.10) and the leader's disk write in parallel with replication (§10.2.1). No I/O, no clock, no randomness of its own: the same
-/// events give the same effects. It knows the terms and sizes of entries, never their contents.
+/// It follows Ongaro's dissertation, *Consensus: Bridging Theory and Practice* (2014): leader election (§3.4),
+/// replication (§3.5), the safety rules (§3.6), PreVote (§9.6), CheckQuorum (§6.2), read indexes (§6.4), leadership
+/// transfer (§3.10), and writing the leader's log in parallel with replication (§10.2.1).
 ///
-/// Three rules are carried by types rather than by care. What promises durability is a ``Promise`` and
-/// leaves through ``Durability`` alone. A configuration takes effect when appended and lives in a
-/// ``ConfigurationHistory``. Whatever depends on being leader lives in ``Leadership``, which ends with it.
+/// The core does no I/O, and gets its time and random seed as arguments. So the same events always give the same
+/// effects. It knows the terms and sizes of entries, but never sees their commands.
+///
+/// Types enforce three rules:
+/// - A message that vouches for state on disk is a ``Promise``. ``Durability`` holds it until that state is synced.
+/// - A configuration takes effect when it is appended. ``ConfigurationHistory`` undoes it if the entry is truncated.
+/// - Leader-only state is in ``Leadership``, which is discarded when the leader steps down.
 package struct RaftCore: Sendable {
     package let id: MemberID
     package let options: CoreOptions
 
-    // What a restart brings back.
+    // Persistent state, which a restart recovers from disk.
     package internal(set) var hardState: HardState
     package internal(set) var log: TermIndex
     package internal(set) var configurations: ConfigurationHistory
 
-    // What it does not.
+    // Volatile state.
     package internal(set) var role = Role.follower
     package internal(set) var leader: MemberID?
-    /// Invariant: never falls, never beyond the log's end.
+    /// The last index known to be committed. It never decreases, and never exceeds the last index of the log.
     package internal(set) var commitIndex: LogIndex = .zero
-    /// How far a leader has said that the log is committed, whether or not it is here yet.
+    /// The highest commit index that a leader has reported. It may be beyond the end of this member's log.
     var leaderCommit: LogIndex = .zero
-    /// How far this log is known to equal that of the term's leader, in memory.
+    /// The last index at which this log is known to match the current leader's, synced or not. Each term starts at
+    /// zero.
     package internal(set) var matched: LogIndex = .zero
-    /// How far the term's leader has announced its log as synced.
+    /// The highest index that the current leader has announced as synced to its disk.
     var leaderSynced: LogIndex = .zero
-    /// The peers whose releases do not know a ``SyncNotice``.
+    /// The peers that run an older release, which does not support ``SyncNotice``.
     var olderPeers: [MemberID] = []
-    /// Starts as ``CoreOptions/usesLeases``.
+    /// Whether leases are enabled. The initial value is ``CoreOptions/usesLeases``.
     package internal(set) var usesLeases: Bool
-    /// False while the disk does not record how long this member's promises last. It then tells no leader of one.
+    /// False until the length of this member's lease promises is on disk. Until then, its replies carry no promise.
     var isPromiseRecorded: Bool = true
     package internal(set) var durability: Durability
     package internal(set) var sizes: EntrySizes
@@ -52,23 +56,24 @@ package struct RaftCore: Sendable {
     var yields: Bool = false
     /// A member that has not heard from a leader since its start does not campaign before this time. It still votes.
     var campaignsFrom: MonotonicTime = .zero
-    /// The election timeouts that have passed in that way since there was a leader.
+    /// The election timeouts that this member has let pass because of `yields` since it last knew a leader.
     var yieldCount: Int = 0
     /// The members to which leadership is not transferred.
     var degradedMembers: [MemberID] = []
-    /// When the leader was last heard; nil if there is none or its connection broke.
+    /// When this member last heard from the leader; nil if it knows no leader, or the leader's connection broke.
     var leaderContact: MonotonicTime?
-    /// Until when it votes for nobody else: some leader may count on that. Nothing ends it before, but that leader's word.
+    /// The end of this member's lease promise. Until then it neither votes nor campaigns, except in a leadership
+    /// transfer.
     package internal(set) var promisedUntil = MonotonicTime.zero
 
-    /// A member before its first event.
+    /// Creates a follower from its recovered state.
     /// - Parameters:
-    ///   - configurations: Those of the log.
-    ///   - hardState: As recovered.
-    ///   - log: As recovered; all of it durable.
-    ///   - commit: How far the log is known to be committed.
-    ///   - window: The sizes in bytes of the newest entries, as many as are in memory.
-    ///   - random: A stream of its own; only election timeouts are drawn from it.
+    ///   - configurations: The configurations in the snapshot and the log.
+    ///   - hardState: The recovered term and vote.
+    ///   - log: The terms of the recovered log. All of its entries must be on disk.
+    ///   - commit: The last index known to be committed.
+    ///   - window: The sizes in bytes of the newest entries, which are the ones in memory.
+    ///   - random: A generator for this core alone. It is used only for election timeouts.
     package init(
         id: MemberID, configurations: ConfigurationHistory, options: CoreOptions,
         hardState: HardState, log: TermIndex, commit: LogIndex = .zero, window: [Int],
@@ -96,20 +101,23 @@ package struct RaftCore: Sendable {
         for byteCount in window { sizes.append(byteCount) }
         electionDeadline = now
         startElectionTimer(now)
-        // It may have promised that just before its process ended.
+        // This member may have made a lease promise just before it restarted, and must still keep it.
         if options.usesLeases { promisedUntil = now + options.electionTimeoutMinimum }
     }
 
-    /// The term this member is in.
+    /// The current term.
     package var term: Term { hardState.term }
 
-    /// Who takes part, and who of them votes.
+    /// The newest configuration in the log, which is in effect whether or not it is committed.
     package var configuration: Configuration {
         _read { yield configurations.newest.configuration }
     }
 
-    /// Whether the next entry may be one that changes the members: one such change is committed before another
-    /// begins, and none begins before the leader has committed in its own term (Ongaro's correction of 2015).
+    /// True if the leader may append a configuration entry.
+    ///
+    /// The previous configuration must be committed. So must an entry of the leader's own term (Ongaro's 2015
+    /// correction). After that, no competing configuration that an earlier leader left on other members can be
+    /// committed.
     package var mayChangeMembers: Bool {
         mayAppend && hasCommittedInTerm && configurations.newest.index <= commitIndex
     }
@@ -117,7 +125,7 @@ package struct RaftCore: Sendable {
     /// The last entry of the log.
     package var logEnd: LogEnd { LogEnd(term: log.lastTerm, index: log.lastIndex) }
 
-    /// Whether a leader may serve reads: an entry of its own term is committed (dissertation §6.4).
+    /// True if an entry of the current term is committed. Until then, a leader serves no reads (dissertation §6.4).
     package var hasCommittedInTerm: Bool { log.term(at: commitIndex) == .term(term) }
 
     /// When ``Event/deadlinePassed`` is due.
@@ -127,8 +135,8 @@ package struct RaftCore: Sendable {
 
     /// Handles one event.
     /// - Parameters:
-    ///   - now: Never less than at the last call.
-    ///   - effects: What has to be done is appended here.
+    ///   - now: The current time. It must not decrease between calls.
+    ///   - effects: The buffer to which the resulting effects are appended.
     package mutating func step(
         _ event: Event, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -212,7 +220,7 @@ extension RaftCore {
             read(.peer(sender, request.id), at: now, into: &effects)
         case .readIndexReply(let reply):
             guard reply.term == term, leader == sender else { return }
-            // A read index is a commit index, and the read waits for no other word of it.
+            // The read index is committed. Commit it now, so that the read need not wait for the next heartbeat.
             follow(commit: reply.index, into: &effects)
             effects.add(.readable(reply.id, at: reply.index))
         case .transferRequest(let request):
@@ -255,7 +263,7 @@ extension RaftCore {
             case .message(let message, let receiver):
                 if message.term == term { effects.add(.send(message, to: receiver)) }
             case .promise(let promise, let receiver):
-                // A promise of an earlier term is of no use to anybody any more.
+                // Drop promises from an earlier term. The election or leader that they were for is obsolete.
                 if promise.term == term { effects.add(.release(promise, to: receiver)) }
             }
         }
@@ -272,7 +280,7 @@ extension RaftCore {
 }
 
 extension RaftCore {
-    /// Sends a message of the current term; not before the term is durable.
+    /// Sends a message that carries the current term, or holds it until that term is on disk.
     mutating func say(_ message: Message, to receiver: MemberID, into effects: inout Effects) {
         if durability.isTermDurable {
             effects.add(.send(message, to: receiver))
@@ -281,8 +289,7 @@ extension RaftCore {
         }
     }
 
-    /// Sends a promise once everything it rests on is durable.
-    /// - Parameter index: The promise speaks for the log up to here, besides term and vote.
+    /// Sends a promise, or holds it until the term, the vote and the log through `index` are on disk.
     mutating func promise(
         _ promise: Promise, coveringLogTo index: LogIndex, to receiver: MemberID,
         into effects: inout Effects
@@ -294,7 +301,7 @@ extension RaftCore {
         }
     }
 
-    /// Asks for term, vote and new entries to be made durable.
+    /// Emits a request to write the term, the vote and any log changes to disk.
     mutating func persist(
         truncateFrom: LogIndex? = nil, appended: Range<LogIndex>? = nil,
         bringing change: Durability.HardStateChange = .nothing, into effects: inout Effects
@@ -307,7 +314,7 @@ extension RaftCore {
                     appended: appended ?? log.lastIndex.next..<log.lastIndex.next)))
     }
 
-    /// Takes note of a term from any message; a higher one ends whatever this member was doing.
+    /// Checks the term of a message. If it is higher, this member adopts and persists it, and becomes a follower.
     mutating func observe(
         _ newTerm: Term, leader newLeader: MemberID? = nil, at now: MonotonicTime,
         into effects: inout Effects
@@ -320,7 +327,7 @@ extension RaftCore {
         persist(bringing: .term, into: &effects)
     }
 
-    /// Whether a reply belongs to the current term; a higher term is taken note of.
+    /// True if a reply is from the current term and this member is not a follower. A higher term is adopted first.
     mutating func isCurrent(
         _ replyTerm: Term, at now: MonotonicTime, into effects: inout Effects
     ) -> Bool {
@@ -328,7 +335,7 @@ extension RaftCore {
         return replyTerm == term && role != .follower
     }
 
-    /// Leaves every other role.
+    /// Becomes a follower, discards any leader or candidate state, and restarts the election timer.
     mutating func becomeFollower(
         of newLeader: MemberID?, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -342,10 +349,10 @@ extension RaftCore {
         restartElectionTimer(now)
     }
 
-    /// Has a member wait that has just started, unless there is nobody to wait for.
+    /// Sets the first election timeout after a start. A sole voter does not wait.
     private mutating func startElectionTimer(_ now: MonotonicTime) {
         guard configuration.voters != [id] else { return }
-        // Before the first term nobody can have led: the others give way to one.
+        // A new group has no leader to wait for, so its first voter campaigns early. The others use a normal timeout.
         guard hardState.term == .zero, configuration.voters.first == id else {
             return restartElectionTimer(now)
         }
@@ -353,7 +360,7 @@ extension RaftCore {
         electionDeadline = now + draw(delay.lowerBound, delay.upperBound)
     }
 
-    /// Draws a new election timeout (dissertation §3.4: randomised so that votes seldom split).
+    /// Picks a new election timeout. It is random, so that split votes are rare (dissertation §3.4).
     mutating func restartElectionTimer(_ now: MonotonicTime) {
         electionDeadline =
             now
@@ -365,7 +372,7 @@ extension RaftCore {
         return Interval(nanoseconds: shortest.nanoseconds + random.next(below: width + 1))
     }
 
-    /// Takes an entry in behind the last one; the members that it may bring are so from here on (§4.1).
+    /// Appends an entry to the log. A configuration in it takes effect immediately (§4.1).
     mutating func append(_ entry: EntryStub) {
         log.append(entry.term)
         sizes.append(entry.byteCount)
@@ -374,7 +381,7 @@ extension RaftCore {
         }
     }
 
-    /// Moves the commit index; never back.
+    /// Advances the commit index to `index`, unless it is already that high.
     mutating func commit(through index: LogIndex, into effects: inout Effects) {
         guard index > commitIndex else { return }
         precondition(index <= log.lastIndex, "commit \(index) beyond the log's \(log.lastIndex)")

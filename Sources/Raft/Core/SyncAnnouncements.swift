@@ -8,7 +8,10 @@ package struct SyncNotice: Sendable, Hashable {
     package var readID: UInt64 = 0
 }
 
-/// Records a leader's ``SyncNotice``s. Their receivers may acknowledge those entries, so reads have to cover them.
+/// The ``SyncNotice``s that a leader has sent.
+///
+/// A receiver may commit the announced entries and answer its clients before the leader knows of the commit. So the
+/// read index has to cover those entries.
 struct SyncAnnouncements: Sendable {
     /// The highest index that was announced to any member.
     private(set) var highest: LogIndex = .zero
@@ -26,9 +29,10 @@ struct SyncAnnouncements: Sendable {
         receivers[position].index = max(receivers[position].index, index)
     }
 
-    /// Whether it is known that no receiver had synced beyond `commit` when a heartbeat round began.
+    /// True if the replies to `round` prove that no receiver had synced entries beyond `commit` when the round began.
     ///
-    /// This keeps reads available while the followers' disks are stalled.
+    /// No receiver can then have committed those entries by itself, so `commit` is a valid read index. This keeps
+    /// reads available while the followers' disks are stalled.
     func areUnused(beyond commit: LogIndex, in round: UInt64, _ progress: [Progress]) -> Bool {
         receivers.allSatisfy { receiver in
             guard receiver.index > commit else { return true }
@@ -40,13 +44,18 @@ struct SyncAnnouncements: Sendable {
 
 // Commits by a follower. Tests/Models/follower_commit.pml is a model of these rules.
 extension RaftCore {
-    /// Reads would wait for the transfer of a larger backlog, and one round trip no longer matters then.
+    /// The most uncommitted bytes at which the leader still announces its syncs.
+    ///
+    /// Reads would have to wait until a larger backlog is replicated, and saving one round trip no longer matters
+    /// then.
     private static var maximumAnnouncedBytes: Int { 4 << 20 }
 
-    /// The last entry that any member may have committed, if this member leads and has committed in its term.
+    /// The highest index that any member may have committed. It is valid on a leader that has committed in its term.
     var readIndex: LogIndex { max(commitIndex, leadership?.announcements.highest ?? .zero) }
 
-    /// Whether this leader may let a member commit by itself.
+    /// True if this leader may send a member a sync notice.
+    ///
+    /// Among other conditions, the two must be a majority of three voters, with no membership change in progress.
     func mayAnnounceSync(to member: MemberID) -> Bool {
         role == .leader && !usesLeases && configuration.voters.count == 3
             && configuration.change == nil && configurations.newest.index <= commitIndex
@@ -54,7 +63,8 @@ extension RaftCore {
             && !olderPeers.contains { configuration.contains($0) }
     }
 
-    /// Whether a member has had what it needs to commit an entry by itself.
+    /// True if a member can commit through `index` by itself: it was sent a sync notice that far, and has synced that
+    /// far.
     func commitsByItself(_ member: MemberID, through index: LogIndex) -> Bool {
         guard leadership?.announcements[member] ?? .zero >= index,
             let position = leadership?.position(of: member)
@@ -81,7 +91,8 @@ extension RaftCore {
 
     mutating func receive(_ notice: SyncNotice, from sender: MemberID, into effects: inout Effects)
     {
-        // As for a commit index, a wrong number must not cover all later entries.
+        // As in `follow(commit:into:)`, ignore an index far beyond the log. A corrupt one would cover all later
+        // entries.
         guard notice.term == term, leader == sender, notice.index <= log.lastIndex + (1 << 20)
         else { return }
         leaderSynced = max(leaderSynced, notice.index)
@@ -95,7 +106,7 @@ extension RaftCore {
         commit(through: index, into: &effects)
     }
 
-    /// Records whether a peer's release knows sync notices.
+    /// Records whether a peer's release supports sync notices.
     @inline(__always)
     mutating func note(_ peer: MemberID, takesSyncNotices: Bool) {
         guard takesSyncNotices == olderPeers.contains(peer) else { return }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How many bytes the entries in memory take, so that the core can fill messages without seeing them.
+/// The sizes of the log entries in memory, which let the core fill append messages without seeing the entries.
 package struct EntrySizes: Sendable {
     /// The first entry in memory.
     package private(set) var first: LogIndex
-    /// Position n: bytes of all entries before and including entry `first + n`.
+    /// Running totals: element n is the sum of the sizes of all entries through `first + n`.
     private var totals = Queue<UInt64>()
     private var totalBefore: UInt64 = 0
 
@@ -14,7 +14,7 @@ package struct EntrySizes: Sendable {
     /// The last entry in memory; the one before ``first`` if there is none.
     package var last: LogIndex { (first + totals.count).previous }
 
-    /// Notes the entry after the last one.
+    /// Records the size of the next entry.
     package mutating func append(_ byteCount: Int) {
         totals.append((totals.last ?? totalBefore) + UInt64(byteCount))
     }
@@ -38,13 +38,14 @@ package struct EntrySizes: Sendable {
         first = index.next
     }
 
-    /// The bytes of the entries after `index`, as far as they are in memory.
+    /// Returns the total size of the entries after `index` that are in memory.
     package func byteCount(after index: LogIndex) -> Int {
         guard index < last, let all = totals.last else { return 0 }
         return Int(all - total(through: index))
     }
 
-    /// The last entry such that the entries from `index` to it fit a number of bytes; at least `index`.
+    /// Returns the last index at which the entries from `index` on still fit in `byteCount` bytes, but at least
+    /// `index`.
     /// - Parameter index: Must be in memory.
     /// - Complexity: O(log n).
     package func last(from index: LogIndex, fitting byteCount: Int) -> LogIndex {

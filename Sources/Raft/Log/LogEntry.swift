@@ -180,7 +180,7 @@ public struct LogEntry: Sendable, Equatable {
         return StandbyStep.Action(rawValue: bytes[Self.headerLength])
     }
 
-    /// The command that this entry decides to skip; nil if it is no decision.
+    /// The command that this entry skips; nil if the entry is not a decision to skip one.
     package var skippedCommand: CommandPosition? {
         guard kind == .tick, bytes[8] == Self.decisionFormat else { return nil }
         var reader: ByteReader = ByteReader(bytes, in: Self.headerLength..<bytes.count)
@@ -189,7 +189,7 @@ public struct LogEntry: Sendable, Equatable {
     }
 
     /// Encodes the first entry of a term.
-    /// - Parameter secret: What the group gets if it has no entry yet.
+    /// - Parameter secret: The group's secret. It is stored only if this is the first entry of the log.
     init(
         startOf term: Term, group: GroupID, index: LogIndex, time: ClusterTime, secret: UInt64
     ) {
@@ -200,12 +200,12 @@ public struct LogEntry: Sendable, Equatable {
             commands: [writer.bytes[...]])
     }
 
-    /// The bytes of an entry with which a term starts.
+    /// Returns the encoded size of a term's first entry. The entry at index 1 also holds the group's secret.
     static func termStartLength(at index: LogIndex) -> Int {
         headerLength + (index == LogIndex(1) ? MemoryLayout<UInt64>.size : 0)
     }
 
-    /// The secret of the group that begins with this entry; nil if it brings none.
+    /// The group's secret, if this is the first entry of the log; otherwise nil.
     var secret: UInt64? {
         guard kind == .termStart, index == LogIndex(1) else { return nil }
         var reader = ByteReader(bytes, in: Self.headerLength..<bytes.count)
@@ -221,8 +221,9 @@ public struct LogEntry: Sendable, Equatable {
         record[0...3].reversed().reduce(0) { $0 << 8 | UInt32($1) }
     }
 
-    /// The checksum of a record that stands behind other bytes, told from its own.
-    /// - Parameter previous: That of the bytes before it.
+    /// Extends a running checksum over a record. It reuses the record's stored checksum instead of reading all its
+    /// bytes.
+    /// - Parameter previous: The checksum of the bytes before the record.
     package static func checksum(of record: [UInt8], continuing previous: UInt32) -> UInt32 {
         let start = CRC32C.checksum(record, in: 0..<4, continuing: previous)
         return CRC32C.checksum(start, followedBy: checksum(of: record), count: record.count - 4)

@@ -9,7 +9,7 @@ package struct LogWindow: Sendable {
     package private(set) var first: LogIndex
     /// How many bytes the entries in memory take.
     package private(set) var byteCount = 0
-    /// How many bytes were given up and may still be in memory.
+    /// The bytes of evicted entries that the queue may not have freed yet.
     private var unreleasedBytes = 0
 
     /// Creates an empty window that will begin with `first`.
@@ -38,8 +38,8 @@ package struct LogWindow: Sendable {
         }
     }
 
-    /// Gives up the oldest entries up to `index` as long as more than `limit` bytes are held.
-    /// - Returns: The last entry given up; nil if none was.
+    /// Evicts the oldest entries, at most through `index`, until the window holds no more than `limit` bytes.
+    /// - Returns: The index of the last evicted entry; nil if none was evicted.
     package mutating func evict(through index: LogIndex, keeping limit: Int) -> LogIndex? {
         var evicted: LogIndex?
         while byteCount > limit, first <= index, let entry = entries.popFirst() {
@@ -48,7 +48,7 @@ package struct LogWindow: Sendable {
             evicted = entry.index
             first = entry.index.next
         }
-        // A queue counts elements, and a few of them may be nearly all there is.
+        // The queue frees removed elements based on their count, but a few large entries can hold most of the memory.
         if unreleasedBytes > limit / 8 {
             entries.releaseRemoved()
             unreleasedBytes = 0
@@ -67,7 +67,7 @@ package struct LogWindow: Sendable {
         return all[start..<start + (range.upperBound - range.lowerBound)]
     }
 
-    /// An entry; nil if it is not in memory.
+    /// Returns the entry at `index`; nil if it is not in memory.
     package func entry(at index: LogIndex) -> LogEntry? {
         index >= first && index <= last ? entries[index - first] : nil
     }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The term of every entry of a log, in as many steps as there were terms.
+/// The term of every entry in a log, run-length encoded.
 ///
-/// The core's whole knowledge of the log: O(number of terms) memory, whatever the log's length. A log may begin
-/// after any entry; what came before is committed, and stands in a state rather than in the log.
+/// It takes O(number of terms) memory, regardless of the log's length. The log may begin after any index. The entries
+/// before that are committed, and a snapshot has replaced them.
 package struct TermIndex: Sendable, Equatable {
-    /// What a log can say of an entry's term.
+    /// The result of looking up an entry's term.
     package enum Answer: Sendable, Equatable {
         case term(Term)
-        /// The entry was there, is committed, and is gone.
+        /// The entry is committed, and has been compacted.
         case compacted
         /// There is no such entry yet.
         case beyondEnd
     }
 
-    /// Where a term's entries begin; they end where the next begins.
+    /// The entries of one term. They start at `first`, and end where the next run starts.
     package struct Run: Sendable, Equatable {
         package let term: Term
         package let first: LogIndex
@@ -25,14 +25,14 @@ package struct TermIndex: Sendable, Equatable {
         }
     }
 
-    /// The entry after which the log begins; index zero if it has all.
+    /// The last compacted entry, after which the log begins. Its index is zero if nothing has been compacted.
     package private(set) var base: LogEnd
-    /// In log order; terms rise strictly.
+    /// The runs in log order, with strictly increasing terms.
     package private(set) var runs: [Run] = []
-    /// The last entry; that of the base if there is none after it.
+    /// The index of the last entry, or of the base if the log is empty.
     package private(set) var lastIndex: LogIndex
 
-    /// Creates the index of a log without entries, which begins after one.
+    /// Creates the index of an empty log that begins after `base`.
     package init(after base: LogEnd = .zero) {
         self.base = base
         lastIndex = base.index
@@ -66,7 +66,7 @@ package struct TermIndex: Sendable, Equatable {
         lastIndex = min(lastIndex, index.previous)
     }
 
-    /// Lets the log begin after an entry that it has.
+    /// Discards the entries through `last`, which must be in the log and becomes the new base.
     package mutating func compact(through last: LogEnd) {
         precondition(term(at: last.index) == .term(last.term), "a log after \(last)")
         base = last
@@ -80,9 +80,9 @@ package struct TermIndex: Sendable, Equatable {
 
     /// The last entry at or before `index` whose term is at most `term`.
     ///
-    /// Both sides of a conflict skip whole terms with it, so that finding the place where two logs part
-    /// takes at most one round trip a term (dissertation §3.5, after the paper's §5.3). Of what is compacted
-    /// nothing is known but that it is committed: there is nothing to skip any more.
+    /// The leader and the follower both use this to skip whole terms after a rejected append. Finding where their
+    /// logs diverge then takes at most one round trip per term (dissertation §3.5, after the paper's §5.3). The
+    /// search stops at the base, because compacted entries are committed and cannot conflict.
     package func lastIndex(upTo index: LogIndex, withTermAtMost term: Term) -> LogIndex {
         var end = min(index, lastIndex)
         for run in runs.reversed() where run.first <= end {
