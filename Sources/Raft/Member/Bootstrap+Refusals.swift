@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Why members cannot bootstrap a cluster together.
+// The errors with which a bootstrap can fail.
 extension Bootstrap {
     var nothingInCommon: RaftError {
         let programs = ([(member: member, abilities: own)] + told)

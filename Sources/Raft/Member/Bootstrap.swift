@@ -1,36 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How members without any data found a cluster together.
+/// The protocol by which members without data create a new cluster.
 ///
-/// Every initial member has to be there, empty, and started with the same list of members. The one with
-/// the lowest id draws the cluster's id, writes it down and offers it; the others write it down and
-/// accept; when all have, the lowest says so and term 1 may begin. Whoever is restarted in between takes
-/// up where it was. A member that is empty although the cluster exists has lost its data: it may have
-/// voted before, so it must not come back as if it had not, and refuses.
+/// All initial members must be running, have no data, and have the same member list. The protocol has three steps:
 ///
-/// If they are to begin with a backup, each of them has to have the same one.
+/// 1. The member with the lowest id chooses a random cluster id, stores it, and offers it to the others.
+/// 2. Each of the others stores the id and accepts it.
+/// 3. When all have accepted, the lowest member announces that, and term 1 may begin.
+///
+/// A member that restarts in between resumes from what it has stored. A member that has no data although the cluster
+/// exists refuses to start: it may have voted before it lost its data, and could vote twice.
+///
+/// If the cluster starts from a backup, all members must have the same backup.
 package struct Bootstrap: Sendable {
-    /// What has to be done.
+    /// An action for the caller to perform.
     package enum Action: Sendable, Equatable {
         case send(BootstrapMessage, to: MemberID)
-        /// Make this durable, then call ``stored()``.
+        /// Write this record to disk, then call ``stored()``.
         case store(Founding)
-        /// The cluster exists, and this is how.
+        /// The bootstrap is complete, with this record as its result.
         case finished(Founding)
         case fail(RaftError)
     }
 
     private enum Phase: Sendable {
-        /// Waiting for everybody to be there.
+        /// Waiting for all initial members to announce themselves.
         case greeting
-        /// The lowest: writing the id down, then offering it until all have accepted.
+        /// On the lowest member: storing the cluster id, then offering it until all have accepted.
         case founding(Founding, isStored: Bool)
-        /// Not the lowest: writing the id down, then saying so until all have.
+        /// On the other members: storing the offered id, then repeating the acceptance until the bootstrap is
+        /// complete.
         case joining(Founding, isStored: Bool)
-        /// Writing down that all have accepted.
+        /// Storing the fact that all members have accepted.
         case establishing(Founding)
-        /// Somebody was started for another cluster than this member: both have to hear of it, so that
-        /// neither waits for the other for ever.
+        /// A peer has a different member list or backup. This member sends greetings for some more rounds before it
+        /// fails, so that the peer also detects the mismatch and does not wait forever.
         case objecting(RaftError, rounds: Int)
         case finished
     }
@@ -44,24 +48,24 @@ package struct Bootstrap: Sendable {
     private var random: SplitMix64
     private var phase: Phase
     private var present: [MemberID]
-    /// What the others have said that they can run; the newest word counts.
+    /// The versions that each peer supports, according to its latest greeting.
     var told: [(member: MemberID, abilities: Abilities)] = []
     private var accepted: [MemberID] = []
     /// True until the members of an earlier cluster have had time to call.
     private var isListening: Bool
-    /// How often an objection is said, as the first words may find no connection.
+    /// The number of greetings sent after a mismatch. There are several, because the connection may not be open yet.
     private static let objectionRounds = 10
 
-    /// When everything is said again.
+    /// When unanswered messages are next sent again.
     package private(set) var deadline: MonotonicTime
 
-    /// Starts, or takes up what an earlier life began.
+    /// Starts a bootstrap, or resumes one that a restart interrupted.
     /// - Parameters:
-    ///   - members: All initial members, this one among them.
-    ///   - abilities: What this program can run.
-    ///   - begun: What the earlier life wrote down, if anything; not established.
-    ///   - backup: What the group is to begin with, if not with nothing.
-    ///   - random: For the cluster's id.
+    ///   - members: All initial members, including this one.
+    ///   - abilities: The versions that this program supports.
+    ///   - begun: The record that the interrupted bootstrap stored, if any. It must not be established.
+    ///   - backup: The backup from which the group starts; nil to start empty.
+    ///   - random: The generator for the cluster id.
     package init(
         member: MemberID, group: GroupID = .first, members: [Peer],
         abilities: Abilities = Abilities(), begun: Founding?, backup: Backup? = nil,
@@ -88,7 +92,7 @@ package struct Bootstrap: Sendable {
         accepted = [member]
     }
 
-    /// Members that have not been heard yet.
+    /// The initial members that this member has not heard from yet.
     package var missing: [MemberID] {
         members.map(\.id).filter { !present.contains($0) }
     }
@@ -96,7 +100,8 @@ package struct Bootstrap: Sendable {
     private var isLowest: Bool { members.first?.id == member }
     private var others: [MemberID] { members.map(\.id).filter { $0 != member } }
 
-    /// Equal for members that were started with equal lists, in the upper half, and begin with the same, in the lower.
+    /// A hash that all initial members must agree on. The upper 32 bits cover the member list, the lower 32 the
+    /// backup.
     var fingerprint: UInt64 {
         var hash = SplitMix64(seed: UInt64(members.count))
         for peer in members { hash = hash.split(peer.address, UInt64(peer.id.rawValue)) }
@@ -104,7 +109,7 @@ package struct Bootstrap: Sendable {
         return hash.next() & 0xFFFF_FFFF << 32 | UInt64(contents)
     }
 
-    /// Says everything again that has not been answered.
+    /// Resends the messages that have not been answered.
     package mutating func deadlinePassed(at now: MonotonicTime) -> [Action] {
         guard now >= deadline else { return [] }
         (deadline, isListening) = (now + interval, false)
@@ -115,7 +120,7 @@ package struct Bootstrap: Sendable {
             phase = .objecting(refusal, rounds: rounds - 1)
             return greetings
         case .founding(let founding, let isStored):
-            // An only member has nobody whose acceptance could come after a restart.
+            // A sole member gets no acceptance that would complete its bootstrap after a restart, so check here too.
             return isStored ? offers(founding) + establishIfAccepted(founding) : []
         case .joining(let founding, let isStored):
             guard isStored, let lowest = members.first?.id else { return [] }
@@ -153,7 +158,7 @@ package struct Bootstrap: Sendable {
         }
     }
 
-    /// Whether a peer was started for the same cluster; if not, this member ends once it has said so.
+    /// True if a peer's fingerprint matches this member's. If not, this member fails after some more greetings.
     private mutating func agrees(_ theirs: UInt64, _ peer: MemberID) -> Bool {
         guard let refusal = mismatch(theirs, peer) else { return true }
         if case .objecting = phase { return false }
@@ -161,19 +166,22 @@ package struct Bootstrap: Sendable {
         return false
     }
 
-    /// A member of the cluster talks to this one as to a member: all must have accepted.
+    /// Handles a message that is not part of the bootstrap. Its sender is already serving, so all members have
+    /// accepted.
     package mutating func receivedOther(from peer: MemberID) -> [Action] {
         if case .joining(let founding, true) = phase { return begin(founding.identity.cluster) }
         return []
     }
 
-    /// A member of an existing cluster takes this one for its peer. A restore replaces that cluster on purpose.
+    /// Fails the bootstrap, because a member of an existing cluster has contacted this member as its peer.
+    ///
+    /// A member that starts from a backup ignores the contact, because it is meant to replace that cluster.
     package func called(by peer: MemberID, of cluster: ClusterID) -> [Action] {
         guard case .greeting = phase, backup == nil else { return [] }
         return [.fail(tooLate(for: cluster, peer))]
     }
 
-    /// What was to be stored is durable.
+    /// Continues after the record of the last `store` action has been written to disk.
     package mutating func stored() -> [Action] {
         switch phase {
         case .founding(let founding, _):
@@ -204,7 +212,8 @@ package struct Bootstrap: Sendable {
         return [.store(founding)]
     }
 
-    /// In which versions the group begins: with a backup, in those that hold there.
+    /// The versions in which the group starts: the backup's, or else the newest common ones. Nil if a member lacks
+    /// them.
     private var commonVersions: Versions? {
         guard let versions = backup?.origin.versions else {
             return Abilities.newestCommon([own] + told.map(\.abilities))
@@ -251,7 +260,7 @@ package struct Bootstrap: Sendable {
         of cluster: ClusterID, from peer: MemberID
     ) -> [Action] {
         if case .greeting = phase, isLowest {
-            // Only this member can have offered an id, in a life it knows nothing of.
+            // Only this member can have offered that id, so it has lost its data since.
             return receiveEstablished(cluster, from: peer)
         }
         guard case .founding(let founding, true) = phase, founding.identity.cluster == cluster

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a member keeps about damage across its states.
+/// A member's record of disk damage and its repair. It survives when the member rebuilds its state.
 struct DamageState: Sendable {
     /// The counters. ``Member/diskHealth(at:)`` adds the other figures.
     var health: DiskHealth = DiskHealth()
@@ -12,7 +12,8 @@ struct DamageState: Sendable {
     var neededFiles: [UInt32] = []
     /// The file without which the state is being rebuilt, if any.
     var avoidedFile: UInt32?
-    /// No run of this member has completed a later entry, except in its current state; nil before the log has been read.
+    /// An upper bound on the entries that this member has fully applied before its current state was loaded; nil
+    /// until the log has been read.
     var completedIndex: LogIndex?
     var replacement: SnapshotReplacement?
     /// The log to write before the next recovery.
@@ -26,7 +27,7 @@ struct DamageState: Sendable {
 
     static var maximumInbox: Int { 1024 }
 
-    /// Forgets what concerned the previous state.
+    /// Resets the fields that refer to the previous state, after a recovery.
     mutating func begin(logEnd: LogIndex) {
         (values, inbox, neededFiles) = ((0, 0), [], [])
         // A scrub in progress needs a new check, because the log may have been replaced.
@@ -50,7 +51,7 @@ struct SnapshotReplacement: Sendable {
     var findingCount: Int = 0
     /// The snapshot has to cover this entry.
     var index: LogIndex = .zero
-    /// Whether the older snapshot has to go.
+    /// Whether the older snapshot must be deleted.
     var deletesOlder: Bool = false
     /// When to start again, unless a snapshot is in progress.
     var retryAt: MonotonicTime = .zero

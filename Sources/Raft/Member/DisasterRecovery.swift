@@ -89,7 +89,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         let skippedCommands: [CommandPosition]
     }
 
-    /// Gives up damaged values only if there is no other way.
+    /// Replays the directory. If damage makes that fail, it replays again and drops the unreadable values.
     private static func read(
         _ source: RecoverySource, _ environment: Machine.Environment, _ budget: MemoryBudget?
     ) throws(RaftError) -> Replay {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Whether a member's disk has room for what is to be written, and when to try again what it had none for.
+/// Tracks which writes have failed for lack of disk space, and when to retry them.
 struct DiskRoom: Sendable {
-    /// Something that takes room.
+    /// A use of disk space.
     enum Need: Sendable {
-        /// What the log lane has been given: until there is room nothing is written here.
+        /// The writes queued on the log thread. The member appends nothing to its log until they succeed.
         case log
-        /// The segment that is made ahead: until there is room, what is left of the current one has to do.
+        /// The preallocated next segment. Until it exists, the log has only the rest of the current segment.
         case spare
-        /// Values that leave memory: until there is room, they stay there.
+        /// The values that are being moved to disk. Until there is space, they stay in memory.
         case values
         /// What snapshots and the compaction of value files need in order to free space.
         case reserve
@@ -17,38 +17,39 @@ struct DiskRoom: Sendable {
     private enum Attempt: Sendable, Equatable {
         case due(MonotonicTime)
         case underWay
-        /// Something is being thrown away first.
+        /// The retry waits until files have been deleted to free space.
         case awaitsRoom
     }
 
     private struct Lack: Sendable {
         let need: Need
         var attempt: Attempt
-        /// Whether nothing is left that could be thrown away for it at once.
+        /// True if there is nothing left that could be deleted right away to free space.
         let isCertain: Bool
     }
 
-    /// How long after it was in vain the same is tried again.
+    /// The delay before a failed write is retried.
     private static let pause = Interval.seconds(1)
 
     private var lacks: [Lack] = []
-    /// Whether there is not much left, which has been told.
+    /// True if free space is low, and the warning has been reported.
     var isScarce = false
 
-    /// Whether there is no room for something, and none to be made at once.
+    /// True if a write lacks space, and no space can be freed right away.
     var isFull: Bool { lacks.contains { $0.isCertain } }
 
     func isLacking(_ need: Need) -> Bool { lacks.contains { $0.need == need } }
 
-    /// When something is to be tried again.
+    /// The time of the next retry, if one is scheduled.
     var nextAttempt: MonotonicTime? {
         lacks.compactMap { if case .due(let time) = $0.attempt { time } else { nil } }.min()
     }
 
-    /// Notes that there is no room for something.
+    /// Records that a write has failed for lack of space.
     /// - Parameters:
-    ///   - isMakingRoom: Whether some is being made; ``madeRoom(at:)`` follows.
-    ///   - mayPass: Whether others are about to make some. The next attempt then waits for them.
+    ///   - isMakingRoom: Whether this member is freeing space. If so, a call of ``madeRoom(at:)`` follows.
+    ///   - mayPass: Whether other nodes on the disk are about to free space. The retry then waits for the usual
+    ///     delay.
     mutating func lacks(
         _ need: Need, isMakingRoom: Bool, mayPass: Bool = false, at now: MonotonicTime
     ) {
@@ -62,10 +63,10 @@ struct DiskRoom: Sendable {
                 isCertain: isCertain))
     }
 
-    /// Notes that there was room for something.
+    /// Records that a need no longer lacks space.
     mutating func found(_ need: Need) { lacks.removeAll { $0.need == need } }
 
-    /// Notes that all was thrown away that could be.
+    /// Records that the deletions have finished, so the retries that waited for them are due.
     mutating func madeRoom(at now: MonotonicTime) {
         for place in lacks.indices where lacks[place].attempt == .awaitsRoom {
             lacks[place].attempt = .due(now)
@@ -75,7 +76,7 @@ struct DiskRoom: Sendable {
     @inline(__always)
     var lacksNothing: Bool { lacks.isEmpty }
 
-    /// What is to be tried again now.
+    /// Returns the needs whose retry is due, and marks those retries as in progress.
     mutating func takeDue(at now: MonotonicTime) -> [Need] {
         var due: [Need] = []
         for place in lacks.indices {

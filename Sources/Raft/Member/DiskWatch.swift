@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Notices a disk that does not answer, which no error tells.
+/// Detects a stalled disk. A stall produces no error, so it is detected by timing the log jobs.
 struct DiskWatch: Sendable {
-    /// For how long a disk may take to make something durable before a word is said about it.
+    /// How long a log write may take before the stall is reported.
     static let patience = Interval.milliseconds(500)
 
     private var asked: UInt64 = 0
     private var answered: UInt64 = 0
-    /// When it was last asked with nothing else under way, or last answered.
+    /// When the current wait began: at the last completion, or when a job was submitted to an idle disk.
     private var waitingSince = MonotonicTime.zero
     private var isTold = false
 
-    /// A log job is handed to the disk.
+    /// Records that the log jobs through `sequence` were submitted.
     mutating func asked(_ sequence: UInt64, at now: MonotonicTime) {
         if asked == answered { waitingSince = now }
         asked = sequence
     }
 
-    /// Log jobs are done.
-    /// - Returns: For how long nothing was, if a word was said about it.
+    /// Records that the log jobs through `sequence` have completed.
+    /// - Returns: The length of the stall that this ends, if that stall was reported.
     mutating func answered(through sequence: UInt64, at now: MonotonicTime) -> Interval? {
         let silence = now - waitingSince
         answered = sequence
@@ -27,16 +27,16 @@ struct DiskWatch: Sendable {
         return isTold ? silence : nil
     }
 
-    /// Nobody waits any more for what the disk was asked.
+    /// Stops waiting for the submitted jobs.
     /// - Returns: As ``answered(through:at:)``.
     mutating func forget(at now: MonotonicTime) -> Interval? { answered(through: asked, at: now) }
 
-    /// How long the disk has owed an answer; nil if it owes none.
+    /// Returns how long the disk has made no progress on pending jobs; nil if none are pending.
     func silence(at now: MonotonicTime) -> Interval? {
         asked == answered ? nil : now - waitingSince
     }
 
-    /// How long the disk has owed an answer, once that is worth a word; then no more until it has answered.
+    /// Returns the length of the current stall when it first reaches the threshold. Each stall is returned only once.
     mutating func takeSilence(at now: MonotonicTime) -> Interval? {
         guard !isTold, let silence = silence(at: now), silence >= Self.patience else { return nil }
         isTold = true

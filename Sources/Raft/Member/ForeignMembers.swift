@@ -1,42 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Tells whether a member has another cluster's directory, by what the others say when they shake hands.
+/// Detects from peer handshakes that this member was started with the data directory of another cluster.
 ///
-/// Such a member is refused by everybody and would wait for a leader for ever. Each voter that says it
-/// belongs to another cluster is one that will never vote with this member; when those that are left,
-/// itself included, are too few for a majority, waiting is in vain.
+/// All peers refuse such a member, so it would wait for a leader forever. A voter that reports another cluster id
+/// will never vote with this member. When the remaining voters, including this member, are not a majority, the member
+/// fails.
 ///
-/// Only for a member that was never ready: one that was has proved that its directory is the right one,
-/// and no stranger may end it.
+/// The check applies only until the member is first ready. A member that has been ready has the right directory, and
+/// an unknown peer must not be able to stop it.
 package struct ForeignMembers: Sendable {
     private var foreign: [(member: MemberID, cluster: ClusterID)] = []
     private var familiar: [MemberID] = []
 
-    /// Knows nothing of anybody.
+    /// Creates a tracker that has seen no handshakes.
     package init() {}
 
-    /// A member said, dialed or dialing, that it belongs to another cluster.
+    /// Records that a peer reported another cluster id, on an incoming or outgoing connection.
     ///
-    /// Ignored if the member of that id has accepted a connection: then this is somebody else who
-    /// claims its id.
+    /// The report is ignored if the member with that id has already accepted a connection. It then comes from another
+    /// process that uses the same id.
     package mutating func refused(_ member: MemberID, of cluster: ClusterID) {
         guard !familiar.contains(member) else { return }
         foreign.removeAll { $0.member == member }
         foreign.append((member, cluster))
     }
 
-    /// A member accepted a connection: it belongs to this member's cluster.
+    /// Records that a peer accepted a connection, which shows that it belongs to this member's cluster.
     package mutating func accepted(by member: MemberID) {
         foreign.removeAll { $0.member == member }
         if !familiar.contains(member) { familiar.append(member) }
     }
 
-    /// Why the member cannot take part, once that is certain.
+    /// Returns an error if so many voters belong to other clusters that this member can never reach a majority.
     /// - Parameters:
-    ///   - member: The member itself.
-    ///   - cluster: The cluster its directory belongs to.
-    ///   - voters: The voting members it knows of, as a rule itself among them.
-    ///   - location: Its directory.
+    ///   - member: This member's id.
+    ///   - cluster: The cluster that its data directory belongs to.
+    ///   - voters: The voters in its configuration, which normally include this member.
+    ///   - location: The path of its data directory, for the message.
     package func verdict(
         on member: MemberID, of cluster: ClusterID, voters: [MemberID], location: String
     ) -> RaftError? {
@@ -53,7 +53,9 @@ package struct ForeignMembers: Sendable {
                 + "cannot be reached; check the directory and the members' addresses")
     }
 
-    /// Why the member is none of a cluster that it has just founded by itself: others know it as one of theirs.
+    /// Returns an error if members of another cluster treat this member as their peer.
+    ///
+    /// It is for a member that has just bootstrapped a cluster by itself, and so has probably lost its data.
     package func claim(on member: MemberID, location: String) -> RaftError? {
         guard !foreign.isEmpty else { return nil }
         return RaftError(
@@ -63,7 +65,7 @@ package struct ForeignMembers: Sendable {
                 + "address (start with TCPTransport.join instead of an id)")
     }
 
-    /// `members 2, 3 belong to cluster …`, those of one cluster together.
+    /// Describes the members grouped by cluster, as in `members 2, 3 belong to cluster …`.
     private static func describe(_ strangers: [(member: MemberID, cluster: ClusterID)]) -> String {
         var groups: [(cluster: ClusterID, members: [MemberID])] = []
         for (member, cluster) in strangers.sorted(by: { $0.member < $1.member }) {

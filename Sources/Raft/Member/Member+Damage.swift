@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Carries out what the scrub and the repairs of values need.
+// The member's part in scrubs and in the repair of damaged values and files.
 extension Member {
     /// Starts a full scrub at once, in place of one that is running.
     package mutating func requestScrub() { scrub.request() }
@@ -49,7 +49,7 @@ extension Member {
             damage.postponed = nil
             actions.append(.read(.snapshot(job)))
         }
-        // Findings that wait for their repair take memory.
+        // Pause the scrub while many findings wait for repair, because each takes memory.
         let isHeld: Bool =
             damage.values.repairing > DamagedValues.capacity / 2 || damage.fileChecks.pending > 0
         let isReplacing: Bool = damage.replacement?.hasFailed == false
@@ -114,7 +114,7 @@ extension Member {
 
     // MARK: Replacing snapshots
 
-    /// Has a snapshot taken that begins after this call.
+    /// Requests a new snapshot to replace damaged files. A snapshot that is already in progress does not count.
     mutating func replaceSnapshot(resolving findingCount: Int) {
         var replacement: SnapshotReplacement = damage.replacement ?? SnapshotReplacement()
         (replacement.stage, replacement.retryAt) = (.waiting, .zero)
@@ -171,7 +171,7 @@ extension Member {
         }
         guard index != nil else { return damage.neededFiles.append(file) }
         guard case .serving = phase else { return }
-        // Jobs that are queued may delete that snapshot. Only the answer after them counts.
+        // Queued jobs may still delete that snapshot. So search again behind them, and use only that second result.
         damage.avoidedFile = file
         findSnapshot(without: file)
         take(

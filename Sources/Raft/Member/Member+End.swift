@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// How a member ends.
+// Shutdown, removal and failure of a member.
 extension Member {
-    /// Ends the member: what clients wait for may finish first.
+    /// Starts a graceful shutdown. A serving member transfers leadership, and lets pending requests finish first.
     package mutating func stop(at now: Moment) {
         switch phase {
         case .loading, .founding, .recovering, .mending: close()
@@ -13,7 +13,7 @@ extension Member {
         }
     }
 
-    /// The others have removed it: it goes on for a moment, so that its clients can leave, and ends.
+    /// Schedules the shutdown of a member that was removed. It keeps serving briefly, so that its clients can leave.
     mutating func leave(since index: LogIndex, at now: Moment) {
         guard departure == nil else { return }
         departure = now.monotonic + configuration.options.leaderWait
@@ -29,29 +29,29 @@ extension Member {
         )
     }
 
-    /// Ends the member because it cannot go on.
+    /// Stops the member because of a fatal error.
     package mutating func fail(_ error: RaftError) {
         switch phase {
         case .loading, .founding, .recovering, .mending, .serving, .draining:
             failure = error
             close()
         case .closing:
-            // What the disk could not finish must not pass for a clean end.
+            // Report an error during the final writes, so that the shutdown does not look clean.
             if failure == nil { failure = error }
         case .ended: break
         }
     }
 
-    /// The transport cannot listen.
+    /// Stops the member because its transport could not start listening.
     package mutating func couldNotStartTransport(_ error: RaftError) {
         isTransportStarted = false
-        // What was to follow would change a directory that this start has no use for.
+        // Drop the queued actions, so that a start that has failed does not modify the data directory.
         if !isEnding { actions.removeAll() }
         fail(error)
     }
 
-    /// The lanes have ended.
-    /// - Parameter error: What kept them from finishing, if anything did.
+    /// Completes the shutdown after the log and reader threads have finished.
+    /// - Parameter error: The error that kept them from finishing their work, if any.
     package mutating func closed(because error: RaftError?) {
         guard case .closing = phase else { return }
         phase = .ended
@@ -60,7 +60,7 @@ extension Member {
     }
 
     mutating func close() {
-        // A member that is stopped before its shell has begun leaves the directory alone.
+        // If the member is stopped before its driver has run any action, it does not touch the data directory.
         if case .loading = phase { actions.removeAll() }
         phase = .closing
         replica?.close(.stopped, .stopped)

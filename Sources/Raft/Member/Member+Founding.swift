@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Founding a group.
+// Runs the bootstrap of a new group.
 extension Member {
     mutating func bootstrap(
         _ event: (inout Bootstrap) -> [Bootstrap.Action]
@@ -18,7 +18,7 @@ extension Member {
         guard header.group == configuration.options.group else { return }
         switch message {
         case .bootstrap(.offer(_, _, let versions)) where !abilities.include(versions):
-            // Written down, it would keep this program from ever starting.
+            // If the member stored this offer, this program could never start from the data directory again.
             throw DecodingFailure(
                 "a bootstrap offer for a supported version (\(abilities.words)), not \(versions)",
                 at: 0)
@@ -50,7 +50,7 @@ extension Member {
         }
     }
 
-    /// Says whom the founding waits for, whenever that changes.
+    /// Reports the members that the bootstrap is waiting for, whenever that list changes.
     mutating func tellMissing() {
         guard case .founding(let bootstrap) = phase, bootstrap.missing != lastMissing else {
             return

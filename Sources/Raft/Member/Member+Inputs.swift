@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// From the lanes.
+// Inputs from the log thread and the reader thread.
 extension Member {
-    /// The log lane has done something.
+    /// Handles a completion from the log thread.
     package mutating func take(_ done: LogWriter.Done, at now: Moment) {
         switch done {
         case .loaded(let founding, let backup): loaded(founding, backup, at: now)
@@ -18,7 +18,8 @@ extension Member {
                 actions.append(.tell(.diskAnswers(after: silence)))
                 replica?.disks.isStalled = false
             }
-            // Not earlier: whatever is written next would wait for the mark, on a slow disk for long.
+            // Schedule the sync watermark only once the disk is idle. Otherwise the next write would have to wait for
+            // the watermark's write, which takes long on a slow disk.
             if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
             if takesPart { replica?.logJobsDone(done, at: now) }
         case .needsSpare(let part, let isForBulk):
@@ -29,7 +30,7 @@ extension Member {
         }
     }
 
-    /// The reader lane has done something.
+    /// Handles a completion from the reader thread.
     package mutating func take(_ done: LogReader.Done, at now: Moment) {
         if case .cameToRest = done { return readerCameToRest() }
         if case .foundSnapshot(let index, let file) = done {
@@ -40,7 +41,7 @@ extension Member {
             return damage.postponed = (job, now.monotonic + .milliseconds(20))
         }
         if case .mending = phase { return takeWhileMending(done, at: now) }
-        // What it still reports when the member closes is of no use to anybody.
+        // The remaining completions are for the replica, so they are dropped while the member recovers or closes.
         guard takesPart else { return }
         switch done {
         case .read(let read, let entries): replica?.logReadDone(read, entries, at: now)
@@ -57,7 +58,7 @@ extension Member {
             actions.append(.tell(.diskTrouble("\(error)")))
             actions.append(.write(.spare(.failed)))
         case .removedSegments: retention.requestReview(at: now.monotonic)
-        // A client's business, and none of the member's.
+        // `snapshotLent` is for a client, not for the member. The other cases were handled above.
         case .snapshotLent, .cameToRest, .foundSnapshot, .postponed, .retentionReviewed: break
         case .entriesLent(let message, let peer):
             replica?.snapshots.lending.end()
@@ -114,7 +115,8 @@ extension Member {
         }
     }
 
-    /// The directory is locked and its owner known: found a group, or take part in the old one again.
+    /// Continues the start once the directory is locked and its identity is read: bootstraps a group, or recovers the
+    /// log.
     private mutating func loaded(_ founding: Founding?, _ backup: Backup?, at now: Moment) {
         // The member may have been stopped meanwhile.
         guard case .loading = phase else { return }
@@ -152,7 +154,8 @@ extension Member {
     }
 
     mutating func recover(_ founding: Founding) {
-        // Who accepted a member that had no cluster yet has not said that theirs is the same.
+        // Peers accept a member that has no cluster id yet. So connections that they accepted during the bootstrap do
+        // not show that they belong to this cluster.
         if case .founding = phase { foreignMembers = ForeignMembers() }
         phase = .recovering(founding)
         actions.append(.write(.recover(request(founding))))
@@ -166,7 +169,7 @@ extension Member {
         return request
     }
 
-    /// The first time that it knows what it has.
+    /// Starts the reader and reports the startup events, after the first recovery of this incarnation.
     private mutating func begin(_ founding: Founding, _ recovered: RecoveredLog) {
         actions.append(.openReader(founding.identity))
         actions.append(
@@ -217,7 +220,8 @@ extension Member {
         replica?.health.clientLoad.traffic = configuration.clientTraffic
         promises.recovered(recovered.promise, at: now.monotonic)
         updateLeases()
-        // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
+        // The new replica requests the space that it needs again, and will not complete the previous replica's log
+        // jobs. So forget the earlier shortages and the wait for the disk.
         hasRoom(for: .spare)
         hasRoom(for: .values)
         hasRoom(for: .reserve)
@@ -241,9 +245,9 @@ extension Member {
     }
 }
 
-// From the transport.
+// Inputs from the transport.
 extension Member {
-    /// Something arrived, or became of a connection.
+    /// Handles a received frame or a change of a connection.
     package mutating func take(_ event: TransportEvent, at now: Moment) {
         switch event {
         case .received(let frame): receive(frame, at: now)
@@ -283,9 +287,9 @@ extension Member {
         }
     }
 
-    /// Ends a member that was never ready and cannot become so, as its data is another cluster's.
+    /// Records a peer of another cluster, and stops this member if it was never ready and now cannot become ready.
     ///
-    /// While a group is being founded other rules hold, see ``Bootstrap``.
+    /// During a bootstrap, ``Bootstrap`` handles such peers instead.
     private mutating func take(_ cause: TransportRefusal.Cause, of peer: MemberID?) {
         guard !isReady, let peer, case .foreignCluster(let other) = cause else { return }
         switch phase {
@@ -295,7 +299,9 @@ extension Member {
         judgeForeignMembers()
     }
 
-    /// Those count who vote by now, which is known when the log was read.
+    /// Stops the member if the handshakes show that it has the wrong data directory.
+    ///
+    /// The check needs the current voters, so it does nothing until the log has been recovered.
     private mutating func judgeForeignMembers() {
         // A restored cluster may share ids and addresses with its predecessor.
         guard !isReady, founding?.origin.last == .zero, let cluster = replica?.cluster,

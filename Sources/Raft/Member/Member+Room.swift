@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// A full disk ends nobody. What was accepted is finished in the segments that the log has made ahead; what would make
-// the data grow is refused, as soon as there is no room for another of these and for the next snapshot; and what there
-// was no room for is tried again every second.
+// Handling of a full disk, which does not stop a member. Writes that were already accepted complete in the
+// preallocated log segments. Writes that would add data are refused as soon as there is no space for another segment
+// and the next snapshot. Whatever has failed for lack of space is retried every second.
 extension Member {
-    /// Something found no room.
+    /// Records that a write has failed for lack of space, and tries to free some.
     mutating func lacksRoom(for need: DiskRoom.Need, at now: Moment) {
         replica?.snapshots.local.noteFreeSpace(0)
         note(lackOf: need, isMakingRoom: makeRoom(at: now), at: now)
     }
 
-    /// Gives up the retained log, and what else a full disk can do without.
+    /// Frees disk space by deleting the retained log and other files that the member can do without.
     /// - Returns: See ``Replica/makeRoom(at:)``.
     mutating func makeRoom(at now: Moment) -> Bool {
         retention.requestReview(freeingSpace: true, at: now.monotonic)
@@ -25,7 +25,7 @@ extension Member {
         }
     }
 
-    /// Something found room.
+    /// Records that a need no longer lacks space.
     mutating func hasRoom(for need: DiskRoom.Need) { changeRoom { $0.found(need) } }
 
     /// A write of value files has ended.
@@ -38,7 +38,7 @@ extension Member {
                 "stopping after a disk error (\(error)). Check the disk, then restart the member"))
     }
 
-    /// The free space has been compared with the ``ValueSpace/Reserve``.
+    /// Handles the result of comparing the free space with the ``ValueSpace/Reserve``.
     mutating func noteReserve(isLacking: Bool, at now: Moment) {
         guard isLacking else { return hasRoom(for: .reserve) }
         if !room.isLacking(.reserve) { lacksReserve(at: now) }
@@ -57,7 +57,8 @@ extension Member {
         actions.append(.tell(room.isFull ? .diskFull : .diskHasRoom))
     }
 
-    /// Orders part of a spare segment, which has to leave the space that the nodes on this disk need.
+    /// Requests the preallocation of part of a spare segment. It must leave the space that the nodes on this disk
+    /// reserve.
     mutating func prepareSegment(_ part: Range<Int>, isForBulk: Bool = false) {
         shareReserve()
         replica?.prepareSegment(part, isForBulk: isForBulk)
@@ -76,7 +77,7 @@ extension Member {
     /// With less free space than this beside the reserve for a snapshot, the disk is about to be full.
     var scarceBytes: Int { 8 * logOptions.segmentBytes }
 
-    /// Says so in time when there is not much room left.
+    /// Reports a warning when free space becomes low, before the disk is full.
     mutating func warnIfScarce(_ freeBytes: Int?) {
         guard let freeBytes, let reserve = replica?.snapshots.reserve else { return }
         let isScarce = freeBytes < reserve + scarceBytes
@@ -84,17 +85,18 @@ extension Member {
         room.isScarce = isScarce
     }
 
-    /// Tries again what there was no room for.
+    /// Retries the writes that failed for lack of space and are due.
     mutating func lookForRoom(at now: Moment) {
         let due = room.takeDue(at: now.monotonic)
         for need in due {
             switch need {
             // The value files try again by themselves.
             case .values: break
-            // It is lacking until a measurement finds it.
+            // The reserve counts as lacking until a measurement of the free space shows otherwise.
             case .reserve: lacksReserve(at: now)
             case .log: actions.append(.write(.tryAgain))
-            // Recovery throws a spare away, and whoever takes part orders one. All of it: only that shows that there is room.
+            // Only a serving member needs a spare segment, because recovery discards it. Request the whole segment,
+            // because only that proves that there is enough space.
             case .spare: if takesPart { prepareSegment(0..<logOptions.segmentBytes) }
             }
         }

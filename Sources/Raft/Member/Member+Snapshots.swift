@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Snapshots of one's own, and a member that is sent one, as the log does not hold any more what it lacks.
+// Taking and installing snapshots, and rebuilding the state after damage or divergence.
 extension Member {
-    /// What is to be done for a snapshot of its own, see ``Replica/glanceAtSnapshot()``.
+    /// Returns the work that this member's own snapshot needs next. See ``Replica/glanceAtSnapshot()``.
     package mutating func snapshotNeed() -> SnapshotNeed {
         guard takesPart else { return .nothing }
         return replica?.glanceAtSnapshot() ?? .nothing
     }
 
-    /// A snapshot that another member has sent counts now: leaves everything behind and begins from there, as a start
-    /// would.
+    /// Installs a received snapshot by discarding the current state and recovering from disk, as after a restart.
     ///
-    /// What its clients have under way may have been carried out in entries that it will never see. Its replica says
-    /// a last word, and takes part in nothing any more.
-    /// - Parameter error: What is wrong with the snapshot: the member goes on, and will be sent another one.
+    /// Pending commands of this member's clients may have been executed in entries that the snapshot replaces. So the
+    /// old replica fails its pending requests, and then handles no more input.
+    /// - Parameter error: Why the snapshot is unusable, if it is. The member then continues, and is sent another one.
     mutating func adopted(_ snapshot: Snapshot, _ error: RaftError?) {
         if let error { return actions.append(.tell(.diskTrouble("\(error)"))) }
         guard replica?.snapshotReceiving.lacks(snapshot) == true else { return }
@@ -37,10 +36,10 @@ extension Member {
         }
     }
 
-    /// Others have another state than this member.
+    /// Handles a mismatch between this member's state checksum and those of other members.
     ///
-    /// If a majority has the same one, this member's is wrong: it is built anew, from what is older than the last
-    /// comparison without a difference, or from what the others have.
+    /// If a majority agrees on another checksum, this member's state is wrong. The member rebuilds it from a snapshot
+    /// no newer than the last matching comparison, or else from another member's snapshot.
     private mutating func take(_ divergence: Divergence) {
         actions.append(.tell(.statesDiffer(divergence)))
         guard divergence.isOutvoted, !divergence.isPersistent else { return }
@@ -48,25 +47,27 @@ extension Member {
         beginAnew()
     }
 
-    /// The state machine could not apply an entry, or read its state where that lies.
+    /// Handles a failure of the state machine to apply an entry, or to read its state from disk.
     package mutating func couldNotApply(_ error: RaftError) {
         guard takesPart else { return }
         if case .draining = phase { return close() }
-        // A disk may be out of order for a moment only: that shows when all is read again.
+        // Treat an I/O error as damage. The error may be transient, and the recovery finds out by reading the files
+        // again.
         take(
             damage: error.code == .inputOutput ? RaftError(.logDamaged, error.message) : error)
     }
 
-    /// The log, or the state, could not be read where it has to be.
+    /// Rebuilds the state if the error is damage to the log or state of a serving member. Otherwise the member fails.
     mutating func take(damage error: RaftError) {
         guard error.code == .logDamaged, case .serving = phase else { return fail(error) }
         actions.append(.tell(.diskTrouble("\(error)")))
         beginAnew()
     }
 
-    /// Leaves everything behind and begins as a start would.
+    /// Discards the replica and the state, and recovers from disk as after a restart.
     ///
-    /// A member that is stopping closes in this turn instead, because its state can no longer answer its clients.
+    /// A member that is stopping closes in this iteration instead, because its state can no longer answer its
+    /// clients.
     mutating func beginAnew() {
         if case .draining = phase { phase = .draining(until: .zero) }
         guard case .serving = phase, let founding else { return }
@@ -74,11 +75,11 @@ extension Member {
             damage.completedIndex ?? .zero, replica?.glance().applied ?? .zero)
         replica?.close(.noLeader, .unavailable)
         phase = .recovering(founding)
-        // The log is not read anew before the reader lane is at rest.
+        // The log is recovered only after the reader thread has finished its queued jobs.
         actions.append(.read(.comeToRest))
     }
 
-    /// The reader lane has done all that it had been given.
+    /// Starts the recovery, now that the reader thread has finished its queued jobs.
     mutating func readerCameToRest() {
         guard case .recovering(let founding) = phase else { return }
         actions.append(.discardState)

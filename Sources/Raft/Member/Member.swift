@@ -1,37 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One member of a group, from the start of its process to the end, without I/O.
+/// The life cycle of one member of a group, from start to shutdown, without I/O.
 ///
-/// Owns what a member is at and in which order things come: its directory is looked at, its group founded or its
-/// log read, it serves, finishes what clients wait for, closes. A *shell* hands in what comes from lanes, transport
-/// and callers, ends the turn, and carries out what this wants done: ``nextAction()`` until there is none, then
-/// ``takeOutput(at:)``, then what ``takeCommitted()`` gives is applied, now or later, and reported by
-/// ``applied(_:own:deadline:at:)``, or if an entry is not done yet, ``Replica/holdReads()`` is called; after that
-/// the turn is ended once more. ``RaftNode`` is one shell, the simulated world another: there is nothing else that
-/// either of them decides.
+/// A member loads its data directory, bootstraps its group or recovers its log, serves, finishes its pending
+/// requests, and closes. A *driver* performs the I/O: ``RaftNode`` in production, and the simulator in tests. All
+/// decisions are made here, so both run the same logic.
+///
+/// In each event-loop iteration, the driver does the following:
+///
+/// 1. It passes in the inputs from the disk threads, the transport and the callers, and calls `endTurn`.
+/// 2. It performs each ``nextAction()`` until there is none, and then the result of ``takeOutput(at:)``.
+/// 3. It applies the entries from ``takeCommitted()``, now or later.
+/// 4. It reports each with ``applied(_:own:deadline:at:)``, or calls ``Replica/holdReads()`` if one is unfinished.
+/// 5. It calls `endTurn` again.
 package struct Member: Sendable {
-    /// What a member is at.
+    /// The stages of a member's life cycle.
     package enum Phase: Sendable {
-        /// Its directory is locked and looked at.
+        /// The member is locking its data directory and reading its identity.
         case loading
-        /// Boxed: the phase is looked at all the time, and these are large.
+        /// The member is bootstrapping a new group.
+        ///
+        /// The large payloads are indirect, because the phase is read very often.
         indirect case founding(Bootstrap)
-        /// Its snapshot and its log are read; also when it has been sent another state.
+        /// The member is reading its snapshot and log, after a start or after receiving a snapshot.
         indirect case recovering(Founding)
-        /// It has lost what its state was made of, and waits for another one.
+        /// The member cannot rebuild its state from its own disk, and waits for a snapshot or entries from its peers.
         indirect case mending(Mending)
-        /// It takes part.
+        /// The member takes part in consensus and serves clients.
         case serving
-        /// It takes part, and takes nothing new from clients; what they wait for is finished until the deadline.
+        /// The member takes part in consensus but refuses new requests. Pending ones may finish until the deadline.
         case draining(until: MonotonicTime)
-        /// Its lanes finish what they have been given.
+        /// The disk threads are finishing their work.
         case closing
         case ended
     }
 
-    /// Something that its shell has to do, besides a replica's ``ReplicaOutput``.
+    /// An action for the driver to perform, in addition to the replica's ``ReplicaOutput``.
     package enum Action: Sendable {
-        /// Listen, and connect to the others; if that fails, say so by ``couldNotStartTransport(_:)``.
+        /// Start listening, and connect to the peers. Report a failure with ``couldNotStartTransport(_:)``.
         case startTransport(as: Introduction, peers: [Peer])
         case introduce(as: Introduction)
         /// See ``Transport/connect(to:)``; for a member that has no replica.
@@ -40,27 +46,30 @@ package struct Member: Sendable {
         /// See ``AddressedTransport/advertise(_:)``.
         case advertise(String)
         case send(Frame)
-        /// End the connection that has brought this, see ``Transport/refuse(_:because:)``.
+        /// Close the connection on which this frame arrived. See ``Transport/refuse(_:because:)``.
         case refuse(Frame, because: String)
         case write(LogWriter.Job)
         case read(LogReader.Job)
-        /// There is something to read, write and receive beside the log from here on.
+        /// Start the reader thread, which reads old entries, and writes and receives snapshots.
         case openReader(Identity)
-        /// The member takes part from here on; its state machine begins at the origin, or is the one that was restored.
+        /// Install the state machine: the restored one if there is one, and otherwise a new one that starts at the
+        /// origin.
         case begin(Origin, (any RestoredState)?)
         /// Free the state machine, so that it is not in memory beside the one that ``begin(_:_:)`` will bring.
         case discardState
-        /// The state machine's capture lies on disk, to be read there.
+        /// A snapshot of the state machine is now on disk, and the state machine may read its data from there.
         case rest(on: StoredState)
         case tell(NodeEvent)
         case report(GroupHealth)
         /// Call ``Replica/correctClock(sparingTimers:at:)``, unless the state has sessions or tokens.
         case correctClock
         case carryOut(ReplicaOutput)
-        /// Let the reader lane drop what it has, and the log lane finish it, mark the log's end and give the
-        /// directory back; then call ``closed(because:)``.
+        /// Shut down the disk threads, then call ``closed(because:)``.
+        ///
+        /// The reader thread drops its queued jobs. The log thread finishes its jobs, writes the sync watermark, and
+        /// unlocks the data directory.
         case close
-        /// All is over; this is why, if it was not asked for.
+        /// The member has stopped. The error is nil if the stop was requested and clean.
         case end(RaftError?)
     }
 
@@ -69,46 +78,46 @@ package struct Member: Sendable {
     package var versionLimit: (@Sendable () -> MachineVersion)? {
         didSet { replica?.versions.limit = versionLimit }
     }
-    /// Starts as ``CoreOptions/usesLeases``.
+    /// Whether leases are enabled. The initial value is ``CoreOptions/usesLeases``.
     package var usesLeases: Bool {
         didSet { updateLeases() }
     }
     package internal(set) var phase = Phase.loading
-    /// There from the moment it has its log until the end.
+    /// The replica; nil until the log has been recovered, during a repair, and after the member has ended.
     package var replica: Replica?
-    /// Whether it has known a leader and caught up with it.
+    /// True once the member has known a leader and caught up with it.
     package private(set) var isReady = false
     /// Where earlier runs have died; nil if the driver records no crashes. Set it before the log is recovered.
     package var crashes: CrashHistory?
     package var inspector: CommandInspector = CommandInspector()
-    /// What this program can run.
+    /// The versions that this program supports.
     package let abilities: Abilities
-    /// How its group began, as soon as it takes part.
+    /// The member's bootstrap record; nil until the log has first been recovered.
     var founding: Founding?
     let isCommand: CommandCheck
     let logOptions: WriteAheadLog.Options
-    /// The directory, as a person would name it.
+    /// The name of the data directory, for messages.
     let location: String
     var random: SplitMix64
     let secret: UInt64
     var actions = Queue<Action>()
     var isTransportStarted = false
-    /// Of no interest any more once the member was ready.
+    /// The peers that report another cluster id. It is not used once the member has been ready.
     var foreignMembers = ForeignMembers()
     var lastMissing: [MemberID] = []
-    /// The members that the directory last knew, until the transport starts.
+    /// The last members recorded in the data directory. The list is kept only until the transport starts.
     var knownMembers: [Peer]?
     /// The address that the transport has been told to advertise, if any.
     package var advertisedAddress: String?
-    /// When the log was last written, as long as its end is not marked.
+    /// When the last log write completed; nil if no sync watermark is waiting to be written.
     var unmarkedSince: MonotonicTime?
     var disk = DiskWatch()
     var room = DiskRoom()
     let diskShare: LogRetentionBudget.Share
     var failure: RaftError?
-    /// When it ends by itself, as it was removed.
+    /// When the member stops because it was removed from the group.
     var departure: MonotonicTime?
-    /// Snapshots of later states than this are not to be trusted.
+    /// If set, the next recovery does not use snapshots after this index, because their state may be wrong.
     var lastTrusted: LogIndex?
     var rebuildLimit: RebuildLimit = RebuildLimit()
     var damage: DamageState = DamageState()
@@ -116,14 +125,14 @@ package struct Member: Sendable {
     var retention: RetentionSchedule = RetentionSchedule()
     var promises: PromiseRecorder
 
-    /// A member whose process begins.
+    /// Creates a member that is about to load its data directory.
     /// - Parameters:
-    ///   - abilities: What its program can run.
-    ///   - isCommand: Whether bytes are a command of its state machine's.
-    ///   - location: The directory, as a person would name it.
-    ///   - random: A stream of its own, another in each life.
-    ///   - secret: Drawn for the state machine, in case that this is its group's first leader. Not from `random`: who
-    ///     sees what is drawn from there, as everybody does the cluster's id, can tell the rest.
+    ///   - abilities: The versions that this program supports.
+    ///   - isCommand: Checks whether bytes are a valid command of the state machine.
+    ///   - location: The name of the data directory, for messages.
+    ///   - random: A generator for this member alone, with a different seed in each incarnation.
+    ///   - secret: The group's secret, used if this member becomes its first leader. It must not come from `random`:
+    ///     that generator's output can be predicted from public values such as the cluster id.
     package init(
         _ configuration: NodeConfiguration, abilities: Abilities,
         isCommand: @escaping CommandCheck = { _, _ in true },
@@ -151,9 +160,9 @@ package struct Member: Sendable {
     }
 }
 
-// Turns.
+// Event-loop iterations.
 extension Member {
-    /// Ends a turn: what has come in is worked on together.
+    /// Ends an event-loop iteration: processes its inputs as one batch, and runs the timers that are due.
     package mutating func endTurn(at now: Moment) {
         switch phase {
         case .founding: perform(bootstrap { $0.deadlinePassed(at: now.monotonic) }, at: now)
@@ -187,7 +196,7 @@ extension Member {
         assert(invariantViolation() == nil, invariantViolation() ?? "")
     }
 
-    /// When the next turn has to come at the latest; nil if only an input can bring the member on.
+    /// Returns the latest time for the next iteration; nil if the member only waits for input.
     package mutating func nextDeadline(at now: Moment) -> MonotonicTime? {
         switch phase {
         case .founding(let bootstrap): return bootstrap.deadline
@@ -209,22 +218,22 @@ extension Member {
         }
     }
 
-    /// Whether it has not known a leader yet, but may: who asks for something has to wait.
+    /// True while the member is not ready yet and is not stopping. Requests have to wait during that time.
     package var hasYetToServe: Bool { !isReady && !isEnding }
 
-    /// How long the disk has owed an answer; nil if it owes none.
+    /// Returns how long the disk has made no progress on pending log writes; nil if none are pending.
     package func diskSilence(at now: Moment) -> Interval? { disk.silence(at: now.monotonic) }
 
-    /// Whether the disk has no room for what is to be written.
+    /// True if a write lacks disk space, and no space can be freed right away.
     package var isDiskFull: Bool { room.isFull }
 
     /// Whether the disk is full, or about to be.
     var isShortOfRoom: Bool { room.isFull || room.isScarce }
 
-    /// Whether there is something to do.
+    /// True if an action is waiting for the driver.
     package var hasActions: Bool { !actions.isEmpty }
 
-    /// Takes the next thing to do.
+    /// Removes and returns the next action for the driver.
     package mutating func nextAction() -> Action? {
         actions.popFirst()
     }
@@ -232,16 +241,17 @@ extension Member {
     /// False if ``takeOutput(at:)`` would have no effect.
     mutating func hasOutput() -> Bool { !isReady || replica?.glanceAtOutput() == true }
 
-    /// Takes what the replica wants done; nil if there is none yet.
+    /// Takes the replica's pending output; nil if there is no replica.
     package mutating func takeOutput(at now: Moment) -> ReplicaOutput? {
         guard var output = replica?.takeOutput() else { return nil }
-        // Its last words; what they would have read is of no use, and a spare segment would be in the way.
+        // This is the last output of a closed replica. Its reads are no longer needed, and preparing a spare segment
+        // would interfere with the recovery.
         if !takesPart { output.readerJobs.removeAll() }
         if let last = output.logJobs.last {
             unmarkedSince = nil
             disk.asked(last.sequence, at: now.monotonic)
         }
-        // Told after the change of role that brought it.
+        // Readiness is reported here, so that the event follows the role change that caused it.
         if !isReady, takesPart, replica?.catchesUp() == true {
             isReady = true
             actions.append(.tell(.ready))
@@ -253,20 +263,21 @@ extension Member {
         return output
     }
 
-    /// Hands out the next committed entries to be applied, in order, and the reads that this takes.
+    /// Returns the next committed entries to apply, in order, and the jobs that read further ones from disk.
     package mutating func takeCommitted() -> (entries: [LogEntry], reads: [LogReader.Job]) {
         guard takesPart else { return ([], []) }
         return replica?.takeNext(maximumBytes: configuration.applySliceBytes) ?? ([], [])
     }
 
-    /// Whether ``takeCommitted()`` would bring the state machine on.
+    /// True if ``takeCommitted()`` has more entries for the state machine.
     package mutating func hasBacklog() -> Bool {
         takesPart && replica?.glanceAtBacklog() ?? false
     }
 
-    /// An entry was applied, see ``Replica/applied(_:own:deadline:at:)``.
-    /// - Parameter digest: What the state is now, see ``Applier/digest(mayTakeLong:)``; seldom asked for.
-    /// - Returns: The machine version that is in force now.
+    /// Records that an entry was applied. See ``Replica/applied(_:own:deadline:at:)``.
+    /// - Parameter digest: Computes the checksum of the current state, and is rarely called. See
+    ///   ``Applier/digest(mayTakeLong:)``.
+    /// - Returns: The machine version that is now active.
     @discardableResult
     package mutating func applied(
         _ entry: LogEntry, own: UInt64?, deadline: ClusterTime?,
@@ -283,7 +294,8 @@ extension Member {
         return version
     }
 
-    /// Whether it has a part in its group now: if not, nothing is applied any more, nor heard.
+    /// True while the member takes part in consensus. Otherwise it applies no entries, and its replica gets no
+    /// messages.
     package var takesPart: Bool {
         switch phase {
         case .serving, .draining: true
@@ -292,7 +304,7 @@ extension Member {
     }
 }
 
-// What callers ask for.
+// Requests from callers.
 extension Member {
     /// Accepts commands, see ``Replica/propose(_:deadline:at:)``.
     package mutating func propose(
@@ -305,7 +317,7 @@ extension Member {
             ?? .failure(.init(reason: .stopped))
     }
 
-    /// Has another member lead, see ``Replica/transferLeadership(to:for:at:)``.
+    /// Requests a leadership transfer. See ``Replica/transferLeadership(to:for:at:)``.
     package mutating func transferLeadership(
         to successor: MemberID?, for token: UInt64, at now: Moment
     ) throws(TransferError) {
@@ -315,7 +327,7 @@ extension Member {
         try replica?.transferLeadership(to: successor, for: token, at: now)
     }
 
-    /// Has the members changed, see ``Replica/changeMembers(_:after:for:at:)``.
+    /// Requests a membership change. See ``Replica/changeMembers(_:after:for:at:)``.
     package mutating func changeMembers(
         _ changes: [MembershipChange], after expected: LogIndex?, for token: UInt64, at now: Moment
     ) throws(MembershipError) {
@@ -331,7 +343,7 @@ extension Member {
         try replica?.skipCommand(at: position, at: now)
     }
 
-    /// Why no read can be taken now, not even a stale one; nil if it can.
+    /// The error for any read in the current phase, even a stale one; nil if the member accepts reads.
     package var readRefusal: ReadError? {
         if case .serving = phase { return nil }
         return isEnding ? .stopped : .unavailable

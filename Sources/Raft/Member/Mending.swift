@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a member does whose disk does not have all any more that its state was made of: it has the leader send it a
-/// state that stands for what is missing. Without a leader, it asks all members for the entries instead: see ``LogRepair``.
+/// The repair of a member that cannot rebuild its state from its own disk.
 ///
-/// How its log ends is certain, and stays so on its disk. Until the state is there it takes no other part, not in
-/// elections either: as if it did not run.
+/// The member asks the leader for a snapshot that covers the missing entries. Without a leader, it asks all members
+/// for the entries instead: see ``LogRepair``.
+///
+/// The member still knows how its log ends, and keeps that on disk. Until the repair is complete it takes no part in
+/// consensus, not even in elections. To the other members it looks down.
 package struct Mending: Sendable {
     let founding: Founding
-    /// Whom it asks while no leader is known.
+    /// The members to ask while no leader is known.
     private let members: [MemberID]
-    /// The state has to stand for all entries up to here.
+    /// The last index that the snapshot has to cover.
     let needed: LogIndex
-    /// Who leads, as far as anybody has said.
+    /// The member to ask for a snapshot: normally the leader, as known from its heartbeats.
     private(set) var leader: MemberID?
     private(set) var term = Term.zero
     /// The member's own term.
@@ -25,12 +27,12 @@ package struct Mending: Sendable {
     var addressVersion: LogEnd = .zero
     /// What the snapshot has to cover if ``leader`` is only a member that has compacted the missing entries.
     private var neededFromPeer: LogIndex?
-    /// When it asks again, unless something comes.
+    /// When to repeat the request. Each part of a snapshot that arrives postpones it.
     private(set) var nextRequest: MonotonicTime
     private var lastHeard = MonotonicTime.zero
 
     private static let patience = Interval.milliseconds(500)
-    /// Whoever has not been heard for so long leads no more.
+    /// A leader that has been silent for this long is assumed to be gone.
     private static let silence = Interval.seconds(2)
 
     init(
@@ -45,13 +47,13 @@ package struct Mending: Sendable {
         nextRequest = now
     }
 
-    /// When there is something to do.
+    /// When the next request is due.
     var deadline: MonotonicTime { nextRequest }
 
-    /// Takes note of who leads.
+    /// Learns the current leader from a heartbeat.
     mutating func heard(_ heartbeat: Heartbeat, from sender: MemberID, at now: MonotonicTime) {
         if sender == leader, heartbeat.term == term { lastHeard = now }
-        // A term beyond all reason would keep it from hearing the true leader.
+        // Ignore an implausibly high term. Adopting it would make this member ignore the real leader's heartbeats.
         guard heartbeat.term > term || neededFromPeer != nil,
             heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
         else { return }
@@ -72,7 +74,9 @@ package struct Mending: Sendable {
         neededFromPeer = repair.missing.index
     }
 
-    /// What to ask now, and whom: as long as no leader is heard everybody, as one of them may know that this member was
+    /// Returns the snapshot request that is due, if any, and its receivers.
+    ///
+    /// Without a live leader, the request goes to all members, because one of them may know that this member was
     /// removed.
     mutating func request(
         at now: MonotonicTime
@@ -87,8 +91,9 @@ package struct Mending: Sendable {
         return (request, members.filter { $0 != own })
     }
 
-    /// Takes a part of a snapshot in.
-    /// - Returns: The writes that it allows; none if it is not the next part, or of no use.
+    /// Accepts a part of a snapshot.
+    /// - Returns: The write jobs for it. There are none if the part is out of order, or is not from a suitable
+    ///   snapshot.
     mutating func take(
         _ part: SnapshotPart, from sender: MemberID, at now: MonotonicTime
     ) -> [LogReader.SnapshotJob] {
@@ -103,7 +108,7 @@ package struct Mending: Sendable {
     }
 }
 
-// A member that is mended.
+// The member's behavior during a repair.
 extension Member {
     mutating func mend(_ change: (inout Mending) -> Void) {
         guard case .mending(var mending) = phase else { return }
@@ -111,7 +116,7 @@ extension Member {
         phase = .mending(mending)
     }
 
-    /// Asks for a state, if it is time to.
+    /// Requests a snapshot, and if necessary the missing entries, when a request is due.
     mutating func askForState(at now: Moment) {
         var question: (request: SnapshotRequest, receivers: [MemberID])?
         mend { question = $0.request(at: now.monotonic) }
@@ -123,7 +128,7 @@ extension Member {
         continueRepair(asking: mending.helpers, at: now)
     }
 
-    /// Asks for the next missing entries, or has the log written again once all are there.
+    /// Requests the next missing entries. Once all have arrived, it starts a recovery that rewrites the log.
     private mutating func continueRepair(asking peers: [MemberID], at now: Moment) {
         guard case .mending(let mending) = phase, mending.isWithoutSource(at: now.monotonic),
             let repair = mending.repair
@@ -188,7 +193,7 @@ extension Member {
         }
     }
 
-    /// The reader lane has done something for a member that is mended.
+    /// Handles a completion from the reader thread during a repair.
     mutating func takeWhileMending(_ done: LogReader.Done, at now: Moment) {
         guard case .mending(let mending) = phase else { return }
         switch done {

@@ -131,7 +131,7 @@ public struct NodeConfiguration: Sendable {
         return fitting
     }
 
-    /// What is wrong with the configuration, in one sentence; nil if nothing is.
+    /// A one-sentence description of the first invalid setting; nil if the configuration is valid.
     var problem: String? { invalidArguments ?? membersProblem ?? optionsProblem }
 
     private var membersProblem: String? {
@@ -184,7 +184,7 @@ public struct NodeConfiguration: Sendable {
 }
 
 extension WriteAheadLog.Options {
-    /// What a node's configuration says of its log.
+    /// Creates the log options from a node's configuration.
     init(_ configuration: NodeConfiguration) {
         segmentBytes = configuration.segmentBytes
         firstSegmentBytes = min(configuration.firstSegmentBytes, configuration.segmentBytes)

@@ -7,7 +7,7 @@
 struct PromiseRecorder: Sendable {
     /// The earliest time of the next write; nil if none is needed, or one is in progress.
     private(set) var deadline: MonotonicTime?
-    /// The length that the file is known to have.
+    /// The promise length that the file is known to record.
     private var recorded: Interval = .seconds(0)
     private var isWriting: Bool = false
     /// The length of the promises of this run.
@@ -18,13 +18,13 @@ struct PromiseRecorder: Sendable {
     /// True if the member may tell a leader of its promises.
     var mayPromise: Bool { recorded >= length }
 
-    /// Takes the length that a recovery has found.
+    /// Records the promise length that a recovery has read from the file.
     mutating func recovered(_ found: Interval, at now: MonotonicTime) {
         (recorded, isWriting) = (found, false)
         deadline = found > length ? now + found : nil
     }
 
-    /// Call it when the member uses leases.
+    /// Schedules a write if the file does not cover this run's promises yet. Call it when the member uses leases.
     mutating func prepare() {
         if !mayPromise, !isWriting { deadline = deadline ?? .zero }
     }

@@ -22,7 +22,7 @@ public struct MembershipOutcome: Sendable, Hashable {
         let added = changes.count { if case .add = $0 { true } else { false } }
         var invitations: [Invitation] = []
         for distance in (0..<added).reversed() {
-            // Ids were given out one after the other.
+            // The added members got consecutive ids, ending at the highest one.
             guard let id = MemberID(UInt64(configuration.highestID) - UInt64(distance)) else {
                 continue
             }
@@ -41,7 +41,7 @@ public struct MembershipOutcome: Sendable, Hashable {
 /// members. See <doc:Members>.
 public struct Invitation: Sendable, Hashable {
     package let identity: Identity
-    /// Up to where others have decided without it.
+    /// The snapshot metadata at which the member starts. It never receives the log entries up to that point.
     package let origin: Origin
 
     package init(identity: Identity, origin: Origin) {
@@ -102,7 +102,8 @@ public struct Invitation: Sendable, Hashable {
                     "\(fileSystem.location) already holds the data of \(owner.identity) and was not changed; "
                         + "choose an empty or new directory")
             }
-            // Nothing was promised from there.
+            // The earlier setup never finished, so this directory holds no vote or acknowledged entry, and its log
+            // can be deleted.
             try reporting { () throws(FileError) in
                 for number in (try? Storage.segmentNumbers(in: fileSystem)) ?? [] {
                     try fileSystem.remove(Storage.segmentPath(number))
@@ -110,7 +111,8 @@ public struct Invitation: Sendable, Hashable {
             }
         }
         var founding = Founding(identity, from: origin)
-        // First that it is taken, then the log: a start that finds no log has lost it.
+        // Write the identity, then the log, and only then mark the setup as complete. So a start that finds a
+        // complete setup without a log knows that the log was lost.
         try founding.store(in: fileSystem)
         var options = WriteAheadLog.Options()
         // Many groups may be created at once, and the first start replaces this segment anyway.

@@ -28,11 +28,13 @@ extension Configuration {
     /// The most members a group may have.
     package static let mostMembers = 64
 
-    /// What is in force when changes begin; those that wait for somebody to catch up go on with these.
+    /// Returns the first configuration of a membership change.
+    ///
+    /// If an earlier change is still waiting for members to catch up, the result combines the two.
     /// - Parameters:
-    ///   - changes: Carried out as one.
-    ///   - isReachable: Whether a member was heard of late.
-    /// - Throws: If no group can become so.
+    ///   - changes: The changes, which are applied together.
+    ///   - isReachable: Whether the leader has recently heard from a member.
+    /// - Throws: If a change is invalid, or the result would not be a valid configuration.
     package func changed(
         by changes: [MembershipChange], isReachable: (MemberID) -> Bool
     ) throws(MembershipError) -> Configuration {
@@ -41,7 +43,7 @@ extension Configuration {
         return try draft.configuration()
     }
 
-    /// The same with the votes of both old and new voters counting.
+    /// The joint configuration for the pending change; nil if there is no change, or it is already joint.
     package var begun: Configuration? {
         guard let change, !change.isJoint else { return nil }
         return Configuration(
@@ -50,7 +52,7 @@ extension Configuration {
             highestID: highestID)
     }
 
-    /// The same while some who have caught up get their votes.
+    /// Returns the joint configuration that makes voters of joining members that have caught up.
     package func giving(votesTo newcomers: [MemberID]) -> Configuration {
         Configuration(
             members: members, voters: voters,
@@ -60,7 +62,7 @@ extension Configuration {
             highestID: highestID)
     }
 
-    /// What it becomes in the end.
+    /// The final configuration that follows this joint configuration; nil if this one is not joint.
     package var completed: Configuration? {
         guard let change, change.isJoint else { return nil }
         return Configuration(
@@ -69,17 +71,17 @@ extension Configuration {
     }
 }
 
-/// Who is to be a member, while changes are put together.
+/// The target membership, built up by applying the requested changes one at a time.
 private struct MembershipDraft {
     private let current: Configuration
-    /// Everybody who is a member, or was when this began.
+    /// All current and added members, including those that the changes remove.
     private var members: [Peer]
     private var staying: [MemberID]
     private var voters: [MemberID]
     private var joining: [MemberID]
-    /// Who is given a vote.
+    /// The members that these changes add as voters or promote.
     private var newcomers: [MemberID] = []
-    /// Whether somebody loses one who could use it.
+    /// True if a change removes or demotes a voter. Replacing an unreachable member at its address does not count.
     private var takesVotes = false
     private var highestID: UInt16
 
@@ -157,7 +159,7 @@ private struct MembershipDraft {
         takeVote(from: member)
     }
 
-    /// Whether it votes, or will.
+    /// True if the member is a voter in the draft, or will become one when it has caught up.
     private func hasVote(_ member: MemberID) -> Bool {
         voters.contains(member) || joining.contains(member) || newcomers.contains(member)
     }
@@ -169,7 +171,7 @@ private struct MembershipDraft {
     }
 
     func configuration() throws(MembershipError) -> Configuration {
-        // Those who take the place of others do so when all of them can.
+        // New voters that replace others take over together, once all have caught up. Otherwise each joins by itself.
         let voters = takesVotes ? voters + newcomers : voters
         let joining = takesVotes ? joining : joining + newcomers
         guard !voters.isEmpty else { throw .noVoterLeft }

@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What members say to each other about who is one.
+/// A message between members about membership changes.
 package enum MembershipMessage: Sendable, Equatable {
-    /// "Somebody here wants the members changed."
+    /// Forwards a request for a membership change to the leader.
     case request(MembershipRequest)
-    /// "This has come of your request."
+    /// The leader's reply to a request.
     case reply(MembershipReply)
-    /// "You are no member since this entry": to one that was removed and goes on asking for votes.
+    /// Tells a removed member that still asks for votes or a snapshot that it is not in the configuration at this
+    /// index.
     case dismissal(since: LogIndex)
 }
 
 package struct MembershipRequest: Sendable, Hashable {
     package var term: Term
-    /// The sender's name for it.
+    /// The id that the sender has given to the request. The reply repeats it.
     package var id: UInt64
     package var changes: [MembershipChange]
-    /// The entry that brought the members whom the caller knows; nil if it is to be done whoever they are.
+    /// The index of the configuration that the caller expects to be current; nil to apply the changes
+    /// unconditionally.
     package var expected: LogIndex?
 }
 
 package struct MembershipReply: Sendable, Hashable {
     package var term: Term
     package var id: UInt64
-    /// The entry that begins the change, if there is one.
+    /// The entry that begins the change, or the reason why the leader refused it.
     package var result: Result<LogEnd, MembershipError>
 }
 
