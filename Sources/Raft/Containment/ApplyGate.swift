@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides how far a member may apply its log, given the commands at which it has died and the decisions to skip them.
+/// Decides how far a member may apply its log, given the commands at which it has crashed and the decisions to skip
+/// them.
 struct ApplyGate: Sendable {
     var decisions: SkipDecisions
     /// The suspects after the applied index.
@@ -23,7 +24,7 @@ struct ApplyGate: Sendable {
         self.skipped = skipped
     }
 
-    /// True if the gate is open and has nothing to watch.
+    /// True if nothing blocks applying, and there are no suspects or pending decisions.
     var isIdle: Bool { barrier == nil && decisions.all.isEmpty && suspects.isEmpty }
 
     /// The last entry to fetch for applying.
@@ -56,7 +57,7 @@ struct ApplyGate: Sendable {
         if heldEntry?.index != barrier { heldEntry = nil }
     }
 
-    /// The first decision, committed or not, whose command the state has executed.
+    /// Returns the first decision, committed or not, to skip a command that this member has already executed.
     func violation(applied: LogIndex) -> SkipDecisions.Decision? {
         decisions.all.first {
             $0.command.index <= applied && $0.index > applied && !skipped.contains($0.command)

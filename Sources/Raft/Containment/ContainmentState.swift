@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The parts of a replica that keep one command from ending the group. `docs/internals/containment.md` has the protocol.
+/// The state with which a replica keeps one command from crashing the whole group. See
+/// `docs/internals/containment.md`.
 ///
 /// It belongs to one replica. It is a class to keep it out of the replica's own memory, which hot paths copy.
 final class ContainmentState: @unchecked Sendable {
@@ -15,7 +16,7 @@ final class ContainmentState: @unchecked Sendable {
     var nextSnapshotRequest: MonotonicTime = .zero
     /// Rejected commands are reported at most once a second.
     var nextRejectionEvent: MonotonicTime = .zero
-    /// A skipped command that the state has executed, until the member takes the news.
+    /// A command that the group has skipped but this member has executed. It is cleared when `Member` is told of it.
     var violation: CommandPosition?
 
     init(gate: ApplyGate, survey: HaltSurvey, inspector: CommandInspector) {

@@ -28,7 +28,7 @@ package struct RunEnd: Sendable, Equatable {
     /// True if the run certainly applied nothing after ``applied``.
     var isExact: Bool { kind != .killed && kind != .interrupted }
 
-    /// The position that is to blame for the end, if any.
+    /// The position that may have caused the run to end, if any.
     var culprit: CommandPosition? {
         switch kind {
         case .killed, .trapped, .outOfMemory: position
@@ -37,9 +37,9 @@ package struct RunEnd: Sendable, Equatable {
     }
 }
 
-/// What a member knows at its start about the commands at which it has died.
+/// What a starting member knows about the commands at which its earlier runs crashed.
 package struct CrashHistory: Sendable, Equatable {
-    /// A position at which the member has died.
+    /// A position at which the member has crashed or was killed.
     package struct Suspect: Sendable, Equatable {
         package let position: CommandPosition
         var traps: UInt32 = 0
@@ -49,13 +49,13 @@ package struct CrashHistory: Sendable, Equatable {
         package var neverCompleted: Bool
         /// True if the member was restarted while it was halted. It then tries the command once more.
         package var mayRetry: Bool = false
-        /// True if the member has trapped while it only named or skipped the command. It then does neither.
+        /// True if the member trapped even when it only labeled or skipped the command. It then does neither again.
         var isUntouchable: Bool = false
 
         package var halts: Bool { traps + kills >= 2 }
     }
 
-    /// The most recent last.
+    /// The suspects, with the most recent last.
     package internal(set) var suspects: [Suspect] = []
     /// No later entry was completed by an earlier run, or by a removed member that this one served; nil if unknown.
     package internal(set) var horizon: LogIndex?
@@ -99,7 +99,7 @@ extension CrashHistory.Suspect {
     /// True if a run that starts with this value does not execute the command.
     package var isAvoided: Bool { halts && !mayRetry && !mayBeInnocent }
 
-    /// True if two kills are all that speaks against the command. They can hit any long command by chance.
+    /// True if the only evidence against the command is two kills, which can hit any long command by chance.
     var mayBeInnocent: Bool { traps == 0 && kills == 2 }
 
     fileprivate mutating func allowRetry() {

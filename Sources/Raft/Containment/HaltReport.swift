@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a leader and a follower tell each other while one of them is halted.
+/// The status that a leader and a follower exchange while one of them is halted.
 package struct HaltReport: Sendable, Equatable {
     /// What a halted member knows about its command.
     struct Evidence: Sendable, Equatable {
@@ -22,9 +22,10 @@ package struct HaltReport: Sendable, Equatable {
     var lastIndex: LogIndex
     /// nil if the sender is not halted.
     var evidence: Evidence?
-    /// The receiver's latest incarnation that the sender has a report from. It ignores those of earlier ones.
+    /// The receiver's newest incarnation from which the sender has a report. The sender ignores reports of earlier
+    /// ones.
     var acknowledged: StreamID = StreamID(rawValue: 0)
-    /// The view of a halted sender.
+    /// How the sender expects its halt to end, if it is halted.
     var resolution: Halt.Resolution = .noLeader
 }
 

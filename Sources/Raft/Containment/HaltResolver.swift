@@ -22,7 +22,8 @@ struct HaltResolver: Sendable {
     private let isSkippable: Bool
     /// The term of the last call of ``resolve(_:_:_:as:isInstalling:at:)``, and the first such call in it.
     private var asking: (term: Term, since: MonotonicTime)?
-    /// The end of the leader's log when it had stopped counting the evidence of this member's earlier runs.
+    /// The leader's last index when it acknowledged this incarnation, and so stopped using the evidence of earlier
+    /// runs.
     private var fence: LogIndex?
 
     /// - Parameter label: nil if the crashes were not in a command, or it cannot be decoded safely.
@@ -55,7 +56,8 @@ struct HaltResolver: Sendable {
     ) -> Step? {
         if asking?.term != core.term { (asking, fence) = ((core.term, now), nil) }
         source = nil
-        // With an entry of this term committed, the log holds every decision of earlier leaders that will ever count.
+        // Once an entry of this term is committed, the log holds every decision of earlier leaders that can ever
+        // commit.
         guard let leader = core.leader, core.hasCommittedInTerm else { return wait(.noLeader) }
         guard !gate.isDeciding(suspect.position.index, settled: core.settledIndex) else {
             return wait(.skipping)
@@ -78,7 +80,7 @@ struct HaltResolver: Sendable {
         return .appendSkip(command)
     }
 
-    /// Whether no decision can be committed any more that rests on what an earlier run of this member reported.
+    /// True once no further skip decision can be committed that is based on reports from this member's earlier runs.
     private mutating func passesFence(
         _ core: RaftCore, _ leader: HaltSurvey.Contact?, _ stream: StreamID
     ) -> Bool {

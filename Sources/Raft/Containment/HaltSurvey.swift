@@ -93,7 +93,7 @@ struct HaltSurvey: Sendable {
             }
         }
         guard pending.isEmpty else { return Verdict(resolution: .waiting(for: pending)) }
-        // A majority must be left whose state is right if the unreachable members have to rebuild theirs.
+        // The unreachable members may have to rebuild their state after a skip, so the others must be a majority.
         guard configuration.quorumSatisfies({ !risks.unreachable.contains($0) }) else {
             return Verdict(resolution: .noLeader)
         }

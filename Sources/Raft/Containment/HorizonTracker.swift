@@ -2,8 +2,8 @@
 
 /// Keeps a member's ``CrashHistory/horizon`` up to date.
 ///
-/// A killed run leaves no record of how far it came, and neither does a removed member. Both can only have applied
-/// committed entries, so any read index that is obtained afterwards is a bound.
+/// A killed run leaves no record of how far it applied the log, and a removed member cannot be asked. Both can only
+/// have applied committed entries, so any read index that is obtained afterwards is an upper bound.
 struct HorizonTracker: Sendable {
     private(set) var index: LogIndex?
     /// The id of the pending request for a read index, and when to send it again.
@@ -27,7 +27,7 @@ struct HorizonTracker: Sendable {
         return request?.id
     }
 
-    /// Takes a read index.
+    /// Uses a read index as the new horizon, if it was requested by this tracker.
     /// - Returns: Whether it answers this tracker's request.
     mutating func confirmed(_ id: UInt64, at readIndex: LogIndex) -> Bool {
         guard id == request?.id else { return false }

@@ -2,7 +2,7 @@
 
 /// The decisions to skip a command that are in a member's log and that it has not applied yet.
 ///
-/// A decision follows its command in the log, so a member has to know it before it gets there.
+/// A decision comes after its command in the log, so a member has to look ahead for it before it applies the command.
 package struct SkipDecisions: Sendable, Equatable {
     struct Decision: Sendable, Equatable {
         /// The entry that holds the decision.

@@ -40,7 +40,7 @@ struct ApplyHistory: Sendable {
 /// Lagging behind is not enough: an overloaded leader lags because it also serves clients, and its successor would too.
 struct ApplyComparison: Sendable {
     private var nanoseconds: UInt64 = 0
-    /// Since when applying has waited for the disk.
+    /// When the state machine began to wait for the disk; nil if it is not waiting.
     private var waitingSince: MonotonicTime?
     private var origin: LogIndex?
     /// This member's progress when a majority of the others was ahead of it, and how far they were.

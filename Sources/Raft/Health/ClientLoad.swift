@@ -3,7 +3,7 @@
 /// Decides whether a leader's links are slow only because they also carry its replies to clients.
 struct ClientLoad: Sendable {
     var traffic: ClientTraffic?
-    /// When the current measurement began, and the count then.
+    /// When the current measurement began, and the number of bytes sent to clients until then.
     private var start: (time: MonotonicTime, byteCount: UInt64)?
     private var busyUntil: MonotonicTime = .zero
     /// An entry that is not committed yet, and since when it has been in the log.

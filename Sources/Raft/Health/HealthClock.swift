@@ -2,14 +2,16 @@
 
 /// The times and thresholds of the health checks.
 struct HealthClock: Sendable {
-    /// How long something may stall before it counts: three election timeouts.
+    /// How long a link, the disk or the state machine may stall before that counts as a symptom: three election
+    /// timeouts.
     let limit: Interval
-    /// How long something may take on a healthy link: one election timeout.
+    /// The longest delay that is expected on a healthy link: one election timeout.
     let quick: Interval
     let probeBytes: Int
     /// The time of the last check.
     private(set) var now: MonotonicTime
-    /// A time that stands still while the process is paused or applies a ``LongEntry``. Neither says anything about a link.
+    /// A clock that stops while the process is paused or applies a ``LongEntry``, so that links are not blamed for
+    /// that time.
     private(set) var running: MonotonicTime = .zero
 
     init(_ options: CoreOptions, at now: MonotonicTime) {

@@ -12,7 +12,7 @@ struct HealthMonitor: Sendable {
     private(set) var summary: GroupHealth = GroupHealth()
     /// True until ``summary`` has been reported after a change.
     var hasChanged: Bool = true
-    /// What holds this member back at present, and since when.
+    /// The current cause of this member's degradation, and when its symptoms began.
     private(set) var symptom: (cause: DegradedMember.Cause, since: MonotonicTime)?
     /// True if this member is degraded, and the others can do without it.
     private(set) var yields: Bool = false
@@ -21,14 +21,15 @@ struct HealthMonitor: Sendable {
 
     private var clock: HealthClock
     private var peers: [PeerHealth] = []
-    /// The last symptom, which still counts for a while. The time doubles after each early relapse.
+    /// The last symptom, which keeps the member degraded for a period after it ends. An early relapse doubles the
+    /// period.
     private var probation: (cause: DegradedMember.Cause, until: MonotonicTime, length: Interval)?
     /// The last leader that a check has seen.
     private var leader: MemberID?
     private var retest: LinkRetest = LinkRetest()
     private var diskStalledSince: MonotonicTime?
     private var wantsProbesUntil: MonotonicTime = .zero
-    /// Until when a large entry may occupy a link.
+    /// The time until which a large entry may still occupy a link.
     private var largeEntryUntil: MonotonicTime = .zero
     private var lastReport: (time: MonotonicTime, index: LogIndex, wantsProbes: Bool)
     /// The missing links, and since when. One is reported only after a while, because members connect one after the other.
@@ -67,7 +68,7 @@ struct HealthMonitor: Sendable {
         }
     }
 
-    /// A new connection may have lost a probe, or lead to another release.
+    /// Resets a peer's state after a reconnect. A probe may have been lost, and the peer may now run another release.
     mutating func connected(_ id: MemberID) {
         guard let index = position(of: id) else { return }
         peers[index].outgoing.expedite(to: .zero)
@@ -78,10 +79,10 @@ struct HealthMonitor: Sendable {
         if let index = position(of: id) { peers[index].disconnect() }
     }
 
-    /// Has all members probe their links.
+    /// Asks all members to probe their links.
     mutating func suspectNetwork() { wantsProbesUntil = clock.now + clock.limit }
 
-    /// Allows a large message a second for each megabyte.
+    /// Gives probes extra time while a large message is being sent: one second per megabyte.
     mutating func sending(byteCount: Int, at now: MonotonicTime) {
         largeEntryUntil = max(
             largeEntryUntil, now + Interval(nanoseconds: 1000 * UInt64(byteCount)))
@@ -179,7 +180,7 @@ struct HealthMonitor: Sendable {
             \.link)
         if let cause { new.degradedMembers = [DegradedMember(member: map.own, cause: cause)] }
         for index in peers.indices {
-            // A member whose reports do not get through cannot say that it is degraded.
+            // A member whose reports do not arrive cannot report that it is degraded, so infer that from its links.
             let isCutOff: Bool =
                 peers[index].report == nil && peers[index].link == .blocked
                 && map.isCutOff(peers[index].id)
@@ -201,7 +202,8 @@ struct HealthMonitor: Sendable {
             let isFailing: Bool = report.awaitsProbe || report.state(from: own) == .blocked
             // The backoff ends with the fault, but not at once: a congested link seems to work after each arrival.
             if !isFailing { peers[index].outgoing.expedite(to: clock.now + clock.limit * 3) }
-            // A degraded member needs its own links to recover, and those between the others to give up its role.
+            // Probe blocked links while any member is degraded. That member can recover only if its own links are
+            // found to work, and can give up leadership only if the links between the others are.
             guard isProbing || report.awaitsProbe || isFailing && !summary.degradedMembers.isEmpty
             else { continue }
             if peers[index].outgoing.takeDue(isFailing: isFailing, clock) {

@@ -15,7 +15,10 @@ struct ProbeReceiver: Sendable {
     private var verifiedUntil: MonotonicTime = .zero
     private var blockedUntil: MonotonicTime = .zero
 
-    /// True until the newest probe has arrived. Otherwise a link that passes with older ones would get more than it carries.
+    /// True until the newest probe has arrived.
+    ///
+    /// Older probes do not count. Otherwise the sender would not back off, and would overload a slow link with
+    /// probes.
     var isWaiting: Bool {
         measurement != nil || Int32(truncatingIfNeeded: (announced ?? arrived) &- arrived) > 0
     }
@@ -69,6 +72,6 @@ struct ProbeSender: Sendable {
         return true
     }
 
-    /// Allows the next probe by a time at the latest.
+    /// Brings the next probe forward to `time`, if it is scheduled later.
     mutating func expedite(to time: MonotonicTime) { next = min(next, time) }
 }

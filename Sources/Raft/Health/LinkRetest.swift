@@ -4,9 +4,9 @@
 ///
 /// Probes back off on blocked links. So the links between the others may be found to work again before the leader's are.
 struct LinkRetest: Sendable {
-    /// Since when the leader has been cut off while no other member could lead.
+    /// When the leader became cut off with no other member able to lead.
     private var strandedSince: MonotonicTime?
-    /// It is set once while the leader is cut off, so that a real fault is not tolerated for longer.
+    /// The end of the wait for new probes. It is set only once while the leader is cut off, which bounds the delay.
     private var end: MonotonicTime?
 
     /// - Returns: True while the leader should wait for the next probes of its links.
@@ -16,7 +16,7 @@ struct LinkRetest: Sendable {
         } else if !hasSuccessor {
             strandedSince = strandedSince ?? clock.now
         } else if let since = strandedSince.take(), end == nil, clock.now - since > clock.limit {
-            // A link that works again is probed within three limits, and the report takes less than another.
+            // A link that works again is probed within three times `limit`, and its report takes less than one more.
             end = clock.now + clock.limit * 4
         }
         return end.map { clock.now < $0 } ?? false

@@ -20,7 +20,7 @@ struct PeerHealth: Sendable {
     private var roundTrip: Interval = .seconds(0)
     /// The number of consecutive reports with a long round trip, and when the first arrived.
     private var slowReports: (count: Int, since: MonotonicTime) = (0, .zero)
-    /// Since when frames have kept arriving without a timely report among them; nil before the first report.
+    /// The start of the current period in which frames arrive but no timely report does; nil before the first report.
     private var awaitsReportSince: MonotonicTime?
     /// True if even short messages spend too long in queues, as of the last check.
     private(set) var isDelayed: Bool = false
@@ -38,7 +38,7 @@ struct PeerHealth: Sendable {
     /// True if a round trip has been too long lately.
     var isSlow: Bool { slowReports.count > 0 || isReportOverdue }
 
-    /// A peer that greets sends no reports.
+    /// Records a greeting. A peer sends greetings instead of reports, so no report is expected from it.
     mutating func greet(at now: MonotonicTime) { (lastSign, awaitsReportSince) = (now, nil) }
 
     mutating func receive(_ new: HealthReport, at now: MonotonicTime, _ clock: HealthClock) {
@@ -54,7 +54,7 @@ struct PeerHealth: Sendable {
         if roundTrip <= clock.limit { awaitsReportSince = clock.running }
     }
 
-    /// Forgets what may not hold for the peer's next process.
+    /// Clears the state that may be wrong after the peer restarts.
     mutating func disconnect() {
         (takesReports, lastSign, report, slowReports.count) = (false, nil, nil, 0)
         awaitsReportSince = nil
