@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The rest of a transaction that only reads. Its items have all been detached from one state, and run one at a time.
+/// The unfinished commands of a read-only transaction, which run one at a time.
+///
+/// They have all been detached from the same state of the store.
 package final class DetachedTransaction: DetachedRead {
     typealias Item = (index: Int, read: any DetachedRead)
 
     private var replies: [KVReply]
-    /// The next one is last.
+    /// The unfinished reads in reverse order, so the next one to run is last.
     private var items: [Item]
     private var replyBytes: Int
     /// When the next item got its first slice, in milliseconds.
@@ -35,7 +37,7 @@ package final class DetachedTransaction: DetachedRead {
     package func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress {
         guard let item = items.last else { return .done(.array(exchange(&replies, with: []))) }
         let progress: DetachedProgress = item.read.proceed(&steps, in: store)
-        // The lease that it waits for may be that of a later item.
+        // The item waits for other leases to end. A later item may hold one of them, so run the other items first.
         if case .loading(let lease) = progress, lease.isDeferred, deferredCount + 1 < items.count {
             items.insert(items.removeLast(), at: 0)
             (deferredCount, itemStart) = (deferredCount + 1, nil)

@@ -9,7 +9,7 @@ final class ExistenceChanges: WriteObserver {
     private(set) var byteCount: Int = 0
     /// False once the database has been replaced, or too many keys have changed.
     private(set) var isComplete: Bool = true
-    /// Only looked up.
+    /// The keys whose existence has changed. The set is never iterated, so its order does not matter.
     private var keys: Set<[UInt8]> = []
     private let database: UInt8
     private let start: Int64

@@ -2,9 +2,11 @@
 
 internal import Raft
 
-/// The keys of one long read as they were when it began. The read runs on them, so the store may change between its slices.
+/// A private copy of the keys of one long read, as they were when the read began.
+///
+/// The read runs on this copy, so the store may change between its slices.
 package final class FrozenKeys {
-    /// Where `SORT_RO` copies the values that its patterns find in the store itself.
+    /// Holds copies of the values that the patterns of `SORT_RO` find in the live store.
     let arena: ScratchArena?
     private let copies: KeyCopies
     private let isObserving: Bool
@@ -18,9 +20,9 @@ package final class FrozenKeys {
     private static var maximumKeys: Int { 16 << 10 }
 
     /// - Parameters:
-    ///   - arguments: In their log format. The store has accepted them.
+    ///   - arguments: The command's arguments in their log format. The store has already validated them.
     ///   - isInParts: True for a read by ``KVStore/answerPart(_:_:from:steps:at:)``.
-    /// - Returns: nil if the read needs the store itself.
+    /// - Returns: nil if the read cannot run on a copy, and needs the live store.
     package init?(
         for command: CommandID, _ arguments: [UInt8], isInParts: Bool, in store: borrowing KVStore
     ) {
@@ -56,16 +58,18 @@ package final class FrozenKeys {
         copies.removeAll(into: removedNodes)
     }
 
-    /// The memory that it keeps alive if all of its keys change.
+    /// The bytes of memory that this copy keeps alive if all of its keys change in the live store.
     package var heldBytes: Int { copies.copiedBytes + copies.sharedBytes }
 
-    /// What the next slice waits for.
+    /// The lease on the cold values that the next slice waits for.
     package var lease: ValueLease? { gate.lease }
 
-    /// True if work that points into large collections must not continue. Ask within ``read(beside:_:)``, after preparing a slice.
+    /// True if an eviction may have invalidated the read's pointers into large collections, so it must not continue.
+    ///
+    /// Check it within ``read(beside:_:)``, after preparing a slice.
     package var hasLostRuns: Bool { cache?.gate.slice.hasLostRuns == true }
 
-    /// Begins the read again. Call it before the store has changed.
+    /// Restarts the read on the frozen keys. Call it before the live store changes.
     package func answer(
         _ command: CommandID, _ arguments: [UInt8], at now: Int64, beside store: borrowing KVStore
     ) -> KVAnswer? {
@@ -110,7 +114,9 @@ package final class FrozenKeys {
         }
     }
 
-    /// Keeps the values in memory that the read has loaded, until other commands have added as much as one may load.
+    /// Raises the cache's allowance, so that the values that this read has loaded are not evicted at once.
+    ///
+    /// Eviction resumes when other commands have added as many bytes as one command may load in advance.
     private func delayEvictions() {
         guard let cache, copies.sharedBytes > 0 else { return }
         let excess: Int = max(

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A private store with some keys as they were at one time. As an observer, it adds keys just before they first change.
+/// A private store with copies of some keys as they were at one time.
+///
+/// As a write observer, it also copies each observed key just before the key first changes.
 ///
 /// A large collection shares its nodes with the original, which copies them on write. Other values are copied, and stay in memory.
 final class KeyCopies: WriteObserver {
@@ -11,14 +13,14 @@ final class KeyCopies: WriteObserver {
     private(set) var isComplete: Bool = true
     private let database: UInt8
     private let prefixes: [[UInt8]]
-    /// The observed keys that have changed, and whether their old state is known. Only looked up.
+    /// The observed keys that have changed, each with whether its old state was saved. Never iterated.
     private var changed: [[UInt8]: Bool] = [:]
 
     static var maximumBytes: Int { 32 << 20 }
-    /// A write does not wait for the copy of a longer value.
+    /// The longest value that is copied before a write. Copying a longer one would delay the write too much.
     private static var maximumObservedBytes: Int { 64 << 10 }
 
-    /// - Parameter prefixes: Those of the keys in `database` that it observes.
+    /// - Parameter prefixes: The prefixes of the keys in `database` to observe.
     init(of original: borrowing KVStore, observing prefixes: [[UInt8]], in database: UInt8) {
         store = KVStore(databases: Databases(first: Keyspace(freezing: original.databases.first)))
         (self.database, self.prefixes) = (database, prefixes)
@@ -33,7 +35,9 @@ final class KeyCopies: WriteObserver {
         }
     }
 
-    /// Finds an observed key that has no copy. The entry is valid until the original changes.
+    /// Looks up an observed key in the original store, unless the key has changed.
+    ///
+    /// The entry is valid until the original changes.
     func unchangedEntry(of key: Key, in original: borrowing KVStore) -> Entry? {
         if !changed.isEmpty, let isKnown = changed[key.bytes.bytes] {
             if !isKnown { isComplete = false }

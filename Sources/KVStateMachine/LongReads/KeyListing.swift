@@ -77,7 +77,7 @@ final class KeyListing: DetachedRead {
         var last: KeyPlace?
         withPattern { pattern in
             keyspace.visitEntries(from: start) { place, entry in
-                // Keys at the same place come together.
+                // The cursor cannot point between keys with the same `KeyPlace`, so they are handled in one slice.
                 if steps <= 0, place != last {
                     next = place
                     return false
@@ -94,7 +94,7 @@ final class KeyListing: DetachedRead {
         pattern.withView { body(GlobPattern($0).charged(by: semantics)) }
     }
 
-    /// - Parameter pattern: nil for a key that is only passed.
+    /// - Parameter pattern: nil for a key that is skipped, which costs only one step.
     private func check(_ key: ByteView, with pattern: GlobPattern?, _ steps: inout Int) {
         var work: Int = 0
         if pattern?.matches(key, &work) == true {
@@ -106,14 +106,16 @@ final class KeyListing: DetachedRead {
     }
 }
 
-/// How many comparisons `KEYS` may spend: a pattern that is just affordable for one key is not for millions.
+/// Limits the total pattern-matching work of one `KEYS` command.
+///
+/// A pattern whose cost is acceptable for one key can be far too slow for millions of keys.
 private struct MatchBudget {
     private var left: Int
     private(set) var isExceeded = false
 
     init(_ semantics: Semantics) { left = semantics.lacks(.boundedWork) ? .max / 2 : 1 << 28 }
 
-    /// Every key adds what an ordinary pattern needs for it.
+    /// Charges the work for one key, and credits the work that an ordinary pattern would need for that key.
     mutating func spend(_ work: Int, on key: ByteView) {
         left += 1024 + 64 * key.count - work
         if work > GlobPattern.mostWork || left < 0 { isExceeded = true }

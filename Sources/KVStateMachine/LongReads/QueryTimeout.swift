@@ -3,7 +3,7 @@
 internal import SwiftRaftSearch
 
 extension CommandID {
-    /// True for a read of an index, or a transaction with one.
+    /// True for a command that reads a search index, or a transaction that contains such a command.
     /// - Parameter arguments: In their log format.
     package func isQuery(with arguments: [UInt8]) -> Bool {
         guard kind == .transaction else { return spec.usesIndexes }
@@ -18,7 +18,7 @@ extension CommandID {
         }
     }
 
-    /// The `TIMEOUT` of a query for all groups, in milliseconds; nil if it has none, or is invalid.
+    /// The `TIMEOUT` in milliseconds of a query that is sent to all groups; nil if it has none, or is invalid.
     /// - Parameter arguments: In their log format.
     package func queryTimeout(in arguments: [UInt8]) -> Int? {
         arguments.withView { view in

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How the work of a read can exceed the size of its reply. A read that may take long stays out of the log.
+/// Classifies a read command by how far its work can exceed the size of its reply.
+///
+/// A read that may take long is kept out of the log.
 package enum ReadCost {
     case reply
-    /// It may go through all of its keys' values.
+    /// The command may scan the whole value of each of its keys.
     case values
-    /// The same, and a path can make it do so many times.
+    /// A JSON command, which may scan its values many times, depending on its paths.
     case paths
     case unbounded
 
-    /// By ``CommandID/place``.
+    /// The cost of each command, indexed by ``CommandID/place``.
     private static let all: [ReadCost] = CommandID.all.map { id in
         if id.spec.usesIndexes { return .unbounded }
         if id.name.hasPrefix("json.") { return .paths }
@@ -58,7 +60,8 @@ package enum ReadCost {
         if cost == .paths {
             let paths: ArraySlice<ByteView> = call.allArguments.dropFirst()
             guard !paths.contains(where: { mayRepeatNodes($0.bytes) }) else { return true }
-            // Every write of a document counts as expanding, and a plain path reads no more than was written.
+            // Pending writes cannot make a document unexpectedly large, because every JSON write counts as expanding.
+            // A plain path reads no more than was written.
             if room == 0 { room = cheapBytes }
         }
         for key in CommandKeys(of: call).names {

@@ -2,7 +2,9 @@
 
 package import Raft
 
-/// A compact superset of some keys. Each has a code: its slot, and 16 bits of a hash, which are 0 for the whole slot.
+/// A compact, conservative summary of a set of keys, which may also match other keys.
+///
+/// Each key has a 32-bit code: its slot, and then 16 bits of its hash. Hash bits of 0 stand for the whole slot.
 package struct KeyFootprint: Sendable {
     /// Collects the keys of commands.
     package struct Builder {
@@ -25,10 +27,10 @@ package struct KeyFootprint: Sendable {
         }
     }
 
-    /// Ascending.
+    /// The codes in ascending order.
     private(set) var codes: [UInt32] = []
 
-    /// More keys count as their whole slot, which bounds the work of a lookup.
+    /// The most codes in one slot. Beyond that, one code covers the whole slot, which bounds the work of a lookup.
     private static var keysPerSlot: Int { 64 }
 
     package init(_ builder: Builder) {
@@ -55,7 +57,7 @@ package struct KeyFootprint: Sendable {
     /// The lowest slot.
     package var slot: UInt16 { codes.first.map(Self.slot) ?? 0 }
 
-    /// Ascending, with repetitions.
+    /// The slot of each code, in ascending order and with duplicates.
     var slots: [UInt16] { codes.map(Self.slot) }
 
     package func overlaps(_ other: KeyFootprint) -> Bool {
@@ -99,7 +101,7 @@ package struct KeyFootprint: Sendable {
     }
 }
 
-// The number of codes and each code, in 4 bytes.
+// The wire format is the number of codes and then the codes, each in 4 bytes.
 extension KeyFootprint: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         let count: Int = Int(try reader.read(UInt32.self))

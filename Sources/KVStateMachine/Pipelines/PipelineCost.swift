@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Estimates the replies and the running time of pipelined commands, from the values that their keys have now.
+/// Estimates the reply size and the running time of pipelined commands from the current values of their keys.
 package struct PipelineCost {
     private var replyBytes: Int = 0
     private var microseconds: Int = 0
 
     private static var maximumMicroseconds: Int { 250_000 }
 
-    /// How many of the first commands can run together.
-    /// - Parameter commands: Any bytes. Each command is in its log format, after its length.
+    /// Returns how many of the leading commands fit within the limits on reply size and running time.
+    /// - Parameter commands: The commands in their log format, each after its length. The bytes may be malformed.
     package static func count(
         of commands: UnsafeRawBufferPointer, within replyBytes: Int, in store: borrowing KVStore
     ) -> Int {
@@ -39,7 +39,8 @@ package struct PipelineCost {
         guard var count = try? call.command.spec.action.check?(&rest).elementCount else { return }
         let keys: [DatabaseKey] = CommandKeys(of: call).names
         if call.command.isScript {
-            // Only the group of its first key runs a script. The others would take it for a new and slow one.
+            // Only the group of the first key runs a script. Other groups have no timing for it, and would assume it is
+            // slow.
             if keys.first.flatMap({ store.slots?.serves($0.slot) }) != false {
                 microseconds += store.scripting.times.time(of: call)
             }

@@ -4,7 +4,8 @@ package import Raft
 
 /// The step that reserves a pipeline's keys in one group. The pipeline's commands follow as ordinary commands.
 ///
-/// The lock has no home and no decision, so its group may `abort` it at any time. The group then turns the commands away.
+/// The lock has no home group and no commit decision, so its group may `abort` it at any time. The group then rejects
+/// the pipeline's commands.
 package struct PipelineLock: Sendable {
     package let id: TransactionID
     /// See ``TransactionStep/Prepare/waits``.
@@ -17,8 +18,8 @@ package struct PipelineLock: Sendable {
         (self.id, self.waits, self.node, self.footprint) = (id, waits, node, footprint)
     }
 
-    /// The chain of the commands that run under a lock. Other chains are odd, or 0.
-    /// - Parameter attempt: Another one after each command that was turned away.
+    /// Returns the chain number for the commands that run under a lock. Other chain numbers are odd, or 0.
+    /// - Parameter attempt: Must change whenever the group has rejected a command, to start a new chain.
     package static func chain(of id: TransactionID, attempt: UInt8) -> UInt64 {
         id.nonce << 10 | UInt64(attempt) << 2 | 2
     }
@@ -27,7 +28,7 @@ package struct PipelineLock: Sendable {
     @inline(__always)
     package static func isNeeded(byChain chain: UInt64) -> Bool { chain & 3 == 2 }
 
-    /// What all chains of one lock have in common.
+    /// Extracts the bits that identify the lock from a chain number. They are the same for all attempts.
     static func holder(of chain: UInt64) -> UInt64 { chain >> 10 }
 
     var holder: UInt64 { Self.holder(of: Self.chain(of: id, attempt: 0)) }

@@ -3,9 +3,9 @@
 /// Finds the ``PipelineLock`` of a key or a chain. It is derived from the ``LockTable``, and is not part of the state.
 package final class PipelineLockIndex {
     private(set) var keyCount: Int = 0
-    /// By the low bits of the slot. It is empty until the first lock.
+    /// The locked key codes, bucketed by the low bits of the slot. The array is empty until the first lock.
     private var buckets: [[(code: UInt32, id: TransactionID)]] = []
-    /// How many commands each holder has run. Only looked up.
+    /// The number of commands that have run under each lock, by holder. Never iterated.
     private var uses: [UInt64: Int] = [:]
 
     private static var bucketCount: Int { 1024 }
@@ -19,7 +19,7 @@ package final class PipelineLockIndex {
     /// - Returns: False if the chain has no lock.
     func use(chain: UInt64) -> Bool { (uses[PipelineLock.holder(of: chain)]? += 1) != nil }
 
-    /// A lock on one of the keys. Members may find different ones.
+    /// Returns a lock that covers one of the keys. If several do, different members may return different ones.
     func conflict(with keys: CommandKeys) -> TransactionID? {
         guard keyCount > 0 else { return nil }
         for code in keys.footprint?.codes ?? KeyFootprint.codes(of: keys) {

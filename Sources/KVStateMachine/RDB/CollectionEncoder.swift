@@ -11,14 +11,14 @@ protocol CollectionEncoder: AnyObject {
     /// Takes the element that ``need`` names.
     func take(_ element: Element, to output: inout RDBOutput)
 
-    /// Does some of the work that ``EncoderNeed/steps`` stands for.
+    /// Does a slice of the work that the encoder has requested with ``EncoderNeed/steps``.
     func proceed(_ steps: inout Int, to output: inout RDBOutput)
 }
 
 /// What a ``CollectionEncoder`` needs next.
 enum EncoderNeed: Equatable {
     case element(ElementPosition)
-    /// Time for work that takes no element.
+    /// The encoder has work that needs no element, so call `proceed`.
     case steps
     /// The collection has been written.
     case nothing
@@ -37,7 +37,7 @@ struct CollectionLayout {
         expiringBytes > 0 && position.offset >= mainBytes
     }
 
-    /// - Parameter key: nil for a payload.
+    /// - Parameter key: nil for the payload of `DUMP`, which has no key.
     func encoder(of key: RDBKey?, at now: Int64) throws(KVError) -> any CollectionEncoder {
         guard let codec = type.descriptor.rdb else { throw .noRDBFormat(type) }
         return codec.encoder(key, self, now)
@@ -62,7 +62,9 @@ struct ElementRun {
     var start: ElementPosition = ElementPosition()
     var count: Int = 0
 
-    /// Extends the run by an element. Only a damaged snapshot has one that does not follow the run, and that one is ignored.
+    /// Extends the run by one element.
+    ///
+    /// An element that does not directly follow the run is ignored. That happens only with a damaged snapshot.
     mutating func append(at position: ElementPosition) {
         if count == 0 { start = position }
         if position.index == start.index + count { count += 1 }

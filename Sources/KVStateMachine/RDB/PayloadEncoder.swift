@@ -2,7 +2,7 @@
 
 internal import SwiftRaftRDB
 
-/// Builds the reply of `DUMP` in slices, while the store stays as it is.
+/// Builds the reply of `DUMP` in slices. The store must not change between the slices.
 final class PayloadEncoder {
     private var output: RDBOutput = RDBOutput(.redis)
     private var payload: [UInt8] = []
@@ -21,7 +21,7 @@ final class PayloadEncoder {
             output.endPayload()
             return
         }
-        // The encoding is rarely so much shorter than the elements, and trying would hold up writes for long.
+        // The encoding is rarely less than a quarter of the elements' size, and trying would block writes for too long.
         guard contentBytes <= 4 * KVStore.maximumReplyBytes else { throw .replyTooLarge }
         let elements: Elements = entry.elements
         let layout: CollectionLayout = CollectionLayout(
@@ -50,7 +50,7 @@ final class PayloadEncoder {
         }
     }
 
-    /// Removes the start of the payload, as far as it is known.
+    /// Removes and returns the part of the payload that has been encoded so far.
     func takeBytes() -> [UInt8] {
         guard collection != nil else { return exchange(&payload, with: []) }
         takenCount += output.count
@@ -68,7 +68,7 @@ final class PayloadEncoder {
             case .element(let position): feed(encoder, elements, from: position, &steps)
             case .steps: encoder.proceed(&steps, to: &output)
             case .nothing:
-                // Every field of the hash is due.
+                // Nothing was written, because every field of the hash has expired.
                 guard byteCount > 0 else { return .null }
                 output.endPayload()
                 collection = nil
@@ -96,7 +96,7 @@ final class PayloadEncoder {
         }
     }
 
-    /// The tree that has an element, and its index there. The fields of a hash that have a TTL come last.
+    /// Returns the tree that contains an element, and the element's index in it. Hash fields with a TTL come last.
     private static func place(of position: ElementPosition, in elements: Elements) -> (
         Elements, Int
     ) {

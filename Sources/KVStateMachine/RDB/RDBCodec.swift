@@ -20,16 +20,16 @@ protocol CollectionRestorer: AnyObject {
 
     /// - Throws: If the payload is invalid.
     func add(_ element: RDBElement, at now: Int64) throws(KVError)
-    /// Continues work that ``add(_:at:)`` has left.
-    /// - Returns: Whether none is left.
+    /// Continues the work that ``add(_:at:)`` has left unfinished.
+    /// - Returns: True if that work is complete.
     func proceed(_ steps: inout Int) throws(KVError) -> Bool
-    /// Reaches, during a probe, for the place of an element.
+    /// Looks up where an element would be inserted, so that a probe finds the cold runs to load.
     func probe(_ element: RDBElement)
     /// The bytes that adding an element takes beyond the element's own.
     func extraBytes(for element: RDBElement) -> Int
     /// - Throws: If the collection is incomplete.
     func finish() throws(KVError)
-    /// Gives away the nodes of temporary trees, to be freed.
+    /// Removes and returns the nodes of temporary trees, which the caller frees.
     func takeScratch() -> [TreeNode]
 }
 

@@ -3,7 +3,9 @@
 internal import Raft
 internal import SwiftRaftRDB
 
-/// Runs `RESTORE`: builds the value beside the store, element by element, and replaces the key only when all of it is valid.
+/// Runs `RESTORE` by building the value outside the keyspace, element by element.
+///
+/// The key is replaced only when the whole payload has proved valid.
 ///
 /// What ``RDBPayloadDecoder`` accepts, and the work that it reports, are replicated behavior.
 final class RestoreWork: LongWork {
@@ -12,10 +14,10 @@ final class RestoreWork: LongWork {
     private var decoder: RDBPayloadDecoder
     private var string: [UInt8]?
     private var restorer: (any CollectionRestorer)?
-    /// The bytes of the elements so far, each with ``elementBytes`` more.
+    /// The size of the elements restored so far, plus ``elementBytes`` of overhead for each.
     private var restoredBytes: Int = 0
 
-    /// Compression and shared field names let a short payload stand for far more data than this.
+    /// The limit on the restored size. Compression and shared field names let a short payload expand to far more.
     static let maximumBytes: Int = 256 << 20
     private static let elementBytes: Int = 16
 
@@ -116,7 +118,7 @@ final class RestoreWork: LongWork {
 }
 
 extension RDBElement {
-    /// Converts the element's times, which are those that clients see.
+    /// Converts the element's times from the clock that clients see to the store's clock.
     fileprivate func inStoreTime(of keyspace: borrowing Keyspace) -> RDBElement {
         let lead: Int64 = keyspace.clock.lead
         if case .field(let name, let value, let expiry?) = self {

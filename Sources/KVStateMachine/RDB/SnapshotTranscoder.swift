@@ -12,7 +12,7 @@ struct SnapshotTranscoder {
         case keysAndFunctions
         /// For a data group, whose functions are a copy of the directory's.
         case keys
-        /// Only ``SnapshotTranscoder/outline``.
+        /// No records; only ``SnapshotTranscoder/outline`` is read.
         case outline
     }
 
@@ -48,15 +48,15 @@ struct SnapshotTranscoder {
     private var collection: OpenCollection?
     /// Set at a key whose type the RDB format cannot hold.
     private var refusal: KVError?
-    /// The optional sections that the snapshot has, as in its first byte.
+    /// Flags for the optional sections that the snapshot has, taken from its first byte.
     private var parts: UInt8 = 0
-    /// The snapshot's cluster time. Keys and fields that are due then are left out.
+    /// The snapshot's cluster time. Keys and fields that have expired by then are left out.
     private var now: Int64 = 0
     /// nil until the keys of database 0 have been read.
     private var databasesLeft: UInt8?
     /// True while the keys of the current database are left out.
     private var skipsKeys: Bool = false
-    /// The numbers of keys in the databases, and of those that are moving in.
+    /// The number of keys in all databases, and the number that an incoming slot move has staged.
     private var keyCounts: (served: UInt64, staged: UInt64) = (0, 0)
     private var usedDatabases: [UInt8] = []
 

@@ -4,7 +4,7 @@ internal import Raft
 
 /// The part of a snapshot file that is in memory. It grows only as far as one record needs.
 ///
-/// Reads may go back, but never leave a gap. That lets the node verify the file's checksum as the parts go by.
+/// Reads may seek backwards, but never skip bytes. So the node can verify the file's checksum incrementally.
 struct SnapshotWindow {
     /// The file offset of the next record.
     var position: Int = 0
@@ -34,7 +34,7 @@ struct SnapshotWindow {
         start...end ~= position ? position - start..<bytes.count : 0..<0
     }
 
-    /// A reader of the same bytes. Its positions are not file offsets.
+    /// A reader of the bytes in `available`. Its positions are not file offsets.
     var reader: ByteReader { ByteReader(bytes, in: available) }
 
     /// Calls `body` with the bytes from ``position`` on that are in memory.

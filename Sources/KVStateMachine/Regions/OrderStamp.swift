@@ -25,7 +25,8 @@ package enum OrderStamp: CommandFamily {
         }.ofMembers
     ]
 
-    /// - Parameter isHeartbeat: True if a receiver of the log has asked for the stamp.
+    /// - Parameter isHeartbeat: True if a receiver of the shipped log, a standby or an archive, has asked for the
+    ///   stamp.
     package static func command(_ time: Int64, isHeartbeat: Bool) -> KVCommand {
         var writer: ByteWriter = ByteWriter(capacity: 9)
         writer.write(time)
@@ -41,7 +42,7 @@ package struct EntryOrder: Sendable {
     package private(set) var time: Int64
     /// True if the entry may create groups.
     package private(set) var mayAddGroups: Bool = false
-    /// True if the entry has stamps and nothing else, so that no client waits for it to arrive.
+    /// True if the entry contains only stamps, so no client waits for it to be shipped.
     package private(set) var isOnlyStamps: Bool = false
 
     /// - Parameter previous: The order time of the entry before, or ``KVStore/orderTime``.

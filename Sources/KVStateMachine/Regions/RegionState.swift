@@ -2,17 +2,19 @@
 
 public import Raft
 
-/// The part of a store that concerns log shipping.
+/// The store's state for log shipping.
 struct RegionState {
     /// The highest ``OrderStamp``.
     var stamp: Int64 = 0
     /// When a receiver last asked for a stamp. It is not part of the state.
     var lastHeartbeat: Int64 = 0
-    /// nil unless the store is a standby. It is in neither the store's snapshot nor its hash, so these equal the source's.
+    /// The standby's own cluster map; nil unless the store is a standby.
+    ///
+    /// It is excluded from the store's snapshot and state hash, so that both equal those of the source.
     var standby: StandbyDirectory?
 }
 
-/// How a standby's store becomes a primary. The names are part of the log format.
+/// The parameters for promoting a standby's store to a primary. The names are part of the log format.
 package struct Promotion: Codable, Equatable, Sendable {
     package let epoch: UInt64
     /// True if the old primary may have issued revisions that the standby has not seen.
@@ -26,10 +28,13 @@ package struct Promotion: Codable, Equatable, Sendable {
         (self.epoch, self.isForced, self.groups) = (epoch, isForced, groups)
     }
 
-    /// Revisions stay below 2^62.
+    /// The highest epoch, which keeps revisions below 2^62.
     package static var maximumEpoch: UInt64 { 1 << 17 }
 
-    /// A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
+    /// Returns how much a promotion adds to the revision, which is 0 unless it is forced.
+    ///
+    /// A key stores only the low 32 bits of its revision, so adding a multiple of 2^32 raises the revisions of all
+    /// keys.
     func raise(from revision: UInt64) -> UInt64 {
         let current: UInt64 = revision >> 44
         return isForced ? (max(min(epoch, Self.maximumEpoch), current + 1) - current) << 44 : 0
@@ -42,7 +47,7 @@ extension KVStore: StandbyStateMachine {
     /// The high bits of the revision. A forced promotion raises them, so the old primary's history has a lower era.
     package var era: UInt64 { index.rawValue >> 44 }
 
-    /// At least the order time of every entry that has begun; see ``OrderStamp``.
+    /// An upper bound on the order time of every entry that the store has begun to apply; see ``OrderStamp``.
     package var orderTime: Int64 { max(clusterTime.milliseconds, region.stamp) }
     package var orderStamp: Int64 { region.stamp }
 
@@ -52,7 +57,7 @@ extension KVStore: StandbyStateMachine {
     /// The map that the applied commands have produced. On a standby, it describes the primary's nodes.
     package var sourceMap: ClusterMap? { sharding?.map }
 
-    /// Starts to keep the cluster's own nodes apart from those of its source.
+    /// Makes the store a standby, which records its own cluster's nodes separately from those of its source.
     /// - Parameter argument: kvd's settings for the standby.
     public mutating func becomeStandby(_ argument: [UInt8]) {
         region.standby = StandbyDirectory(
@@ -73,16 +78,18 @@ extension KVStore: StandbyStateMachine {
             to: &self)
     }
 
-    /// The standby's own nodes and replicas.
+    /// The encoded record of the standby's own nodes and replicas.
     public var localState: [UInt8] { region.standby.map { .encoding($0) } ?? [] }
 
-    /// Takes the standby's own nodes and replicas back.
+    /// Restores the standby's own nodes and replicas from their encoded record.
     public mutating func restore(localState: [UInt8]) {
         region.standby =
             (try? localState.decoded()) ?? StandbyDirectory(StandbySettings(), map: nil)
     }
 
-    /// Continues the revisions of the source, and drops what the state says about the source's members.
+    /// Promotes the standby to a primary.
+    ///
+    /// Revisions continue from those of the source. The state that describes the source's members is dropped.
     public mutating func becomePrimary(_ argument: [UInt8], _ context: ApplyContext) {
         let promotion: Promotion? = try? argument.decoded()
         clock.index = LogIndex(index.rawValue &+ 1 &+ (promotion?.raise(from: index.rawValue) ?? 0))
@@ -98,7 +105,7 @@ extension KVStore: StandbyStateMachine {
             directory.promotedMap(from: $0, keeping: promotion?.groups)
         }
         sharding.mapChanges += 1
-        // Watchers compare these with positions in the group's own log.
+        // Watchers compare these indexes with those of this group's own log, so the source's indexes must go.
         sharding.slots.lastRelease = context.index.rawValue
         if case .released(var handover) = sharding.slots.outgoing?.stage {
             handover.logIndex = context.index.rawValue
@@ -106,7 +113,9 @@ extension KVStore: StandbyStateMachine {
         }
     }
 
-    /// Goes on from the source's time, so that every TTL keeps its length. If the log is behind that, the leader moves it forward.
+    /// Continues the store's clock from the source's time, so that every TTL keeps its remaining length.
+    ///
+    /// If the log's time is behind the source's, the leader moves it forward.
     private func continueTime(from time: Int64, at logTime: ClusterTime) {
         clock.time = max(
             clock.time, ClusterTime(milliseconds: min(time, ClockSetting.range.upperBound - 1)))

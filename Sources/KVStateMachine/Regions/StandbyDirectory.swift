@@ -11,12 +11,13 @@ package struct StandbySettings: Codable, Equatable, Sendable {
     package init() {}
 }
 
-/// Owns the map by which a standby runs: the source's groups and slots, on the standby's own nodes.
+/// Owns the cluster map of a standby, which places the source's groups and slots on the standby's own nodes.
 ///
 /// The names of the properties are part of the snapshot format.
 final class StandbyDirectory: Codable {
     private let settings: StandbySettings
-    /// The nodes and replicas. Its slots are brought up to date when it is used.
+    /// The standby's nodes and replicas. The slot owners in it may be stale, and are copied from the source on each
+    /// use.
     private var own: ClusterMap?
 
     init(_ settings: StandbySettings, map: ClusterMap?) { (self.settings, own) = (settings, map) }
@@ -29,7 +30,7 @@ final class StandbyDirectory: Codable {
             source.owners, source.goal, source.moves, source.lastMove
         )
         (map.plannedSlotCount, map.repairCount) = (source.plannedSlotCount, source.repairCount)
-        // A group with a higher number stays, because a copy may need it and a number is never used twice.
+        // Keep groups numbered above the source's last one: a copy may need them, and a group number is never reused.
         map.groups.removeAll { $0.id <= source.lastGroup && source.group($0.id) == nil }
         Self.add(source.groups.map(\.id), to: &map)
         for (index, group) in map.groups.enumerated() {
@@ -45,7 +46,8 @@ final class StandbyDirectory: Codable {
         to store: inout KVStore
     ) -> KVReply? {
         if case .prepareCopy(let groups) = change {
-            // The store has the version of the source's last entry, which a snapshot does not keep.
+            // The store is at the machine version of the source's last entry, which a snapshot does not record.
+            // So use the version of the standby's own entry for this change.
             let ofSource: MachineVersion = store.version
             if version >= StoreFeature.groupVersions.version { store.clock.version = version }
             defer { store.clock.version = ofSource }

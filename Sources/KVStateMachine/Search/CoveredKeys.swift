@@ -8,17 +8,17 @@ struct CoveredKeys {
     /// nil after the last key.
     private(set) var place: KeyPlace? = KeyPlace(rawValue: 0)
 
-    /// From 0 to 1, which only a complete walk reaches.
+    /// The fraction of the keys visited, from 0 to 1. It is 1 only when the walk is complete.
     var progress: Double { place.map { min(0.999_999, Double($0.rawValue) / 0x1p64) } ?? 1 }
 
-    /// Returns the next keys, of which there are few.
+    /// Returns the next small batch of covered keys.
     mutating func next(
         for definition: IndexDefinition, _ steps: inout Int, in keyspace: borrowing Keyspace
     ) -> [[UInt8]] {
         guard let start = place.take() else { return [] }
         var (keys, last, count): ([[UInt8]], KeyPlace?, Int) = ([], nil, 0)
         keyspace.visitEntries(from: start) { its, entry in
-            // Keys at the same place come together.
+            // The cursor cannot point between keys with the same `KeyPlace`, so they stay in one batch.
             guard count < 1024 && keys.count < 64 || its == last else {
                 place = its
                 return false
@@ -59,7 +59,7 @@ extension Keyspace {
     /// Whether reading a value may need the disk.
     var hasColdValues: Bool { isTiered && allocator.cache?.coldBytes ?? 0 > 0 }
 
-    /// The entry of a key, unless it is due or has another type than the index.
+    /// The entry of a key; nil if the key is missing, has expired, or is not of the type that the index covers.
     func document(_ key: [UInt8], of definition: IndexDefinition) -> Entry? {
         key.withView { peek(Key($0)) }.flatMap { $0.hasType(definition.type) ? $0 : nil }
     }
@@ -69,7 +69,7 @@ extension Keyspace {
             ? .json(StoredNodes(entry.elements(of: .json))) : .hash(entry.fields(at: now))
     }
 
-    /// Those of the first keys whose cold values are loaded together.
+    /// Returns the leading keys that form one batch for loading cold values, with their entries.
     func batch(of keys: some Sequence<[UInt8]>, _ document: ([UInt8]) -> Entry?) -> [(
         key: [UInt8], entry: Entry?
     )] {

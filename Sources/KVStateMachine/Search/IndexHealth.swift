@@ -11,7 +11,7 @@ package struct IndexHealth: Equatable, Sendable {
     }
 
     package private(set) var builds: [Build] = []
-    /// True while the builds pause at a limit on memory.
+    /// True while the builds are paused because memory is over its limit.
     package private(set) var lacksMemory: Bool = false
 
     /// The indexes that answer by the rules of an earlier machine version, until they have been built again.

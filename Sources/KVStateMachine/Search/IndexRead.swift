@@ -6,32 +6,38 @@ internal import SwiftRaftSearch
 
 /// Answers `FT.SEARCH`, `FT.AGGREGATE` or `FT.INFO` in slices. It first brings the index up to date.
 ///
-/// Outside the log, it can be detached as soon as it has a version of the index. Before that, the detached read only does the indexing
-/// that the command has to wait for.
+/// A read that does not come from the log can be detached from the store as soon as it has a version of the index. If
+/// it is detached before that, it only does the indexing that the command has to wait for.
 final class IndexRead: DetachedRead {
     private var index: MaintainedIndex
     /// nil for `FT.INFO`.
     private let request: SearchRequest?
-    /// True if the reply is part of the state. The read then waits for a complete index.
+    /// True if the reply can affect replicated state, as in a script or a logged transaction.
+    ///
+    /// Such a read waits until the index is completely built.
     private let isReplicated: Bool
     private let isInScript: Bool
-    /// True if a node merges the result. A read that began before the cluster was sharded still answers its client.
+    /// True if the reply is a partial result, which a node merges with those of other groups.
+    ///
+    /// It is fixed at the start, so a read that began before the cluster was sharded still gives a whole reply.
     private let isPartial: Bool
-    /// A member may replace its store while the read is detached.
+    /// The indexes of the store in which the read began. The member may replace its store while the read is detached.
     private weak var owner: SearchIndexes?
     private var due: DueKeys
     private var search: (query: OpenQuery, reply: SearchReply)?
-    /// True until a slice has run that nobody could prepare, and that has done nothing.
+    /// True if the next slice must return without doing any work, because `isReady` has not been called for it.
     private var skipsSlice: Bool
     /// Set if the reply was found while the read was being detached.
     private var earlyReply: KVReply?
     private var isDetached: Bool = false
-    /// True until the first slice of the query. A long query is parsed after that, when it is usually detached.
+    /// True until the query's first slice.
+    ///
+    /// A long query is parsed only after that slice, when the read has usually been detached.
     private var mayPostponeParsing: Bool = true
     private lazy var parsingSteps: Int = request?.parsingSteps ?? 0
     private var lease: ValueLease?
 
-    /// The indexing that a read does before it is detached. More would hold up writes.
+    /// The most indexing steps that a read does before it is detached. More would delay writes.
     private static var attachedSteps: Int { 256 }
 
     private init(
@@ -68,7 +74,7 @@ final class IndexRead: DetachedRead {
         return answer
     }
 
-    /// Runs work of a ``SearchMeter``, whose steps are shorter than those of a slice.
+    /// Runs work that is counted by a ``SearchMeter``, and converts the steps: 16 of the meter's are one of a slice.
     static func scaling(_ steps: inout Int, _ body: (inout Int) throws -> Bool) rethrows -> Bool {
         let length: Int = 16 * min(max(1, steps), 1 << 32)
         var left: Int = length
@@ -76,12 +82,12 @@ final class IndexRead: DetachedRead {
         return try body(&left)
     }
 
-    // MARK: While the store does not change
+    // MARK: Attached, while the store does not change
 
     private func isReady(in store: borrowing KVStore) -> Bool {
         skipsSlice = false
         followSuccessor()
-        // A document that has been begun is not evicted.
+        // Do not evict while the query is in the middle of a document.
         guard search?.query.isWithinDocument != true else { return true }
         return store.prepareSlice(keeping: .nothing) { probe(in: store) }
     }
@@ -98,7 +104,7 @@ final class IndexRead: DetachedRead {
         } catch {
             let failure: KVError = KVError(search: error)
             isLimited = failure.message.hasPrefix("TOOLARGE")
-            // Members may reach different limits first.
+            // Members may hit different limits first, so a replicated read reports the same error for all limits.
             reply = .error(isLimited && isReplicated ? .searchTooLarge : failure)
         }
         defer { if reply != nil { close() } }
@@ -106,13 +112,14 @@ final class IndexRead: DetachedRead {
             steps -= length - left
             return reply
         }
-        // The work differs between members, so it only causes pauses. The script is charged at the end.
+        // The work of a slice differs between members, so it only decides when the script pauses.
+        // The script is charged a deterministic amount at the end.
         store.lookups.handledBytes &+= max(1, length - left) &* Semantics.bytesPerStep
         guard reply != nil else { return nil }
         let limit: Int =
             search?.query.run == nil ? SearchLimits.unslicedSteps / 4 : SearchLimits.steps
         let total: Int = isLimited ? limit : search?.query.run?.meter.total ?? 0
-        // A query that turns out to be invalid has been parsed too.
+        // Charge for parsing even if the query turns out to be invalid.
         if request?.rules == .current { steps -= parsingSteps / 2 }
         steps -= 200 + total / 2 + store.search.takeMarkedBytes() / 4
         return reply
@@ -124,7 +131,7 @@ final class IndexRead: DetachedRead {
         if !index.isKept { index = owner?.index(of: index.contents.definition) ?? index }
     }
 
-    // MARK: While it changes
+    // MARK: Detached, while the store may change
 
     var timeoutMilliseconds: Int? { request?.timeoutMilliseconds }
 
@@ -182,7 +189,7 @@ final class IndexRead: DetachedRead {
     private func begin(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
         if !due.isDone {
             while !due.isDone, steps > 0 { due.proceed(&steps, in: store) }
-            // The marked keys have not been probed.
+            // The keys that were just marked may be cold, so end the slice to let the next probe load them.
             guard due.isDone, !store.databases.first.hasColdValues else { return nil }
         }
         guard try catchUp(&steps, in: store) else { return nil }
@@ -197,7 +204,8 @@ final class IndexRead: DetachedRead {
     private func runQuery(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
         guard let (query, reply) = search, let request else { return nil }
         if query.run == nil {
-            // Nothing else frees the memory of earlier queries within a script, and it must not grow faster than it is freed.
+            // Within a script, nothing else frees the memory of earlier queries. Free it first, so that it cannot pile
+            // up.
             store.search.queries.garbage.collect(&steps)
             guard store.search.queries.garbage.isEmpty else { return nil }
             if exchange(&mayPostponeParsing, with: false), parsingSteps / 32 > steps {
@@ -221,10 +229,11 @@ final class IndexRead: DetachedRead {
                 ?? [])
     }
 
+    /// Indexes the marked keys, and continues the build if this read must or may do so.
     /// - Returns: False if the slice has ended first.
     private func catchUp(_ steps: inout Int, in store: borrowing KVStore) throws -> Bool {
         if store.search.hasMarkedKeys {
-            // The keys of the build have not been probed.
+            // With cold values, end the slice before the build continues, because its keys have not been probed yet.
             guard store.search.update(.all(building: nil), &steps, in: store),
                 index.isBuilt || !store.isTiered
             else { return false }

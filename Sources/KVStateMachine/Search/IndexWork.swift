@@ -2,12 +2,12 @@
 
 internal import Raft
 
-/// Reads the keys that a command has changed into the indexes, and then releases its reply.
+/// Updates the indexes for the keys that a command has changed, and then releases the command's reply.
 struct IndexUpdate: StoreWork {
     let reply: KVReply
 
     /// Does as much as fits into a slice.
-    /// - Returns: What is left; nil if nothing is.
+    /// - Returns: The remaining work; nil if the update is complete.
     @inline(never)
     static func begin(before reply: KVReply, _ steps: Int, in store: borrowing KVStore)
         -> IndexUpdate?
@@ -16,7 +16,7 @@ struct IndexUpdate: StoreWork {
         var left: Int = max(1, steps)
         guard store.isReady(for: update, left) else { return update }
         let isDone: Bool = store.search.update(.changes, &left, in: store)
-        // Many commands in a row that each fit one slice do not fit one together.
+        // Count the work, so that a series of commands with small updates still pauses after one slice in total.
         store.lookups.handledBytes &+= (max(1, steps) - left) &* Semantics.bytesPerStep
         return isDone ? nil : update
     }
@@ -37,11 +37,11 @@ enum BackgroundIndexing {
     /// Whether ``proceed(_:in:)`` has something to do.
     @inline(never)
     static func hasWork(in store: borrowing KVStore) -> Bool {
-        // With value files, keys are read by `maintain`, which may evict.
+        // With value files, `maintain` indexes the keys instead, because it is allowed to evict.
         store.search.hasGarbage || !store.isTiered && hasKeysToRead(in: store)
     }
 
-    /// Call it only while no command has paused.
+    /// Does one slice of the background work. Call it only while no command is paused.
     @inline(never)
     static func proceed(_ steps: Int, in store: borrowing KVStore) {
         var left: Int = steps
@@ -52,7 +52,7 @@ enum BackgroundIndexing {
         store.search.collectGarbage(&left)
     }
 
-    /// The same for a store with value files. It never waits for the disk.
+    /// Does one slice of the background work in a store with value files. It never waits for the disk.
     /// - Returns: Whether more can be done at once.
     @inline(never)
     static func maintain(_ steps: Int, in store: borrowing KVStore, _ cache: ValueCache) -> Bool {
@@ -77,7 +77,7 @@ enum BackgroundIndexing {
         exceedsLimits(data: store.datasetBytes, keys: store.keyBytes, of: store)
     }
 
-    /// Whether so many bytes of data, or of keys, are far beyond the replicated limits.
+    /// True if these sizes of data and of keys are far beyond the replicated memory limits.
     static func exceedsLimits(data: Int, keys: Int, of store: borrowing KVStore) -> Bool {
         if store.limits.data > 0, data - store.limits.margin > store.limits.data { return true }
         return store.limits.members.keys.smallest().map { keys - $0 / 4 > $0 } ?? false
@@ -96,24 +96,29 @@ enum BackgroundIndexing {
 }
 
 extension KVStore {
-    /// Whether a read or a reported version may have left work on indexes. A node looks for leftovers only after log entries.
+    /// True if a read, or a change of the reported machine version, may have left background work on indexes.
+    ///
+    /// The node would not notice such work, because it checks for deferred work only after log entries.
     package var hasUnloggedWork: Bool { search.hasUnloggedWork }
 
-    /// Does a slice of that work. Call it only between commands.
+    /// Does one slice of the background work on indexes. Call it only between commands.
     package func continueUnloggedWork(_ steps: Int) {
         BackgroundIndexing.proceed(steps, in: self)
         search.hasUnloggedWork = BackgroundIndexing.hasWork(in: self)
     }
 }
 
-/// Marks the keys that are due, or have due fields, but have not been purged yet. The store must not change between its slices.
+/// Marks for reindexing the keys that have expired, or have expired fields, but have not been purged yet.
+///
+/// The store must not change between its slices.
 struct DueKeys {
     /// The positions that are left in the heap of the current shard. The heap of the hashes with field TTLs comes last.
     private var positions: [Int] = [0]
     private var shard: Int
 
     init(in store: borrowing KVStore) {
-        // The keyspace's own deadline leaves out the due fields that wait for a transaction across groups.
+        // The keyspace's `nextDeadline` omits expired fields that a cross-group transaction has locked, so check them
+        // too.
         let next: Int64 = min(
             store.databases.first.nextDeadline?.milliseconds ?? .max,
             store.databases.first.shards.expiringHashes.nextDeadline ?? .max)
@@ -134,7 +139,7 @@ struct DueKeys {
                 deadline <= store.now
             else { continue }
             positions += [2 * position + 1, 2 * position + 2]
-            // A hash may have further fields that have become due.
+            // Always mark a hash with field TTLs, because more of its fields may have expired since the last pass.
             if shard == Shards.count || deadline > store.search.hiddenUntil {
                 store.search.mark(entry.key, isDeferred: true)
             }

@@ -2,19 +2,19 @@
 
 internal import SwiftRaftSearch
 
-/// One index, and the keys that it has yet to read.
+/// One search index, and the queues of keys that still have to be indexed.
 final class MaintainedIndex {
     let contents: SearchIndex
-    /// The steps that reads may still spend on building it, instead of failing.
+    /// The steps that reads may still spend on building the index, instead of failing with `LOADING`.
     var buildBudget: Int = 500_000
-    /// The keys that commands have changed. Their replies wait for them.
+    /// The keys that commands have changed. A command's reply waits until they are indexed.
     let changed: KeyQueue = KeyQueue()
-    /// The keys that have moved or are due. Only searches wait for them.
+    /// The keys that have moved between groups or have expired. Only searches wait until they are indexed.
     let deferred: KeyQueue = KeyQueue()
-    /// The keys that the first build has found.
+    /// The keys that the initial build has found, and not indexed yet.
     let found: KeyQueue = KeyQueue()
     var walk: CoveredKeys = CoveredKeys()
-    /// Set while the hidden documents are checked, because their move has ended.
+    /// The position of the pass that rechecks hidden documents after their slot move has ended; otherwise nil.
     var hiddenCursor: Int?
     /// The same index by the rules of a new machine version. It takes over when it is built.
     var successor: MaintainedIndex?
@@ -28,12 +28,12 @@ final class MaintainedIndex {
         }
     }
 
-    /// It grows by the memory of all that is kept for its queries.
+    /// A running total of the memory that has been retained for queries on this index.
     var keptBytes: Int { keptDocumentBytes + contents.keptBytes }
     var isBuilt: Bool { walk.place == nil && found.isEmpty }
     var progress: Double { isBuilt ? 1 : min(0.999_999, walk.progress) }
 
-    /// Begins to read a key that was taken from one of its queues.
+    /// Begins to index a key that was taken from one of the queues.
     func begin(_ key: [UInt8], of queue: KeyQueue, _ steps: inout Int, in store: borrowing KVStore)
     {
         let document: (entry: Entry, isStaged: Bool)? = document(key, in: store)
@@ -43,7 +43,7 @@ final class MaintainedIndex {
             revision: document?.entry.revision ?? 0, isVisible: document?.isStaged == false, &steps)
     }
 
-    /// Continues the key that it has begun.
+    /// Continues to index the current key.
     func proceed(_ steps: inout Int) {
         guard contents.continueUpdate(&steps) else { return }
         (changed.isReading, deferred.isReading, found.isReading) = (false, false, false)
@@ -68,12 +68,12 @@ final class MaintainedIndex {
     }
 }
 
-/// Keys that wait to be read. A key that is added again is mostly not repeated.
+/// The keys that wait to be indexed. Most duplicates are dropped, but not all.
 final class KeyQueue {
     private(set) var keys: [[UInt8]] = []
-    /// True until the last key that was removed has been read completely.
+    /// True until the most recently removed key has been indexed completely.
     fileprivate var isReading: Bool = false
-    /// All keys but the first few. Only looked up.
+    /// Detects duplicates of all keys but the first four, which are searched linearly. Never iterated.
     private var known: Set<[UInt8]> = []
 
     var isEmpty: Bool { keys.isEmpty && !isReading }

@@ -4,16 +4,19 @@ internal import SwiftRaftSearch
 
 /// Owns the open queries of a store, and bounds the memory of their versions.
 final class OpenQueries {
-    /// The memory that all versions may keep. Tests have less.
+    /// The most memory that all index versions may retain together. Tests lower it.
     var versionLimit: Int = 64 << 20
     /// What closed queries have left to free.
     var garbage: Garbage = Garbage()
-    /// Those of each index that has any, the oldest first.
+    /// The open queries, grouped by index and with the oldest first. No group is empty.
     private var queries: [[OpenQuery]] = []
 
     deinit { close { _ in true } }
 
-    /// The lower of two upper bounds for each index. One counts shared copies several times, and the other also freed ones.
+    /// An upper bound on the memory that the versions retain.
+    ///
+    /// For each index, it takes the lower of two bounds. The sum of `keptBytes` counts shared copies several times, and
+    /// `recentBytes` includes copies that have been freed.
     var versionBytes: Int {
         queries.reduce(0) { sum, same in
             let recent: Int = same[0].recentBytes
@@ -39,14 +42,14 @@ final class OpenQueries {
     func willChange(_ entry: Entry) {
         for same in queries {
             var shared: PinnedDocument?
-            // Few queries need a particular document, so a large one must not close them all.
+            // Skip saving a large document. Few queries will need it, and keeping it could force all of them to close.
             let limit: Int = max(versionLimit / 64, versionLimit * 3 / 4 - versionBytes)
             for query in same { query.save(entry, ofAtMost: limit, &shared) }
         }
         enforceLimit()
     }
 
-    /// Closes the queries that keep the most. They start again on a newer version.
+    /// Closes the queries that retain the most memory, until the rest fit. Closed queries restart on a newer version.
     func enforceLimit() {
         while versionBytes > versionLimit {
             let most: Int = queries.joined().reduce(0) { max($0, $1.keptBytes) }

@@ -9,19 +9,19 @@ final class OpenQuery {
     private var version: IndexVersion?
     /// nil until it has started.
     private(set) var run: SearchRun?
-    /// The cold document that has ended the last slice.
+    /// The key of the cold document at which the last slice has stopped.
     private(set) var awaitedKey: [UInt8]?
     /// True if it needs a document that was too large to keep.
     private(set) var hasLostDocument: Bool = false
     /// True if the last slice has begun to read a document.
     private(set) var hasReadDocument: Bool = false
 
-    /// ``MaintainedIndex/keptBytes`` at its start.
+    /// The value of ``MaintainedIndex/keptBytes`` when the query began.
     private let keptBefore: Int
     private let now: Int64
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
-    /// nil stands for a document that was too large to keep.
+    /// The old values of the documents that have changed. A nil document was too large to keep.
     private var saved: [(key: [UInt8], document: PinnedDocument?)] = []
     private var savedIDs: IDTable = IDTable()
     private var savedBytes: Int = 0
@@ -36,9 +36,9 @@ final class OpenQuery {
         (allocator, removedNodes) = (keyspace.allocator, keyspace.shards.removedNodes)
     }
 
-    /// The memory that it keeps from being freed, alone or with other queries.
+    /// The memory that this query keeps from being freed, including what it shares with other queries.
     var keptBytes: Int { savedBytes + (version?.keptBytes ?? 0) }
-    /// What has been kept for any query of its index since it began, including those that have ended.
+    /// The memory retained for any query on the same index since this one began, even if that query has ended.
     var recentBytes: Int { index.keptBytes - keptBefore }
     var isWithinDocument: Bool { current != nil }
 
@@ -74,7 +74,7 @@ final class OpenQuery {
         index.keptDocumentBytes += 80 + key.count
     }
 
-    /// Reaches for the cold values that the next slice reads.
+    /// Accesses the values that the next slice reads, so that a probe finds the cold ones.
     func probe(in keyspace: borrowing Keyspace) {
         let keys: [[UInt8]] =
             awaitedKey.map { [$0] + (run?.upcomingKeys(atMost: Keyspace.batchLength) ?? []) } ?? []
@@ -88,7 +88,7 @@ final class OpenQuery {
 
     /// See ``SearchRun/proceed(_:_:)``.
     func proceed(_ steps: inout Int, in keyspace: borrowing Keyspace) throws -> Bool {
-        // A caller that cannot prepare slices waits for the disk at its second attempt.
+        // A key is reported as cold only once. If the caller has not loaded it since, this attempt blocks on the disk.
         let prepared: [UInt8]? = awaitedKey.take()
         let mayBeCold: Bool = keyspace.hasColdValues
         hasReadDocument = false
@@ -107,7 +107,7 @@ final class OpenQuery {
         } ?? false
     }
 
-    /// The key may have become due since the query began.
+    /// Returns a document as it was when the query began, even if its key has expired since.
     private func entry(of key: [UInt8], in keyspace: borrowing Keyspace) -> Entry? {
         if let id = savedID(of: key) { return saved[id].document?.entry }
         return key.withView { keyspace.storedEntry(Key($0)) }

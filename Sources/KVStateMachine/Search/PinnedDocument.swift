@@ -6,12 +6,13 @@ internal import SwiftRaftSearch
 /// A copy of a document that stays the same while its key changes. A large or cold one shares the original's nodes or file.
 final class PinnedDocument: HashContent, NodePages {
     let entry: Entry
-    /// The time by which its fields expire.
+    /// The time against which the TTLs of its fields are checked.
     private let now: Int64
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
-    /// With value files, copies of the pages that a path has read, by their first node. A paused path points into them, and the
-    /// originals may be evicted. Only looked up.
+    /// Copies of the pages that a JSON path has read, keyed by their range of nodes. Never iterated.
+    ///
+    /// Only a store with value files needs them: a paused path points into pages, and the originals may be evicted.
     private var pages: [Int: ByteBuffer] = [:]
 
     init(_ original: Entry, at now: Int64, _ allocator: SlabAllocator, _ removedNodes: RemovedNodes)
@@ -43,7 +44,7 @@ final class PinnedDocument: HashContent, NodePages {
         let (nodes, page): (Range<Int>, ByteView) = entry.elements.page(
             holding: index, count: nodeCount)
         guard allocator.isTiered else { return (nodes, ByteSpan(page)) }
-        // A run that is loaded again may have other pages.
+        // The key includes the count, because a run that is loaded again may have different page boundaries.
         let name: Int = nodes.lowerBound << 32 | nodes.count
         let copy: ByteBuffer = pages[name] ?? ByteBuffer(ByteSpan(page))
         pages[name] = copy

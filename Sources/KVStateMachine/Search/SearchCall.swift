@@ -2,13 +2,13 @@
 
 internal import SwiftRaftSearch
 
-/// The arguments of an `FT.*` command, and the user who has sent it.
+/// The arguments of an `FT.*` command, and the user that has sent it.
 ///
-/// The keys of an index follow from the state, so a gateway cannot check the permission for them. It sends the user's name along, as
-/// it does for a script.
+/// Which keys an index covers depends on the replicated state, so a gateway cannot check the key permissions. It
+/// appends the user's name to the command instead, as it does for a script.
 struct SearchCall {
     var words: [[UInt8]] = []
-    /// The rules by which it is checked before it runs. It runs by those of the store.
+    /// The rules for validating the command before it runs. The command itself runs by the store's rules.
     let checkedRules: SearchRules
     let command: CommandID
     /// nil if the user may do everything.
@@ -30,7 +30,7 @@ struct SearchCall {
         guard command.database == 0 else { throw KVError("ERR only database 0 has indexes") }
     }
 
-    /// Refuses further arguments. The entries allow any number, because the caller's name may follow.
+    /// Checks the exact number of arguments. The command specs allow extra ones, because the user's name may follow.
     func expect(count: Int) throws(KVError) {
         guard words.count == count else { throw .wrongArity(command) }
     }

@@ -84,7 +84,9 @@ enum SearchCommands: CommandFamily {
 
     // MARK: Entries
 
-    /// An entry for a command that changes a copy of the catalog, which replaces it if nothing is thrown.
+    /// Makes the spec of a command that changes the catalog.
+    ///
+    /// The command changes a copy, which replaces the catalog only if nothing is thrown.
     private static func define(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ summary: StaticString, syntax: StaticString,
@@ -135,7 +137,8 @@ enum SearchCommands: CommandFamily {
             keys: .none,
             complexity: complexity, from: feature,
             .storeRead(checking(.values, check)) { store, call in
-                // The member may have reported a later version than that of the command.
+                // The member may have reported a later machine version, but a logged read must use the rules of its
+                // entry.
                 if call.isLogged {
                     store.search.followRules(of: store.version, in: store.databases.first)
                 }
@@ -185,7 +188,7 @@ enum SearchCommands: CommandFamily {
 
     private static func replace(_ catalog: IndexCatalog, in store: borrowing KVStore) {
         store.search.replaceCatalog(by: catalog, in: store.databases.first)
-        // Each change goes through the whole catalog.
+        // Count the work: every change processes the whole catalog.
         store.lookups.handledBytes &+= 16 * catalog.encoded.count
     }
 

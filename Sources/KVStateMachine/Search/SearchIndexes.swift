@@ -5,24 +5,27 @@ internal import SwiftRaftSearch
 
 /// Owns the indexes of database 0.
 ///
-/// Only the catalog is part of the state. The contents follow from it and from the keys, so each member builds its own, and snapshots
-/// do not have them. The write hook marks the keys that change, and they are read again before the command's reply is released.
+/// Only the catalog is replicated state. Each member derives the index contents from the catalog and the keys, so
+/// snapshots do not include them. The write hook marks the keys that change, and they are reindexed before the
+/// command's reply is released.
 final class SearchIndexes: WriteObserver {
     /// The keys that an update reads.
     enum Scope {
-        /// Those that the reply of a command waits for.
+        /// The changed keys, for which a command's reply waits.
         case changes
         /// All marked keys, and then those of an index that is being built.
         case all(building: MaintainedIndex?)
     }
 
     let queries: OpenQueries = OpenQueries()
-    /// Those of the latest machine version that the member or a command has named. A restored store assumes the newest.
+    /// The search rules of the latest machine version that the member or a command has named.
+    ///
+    /// A restored store assumes the newest rules.
     private(set) var rules: SearchRules = .current
     private(set) var catalog: IndexCatalog = IndexCatalog()
     /// The catalog's contribution to the state hash; 0 if it is empty.
     private(set) var digest: UInt64 = 0
-    /// Whether a changed key has yet to be read. This is all that a command costs without indexes.
+    /// True if a changed key has yet to be indexed. Without indexes, checking this flag is a command's only cost.
     @safe @exclusivity(unchecked) private(set) var hasChanges: Bool = false
     /// False if nothing is left to read, to build or to free.
     @safe @exclusivity(unchecked) private(set) var mayHaveWork: Bool = false
@@ -34,13 +37,13 @@ final class SearchIndexes: WriteObserver {
     @safe @exclusivity(unchecked) private var markedBytes: Int = 0
     /// The key that was counted last. Changing it again adds no work.
     private var markedKey: [UInt8]?
-    /// The keys and fields that were due at this time are in no index.
+    /// The keys and fields that had expired by this time have already been marked for removal from the indexes.
     var hiddenUntil: Int64 = -1
-    /// Keeps the cold values of the next keys of a build.
+    /// Keeps the values of a build's next keys in memory.
     var lease: ValueLease?
 
     private var indexes: [MaintainedIndex] = []
-    /// The same, and then their successors.
+    /// The elements of `indexes`, followed by their successors.
     private var maintained: [MaintainedIndex] = []
     private var discarded: [MaintainedIndex] = []
     /// The catalog and the indexes at the ``Savepoint``, if they have been replaced since.
@@ -72,7 +75,7 @@ final class SearchIndexes: WriteObserver {
         if new.isEmpty { keyspace.hook.remove(self) }
         catalog = new
         digest = new.isEmpty ? 0 : new.encoded.withView { ValueDigest($0).rawValue | 1 }
-        // Only looked up.
+        // The dictionary is never iterated, so its order does not matter.
         var old: [[UInt8]: MaintainedIndex] = [:]
         for index in indexes { old[index.contents.definition.name] = index }
         replaceIndexes(
@@ -171,8 +174,8 @@ final class SearchIndexes: WriteObserver {
             .reduce(0) { $0 + $1.byteCount / max(1, $1.documentCount) }
     }
 
-    /// Has a key read again.
-    /// - Parameter isDeferred: True if no command has to wait for that.
+    /// Marks a key for reindexing.
+    /// - Parameter isDeferred: True if no command's reply has to wait for the reindexing.
     /// - Returns: The number of indexes that cover it.
     @discardableResult
     func mark(_ key: ByteView, isDeferred: Bool) -> Int {
@@ -185,7 +188,7 @@ final class SearchIndexes: WriteObserver {
         return count
     }
 
-    /// Has the hidden documents of a move removed, unless they have arrived.
+    /// Schedules a check of the hidden documents of a slot move, which removes those whose keys were not adopted.
     func endMove() {
         for index in maintained { (index.hiddenCursor, mayHaveWork) = (0, true) }
     }
@@ -202,7 +205,7 @@ final class SearchIndexes: WriteObserver {
 
     // MARK: Work
 
-    /// Reaches for the cold values that ``update(_:_:in:)`` reads next.
+    /// Accesses the values that ``update(_:_:in:)`` reads next, so that a probe finds the cold ones.
     func probe(_ scope: Scope, in store: borrowing KVStore) {
         guard let (index, queue) = nextQueue(in: scope) else { return }
         for case (let key, let entry?) in index.batch(of: queue, in: store) {
@@ -285,7 +288,9 @@ extension KVStore {
 }
 
 extension IndexCatalog {
-    /// The number of records in 4 bytes. Each has the number of its words in 4, and each word follows its length.
+    /// The encoded catalog: the number of records in 4 bytes, and then the records.
+    ///
+    /// A record is the number of its words in 4 bytes, and then each word after its length.
     var encoded: [UInt8] {
         var writer: ByteWriter = ByteWriter()
         writer.write(UInt32(records.count))
@@ -293,7 +298,7 @@ extension IndexCatalog {
         return writer.bytes
     }
 
-    /// - Parameter known: Its definitions are kept where they are the same, and so are their indexes.
+    /// - Parameter known: An existing catalog. Its definitions are reused where they match, which keeps their indexes.
     init(restoring reader: inout ByteReader, reusing known: IndexCatalog) throws(DecodingFailure) {
         let start: Int = reader.position
         var records: [[[UInt8]]] = []

@@ -9,7 +9,7 @@ package final class SearchMerge {
     private var parts: [ArraySlice<UInt8>]
     private var work: (merge: ResultMerge, reply: SearchReply)?
 
-    /// - Parameter arguments: In their log format, as the groups have got them.
+    /// - Parameter arguments: In their log format, as they were sent to the groups.
     package init(_ command: CommandID, _ arguments: [UInt8], parts: [ArraySlice<UInt8>]) {
         (self.command, self.arguments, self.parts) = (command, arguments, parts)
     }
@@ -27,7 +27,7 @@ package final class SearchMerge {
         }
     }
 
-    /// Runs one slice of about so many microseconds.
+    /// Runs one slice of about `steps` microseconds.
     /// - Returns: nil if more slices have to follow.
     package func proceed(_ steps: inout Int) -> KVReply? {
         do {
@@ -72,7 +72,8 @@ package final class SearchMerge {
 
 /// Lets the node that merges a query choose its rules, so that all groups use the same ones during an upgrade.
 ///
-/// Once the directory has machine version 16, the node inserts a word after the query. A client cannot, because the word is no option.
+/// Once the directory has machine version 16, the node inserts a marker word after the query. A client cannot send the
+/// marker itself, because it is not a valid option.
 package enum RoutedQuery {
     fileprivate static let marker: [UInt8] = Array("KV.RULES.16".utf8)
 

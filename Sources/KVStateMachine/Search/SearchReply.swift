@@ -43,7 +43,7 @@ final class SearchReply {
         defer { rows = ([], []) }
         let total: KVReply = .integer(Int64(count))
         guard !request.isHybrid else {
-            // The store reads no clock, and clients expect a positive time.
+            // Report a fixed time: the store reads no clock, and clients expect a positive number.
             return .grouped(
                 [
                     .word("total_results"), total, .word("results"), .array(rows.resp3),

@@ -4,7 +4,7 @@
 final class ChangedKeys: WriteObserver {
     /// True once the database has been flushed or swapped.
     private(set) var wereAllReplaced: Bool = false
-    /// Where the first pass continues; nil once it has ended. Later keys have not been sent yet.
+    /// Where the first pass continues; nil once it has ended. Keys from here on have not been sent yet.
     var unsent: SlotExport.Location? = SlotExport.Location(slot: 0, position: 0)
     /// Kept in order, because sorting millions of them at once would stall the group.
     private var locations: SlotIndex = SlotIndex()

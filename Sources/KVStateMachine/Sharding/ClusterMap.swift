@@ -15,7 +15,9 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var isDraining: Bool = false
         /// True while the node is stopping, down or starting, so that clients are not sent to it. Otherwise nil.
         package var isOffline: Bool?
-        /// True if healing takes or has taken its vote in the directory, which it gets back when it returns. Otherwise nil.
+        /// True if self-healing removes or has removed its vote in the directory; otherwise nil.
+        ///
+        /// The node gets the vote back when it returns.
         package var isOwedVote: Bool?
     }
 
@@ -24,11 +26,11 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package enum State: UInt8, Codable, Sendable {
             /// The node has yet to create its data directory.
             case planned
-            /// The directory exists. It is never created again, because the member may have voted.
+            /// The data directory exists. It must never be created again, because the member may have voted.
             case created
             /// The member is about to be removed, and gets no new requests.
             case leaving
-            /// The directory is missing, or the member cannot start. It runs again if that changes.
+            /// The data directory is missing, or the member cannot start. The replica runs again if that changes.
             case lost
         }
 
@@ -37,14 +39,16 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package let member: MemberID
         /// The group's log entry that added the member; 0 for an initial member.
         package let addedAt: UInt64
-        /// The encoded `Invitation`; empty for an initial member, and once the directory exists.
+        /// The encoded `Invitation`; empty for an initial member, and once the data directory exists.
         package var invitation: [UInt8]
         package var state: State = .planned
         /// True once the group's leader has reported that the member votes. Until then it is false
         /// for a member that was added at ``StoreFeature/selfHealing``, and otherwise nil.
         var hasVote: Bool?
-        /// A random number that is also stored in an initial member's data directory, and tells it from any other
-        /// with the same name. nil for members that were added, or created before ``StoreFeature/replicaTags``.
+        /// A random number that is also stored in an initial member's data directory, to distinguish that directory
+        /// from any other with the same name.
+        ///
+        /// It is nil for members that were added later, or created before ``StoreFeature/replicaTags``.
         package var tag: UInt64?
 
         /// False if the member may still be catching up as a learner.
@@ -94,7 +98,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var isRestored: Bool = false
         /// The directory's cluster time in milliseconds when it planned the group. The group's clock starts there.
         package var createdAt: Int64 = 0
-        /// The directory's machine version at that time, from version 17 on.
+        /// The directory's machine version at `createdAt`. It is recorded from version 17 on.
         var createdIn: UInt32?
         /// Set in a group that replaces a lost one, until it has a ``leader``.
         package var repair: GroupRepair?
@@ -120,7 +124,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         }
     }
 
-    /// A move that has been started. The source may move only the first of the slots.
+    /// A slot move that has been started. The source may choose to move only a prefix of the slots.
     package struct Move: Codable, Equatable, Sendable {
         package let id: UInt32
         package let slots: SlotRange
@@ -140,7 +144,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
     package var owners: SlotOwners = SlotOwners(.directory)
     /// The owners that the plan wants. Their epochs mean nothing.
     package var goal: SlotOwners = SlotOwners(.directory)
-    /// A group takes part in at most one.
+    /// The moves in progress. A group takes part in at most one.
     package var moves: [Move] = []
     package var lastMove: UInt32 = 1
     package var lastGroup: GroupNumber = 0
@@ -155,7 +159,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
     /// The number of repairs of lost groups; nil before the first.
     var repairCount: UInt32?
 
-    /// The most data groups.
+    /// The maximum number of data groups.
     package static var maximumGroups: Int { 256 }
 
     package init(replicaCount: Int, initialGroupCount: Int) {

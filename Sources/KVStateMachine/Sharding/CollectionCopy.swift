@@ -12,7 +12,7 @@ final class CollectionCopy {
     private let deadline: Int64
     private let tree: PackedTree
     private let removedNodes: RemovedNodes
-    /// The indexes to remove from the previous version, the last first, and then those to insert from this one.
+    /// The index ranges to remove from the previous version, highest first. The insertions follow them.
     private var removals: [Range<Int>] = []
     private var insertions: ArraySlice<Range<Int>> = []
 
@@ -71,7 +71,7 @@ final class CollectionCopy {
         return true
     }
 
-    /// Tells a probe which elements the next edits of about so many bytes will need.
+    /// Tells a probe which elements the next edits will need, for about `byteCount` bytes of edits.
     func requireEdits(byteCount: Int) {
         for range in insertions.prefix(16) where !range.isEmpty {
             let end: Int = tree.elements.end(ofBytes: 2 * byteCount, from: range.lowerBound)
@@ -79,8 +79,10 @@ final class CollectionCopy {
         }
     }
 
-    /// Writes the next edit: the key, its revision in 4 bytes, its expiry time, an index and the number of elements to
-    /// remove there in 8 each, and the elements to insert there.
+    /// Writes the next edit.
+    ///
+    /// An edit is the key, its revision in 4 bytes, and then its expiry time, an index and the number of elements to
+    /// remove at that index in 8 bytes each. The elements to insert at the index follow.
     /// - Parameter byteCount: The size at which to stop adding elements.
     func writeEdit(byteCount: Int, to writer: inout ByteWriter) {
         writer.write(counted: key)
@@ -159,7 +161,7 @@ final class CollectionCopy {
 private struct Part {
     let node: TreeNode
     let start: Int
-    /// 0 for a page, and for a run: its pages are others each time it is loaded.
+    /// 0 for a page. Also 0 for a run, whose pages are new objects after each load and so cannot be compared.
     let height: Int
 
     var address: UInt { unsafe UInt(bitPattern: Unmanaged.passUnretained(node).toOpaque()) }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Each of the databases 1 to 15 is routed, locked and moved as one further slot, with the number 32,768 + database.
+/// The pseudo-slots by which databases 1 to 15 are routed, locked and moved.
+///
+/// Each database is one slot, with the number 32,768 + database.
 package enum DatabaseSlot {
     package static var all: SlotRange { of(1)...of(UInt8(KVStore.databaseCount - 1)) }
 
@@ -18,7 +20,7 @@ extension SlotRange {
     /// The database whose keys these slots have. A range is either hash slots or one ``DatabaseSlot``.
     package var database: UInt8 { DatabaseSlot.database(of: lowerBound) }
 
-    /// Such as `slots 0-99` or `database 1`.
+    /// A description for messages, such as `slots 0-99` or `database 1`.
     package var name: String {
         guard database == 0 else { return "database \(database)" }
         return count == 1 ? "slots \(lowerBound)" : "slots \(lowerBound)-\(upperBound)"

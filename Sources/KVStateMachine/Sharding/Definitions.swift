@@ -11,10 +11,13 @@ package final class Definitions: Sendable {
     package let version: UInt64
     /// The directory's log index at which these were read.
     package let index: LogIndex
-    /// What the directory places its keys by.
+    /// The secret of the hash function that orders the directory's keys.
     package let secret: UInt64
-    /// The argument of `KV.DEFINE`: the version and the number of flushes in 8 bytes each, the functions, the indexes if
-    /// the top bit of that number says so, the limits of scripts if the next bit does, and the users if there are any.
+    /// The argument of `KV.DEFINE`.
+    ///
+    /// It starts with the version and the number of script flushes, in 8 bytes each. Then come the functions, the
+    /// indexes if the top bit of the flush count is set, the script limits if the next bit is set, and the users if
+    /// there are any.
     private let encoded: [UInt8]
     private let scripts: [String: [UInt8]]
     private let texts: Set<[UInt8]>
@@ -120,7 +123,9 @@ package struct DefinitionsStamp: Equatable, Sendable {
 
     package init(version: UInt64) { rawValue = UInt16(version % 65_535) + 1 }
 
-    /// Stamps wrap around. Most differences count as older, because that mistake only delays a request.
+    /// Compares the stamp with a version, allowing for wraparound.
+    ///
+    /// Most differences count as older, because a wrong "older" only delays a request.
     @inline(__always)
     package func isOlder(than version: UInt64) -> Bool {
         let own: DefinitionsStamp = DefinitionsStamp(version: version)

@@ -31,8 +31,10 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
     case repair(RepairPlan)
     /// For a standby: creates the groups into which it is about to copy those of its primary.
     case prepareCopy([GroupNumber])
-    /// A pause that counts from its entry. A node's estimate of cluster time can be far ahead, after it has followed a
-    /// leader with a wrong clock whose entries were never committed.
+    /// Pauses moves for a duration that counts from the time of this log entry.
+    ///
+    /// An absolute time would be unreliable. A node's estimate of cluster time can be far ahead, after it has followed
+    /// a leader with a wrong clock whose entries were never committed.
     case pauseFor(milliseconds: UInt32)
     case nodeOwedVote(MemberID, Bool)
     /// A planned replica has a data directory, with this ``ClusterMap/Replica/tag``.
@@ -215,7 +217,7 @@ extension ClusterMap {
         guard source != target, owners.areAll(slots, of: source), goal.areAll(slots, of: target),
             group(target)?.leader != nil, move(involving: source) == nil,
             move(involving: target) == nil,
-            // A plan leaves room for the copy of one database.
+            // Only one database moves at a time, because a plan leaves free space for only one copy.
             slots.database == 0 || moves.allSatisfy({ $0.slots.database == 0 })
         else { return false }
         lastMove += 1

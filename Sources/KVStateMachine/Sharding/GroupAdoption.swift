@@ -8,7 +8,8 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
     /// The slots that the map gives to the new group. The keys of all others are deleted.
     let slots: [SlotRange]
     package let epoch: UInt32
-    /// Counts the cluster's repairs. Each raises the revisions above all that a lost group can have reached.
+    /// The number of repairs in the cluster so far. Each repair raises revisions above any that a lost group can have
+    /// reached.
     let generation: UInt32
     /// The directory's ``KVStore/era``; nil for 0. The copy may be empty, or older than a promotion.
     let era: UInt64?
@@ -33,7 +34,8 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         store.clock.time = max(
             store.clock.time,
             ClusterTime(milliseconds: time.shifted(by: store.clock.setting.offset)))
-        // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
+        // A key stores only the low 32 bits of its revision, so adding a multiple of 2^32 raises the revisions of all
+        // keys.
         let (floor, current): (UInt64, UInt64) = (
             (era ?? 0) << 12 + UInt64(generation) << 8, store.index.rawValue >> 32
         )
@@ -88,7 +90,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         return new
     }
 
-    /// Makes the keys agree with the new slots.
+    /// Deletes the keys of the slots that the group no longer owns, and adopts the staged keys of its new slots.
     private struct Cleanup: StoreWork {
         let keepsStagedKeys: Bool
         var deletions: [SlotDeletion] = []

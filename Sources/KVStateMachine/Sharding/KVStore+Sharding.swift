@@ -70,7 +70,7 @@ extension KVStore {
         transactions?.locks.pipelines.use(chain: chain) == true ? nil : .locked
     }
 
-    /// True if a read names keys, or is about all of them.
+    /// True if a read names keys, or covers all keys.
     package static func usesKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool
     {
         SlotUse(of: CommandCall(command, unsafe ByteView(arguments), now: 0)) != .none
@@ -79,7 +79,7 @@ extension KVStore {
     /// True from the command that enables sharding until the member has handed over its cached outputs.
     public var wantsCachedOutputs: Bool { sharding?.awaitsCachedOutputs ?? false }
 
-    /// Takes over the replies to `KV.ONCE` and `KV.IDEM`, so that they can move with their keys from now on.
+    /// Takes over the cached replies to `KV.ONCE` and `KV.IDEM`, so that they can move with their keys from now on.
     /// - Parameter outputs: The contents of the session table.
     public mutating func take(_ outputs: CachedOutputs) {
         sharding?.awaitsCachedOutputs = false
@@ -159,7 +159,7 @@ extension ShardState {
     /// Keeps the reply of an admitted command for its retries.
     @inline(never)
     func finish(with reply: KVReply, in store: borrowing KVStore) {
-        // After every command, because a restored store assumes that the version is current.
+        // Do this after every command, because a restored store assumes that the definitions version is current.
         noteDefinitions(of: store)
         guard let (route, identity, digest) = running.take() else { return }
         if route.spansSlots { scriptSlots = nil }

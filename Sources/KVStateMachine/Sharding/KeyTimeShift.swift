@@ -8,7 +8,7 @@ struct KeyTimeShift {
     /// The number of elements that have been converted.
     private var count: Int = 0
 
-    /// An element takes several searches.
+    /// The cost of converting one element, which takes several tree searches.
     private static var stepsPerElement: Int { 4 }
 
     /// Converts the key's own deadline at once.
@@ -60,7 +60,7 @@ struct KeyTimeShift {
         return converted < limit
     }
 
-    /// Reaches for the cold values that the next slice uses.
+    /// Accesses the values that the next slice uses, so that a probe finds the cold ones.
     func probe(steps: Int, in keyspace: borrowing Keyspace) {
         guard let entry = name.withView({ keyspace.storedEntry(Key($0)) }) else { return }
         guard let elements = entry.tree?.elements else { return entry.requireAll() }
@@ -98,7 +98,10 @@ struct KeyTimeShift {
         return true
     }
 
-    /// Fields are sorted by deadline. Beginning at the end towards which they move keeps each at its index.
+    /// Returns the index of the next field to convert.
+    ///
+    /// Fields are sorted by deadline. Starting at the end towards which the deadlines move keeps each field at its
+    /// index.
     private func index(of number: Int, in fields: ExpiringFields) -> Int {
         milliseconds > 0 ? fields.count - 1 - number : number
     }
@@ -131,7 +134,7 @@ struct KeyTimeShift {
         guard let place = deliveries.dropFirst(number - consumers.count).first else { return false }
         let element: Element = tree.elements.element(at: place)
         var delivery: Delivery = element.delivery
-        // The time of a released entry is only its position among those.
+        // The time of a released entry is not a timestamp. It only orders the released entries.
         guard !delivery.isReleased else { return true }
         delivery.time = shifted(delivery.time)
         tree.setDelivery(of: element.entryID, to: Self.group(of: element), delivery)
@@ -157,7 +160,7 @@ struct KeyTimeShift {
         }
     }
 
-    /// The places of the consumers and of the pending entries of all groups.
+    /// The index ranges of the consumers and of the pending entries of all consumer groups.
     private static func places(in stream: Elements) -> (
         consumers: Range<Int>, deliveries: Range<Int>
     ) {

@@ -7,10 +7,10 @@ internal import SwiftRaftNumerics
 ///
 /// Every step may arrive late or twice. See docs/internals/sharding.md for the protocol.
 package enum MoveStep: Codable, Equatable, Sendable {
-    /// Makes an empty store a data group without slots. All groups place their keys by the directory's secret.
+    /// Turns an empty store into a data group without slots. All groups hash their keys with the directory's secret.
     case initialize(group: GroupNumber, secret: UInt64)
 
-    /// Source. It succeeds once, so only one leader ever copies for a move.
+    /// Source: starts the move. The step succeeds only once, so only one leader ever copies keys for a move.
     case begin(id: UInt32, SlotRange)
     /// Source: stops serving the slots.
     case freeze(id: UInt32)

@@ -91,7 +91,8 @@ struct MoveTarget {
     private static func timeShift(of handover: Handover, in store: borrowing KVStore) -> Int64 {
         let shift: Int64 = store.clock.setting.offset - (handover.offset ?? 0)
         guard store.semantics.has(.steadyTTLs) else { return shift }
-        // With right offsets, the release is less than a second ahead. More would end the target's own TTLs early.
+        // With correct offsets, the release time is less than a second ahead of this store's time.
+        // Moving the clock further forward would make the target's own keys expire early.
         return handover.time + shift > store.now + 1000 ? store.now - handover.time : shift
     }
 

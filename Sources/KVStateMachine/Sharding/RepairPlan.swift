@@ -19,7 +19,7 @@ package enum RepairSource: Codable, Equatable, Sendable {
         }
     }
 
-    /// The first is used. The others are left for another attempt.
+    /// Surviving replicas of the lost group. The first is used, and the others are kept for another attempt.
     case survivors([Survivor])
     /// A snapshot from a backup, which was uploaded under this token.
     case upload(UInt64)
@@ -39,7 +39,9 @@ package struct RepairPlan: Codable, Equatable, Sendable {
     /// One new group. There are several if a backup has the slots in several snapshots.
     package struct Part: Codable, Equatable, Sendable {
         package let source: RepairSource
-        /// It gets those of them that the lost group owns. The first part gets all that no other part names.
+        /// The slots that the new group gets, as far as the lost group owns them.
+        ///
+        /// The first part also gets all slots that no other part names.
         package let slots: [SlotRange]
 
         package init(source: RepairSource, slots: [SlotRange]) {
@@ -53,7 +55,7 @@ package struct RepairPlan: Codable, Equatable, Sendable {
     private let replaces: UInt64
     private let term: UInt64
     private let move: UInt32?
-    /// The first has the data, and is the only initial member.
+    /// The nodes of the new groups. The first has the data, and is the only initial member.
     private let nodes: [MemberID]
     private let parts: [Part]
     /// See ``GroupAdoption/era``.

@@ -41,7 +41,7 @@ struct RetryRecords {
         /// True once the group has logged that the directory has ended the session.
         var hasEnded: Bool = false
         var lastUse: Int64 = 0
-        /// A bit for each 256 slots, set if the session has had a record there. Only those sessions move with slots.
+        /// One bit per 256 slots, set if the session has had a record there. A session moves only with those slots.
         var regions: UInt64 = 0
         /// Sorted by sequence number, all above `acknowledged`.
         var records: [(sequence: UInt64, record: Record)] = []
@@ -249,7 +249,7 @@ struct RetryRecords {
         unsafe bytes.withUnsafeBytes { unsafe ValueDigest(ByteView($0)).rawValue }
     }
 
-    /// Drops what has expired, at most once a second. If the tokens near their limit, it drops all that may be dropped.
+    /// Drops expired records, at most once a second. Near the limits, it also shortens how long records are kept.
     private mutating func sweep(at now: Int64) {
         guard now - lastSweep >= Self.sweepInterval else { return }
         lastSweep = now
@@ -281,7 +281,7 @@ struct RetryRecords {
 
     // MARK: Moving
 
-    /// Takes over the library's records, which do not say which slots they are for.
+    /// Takes over the records of the library's session table, which do not say which slots they are for.
     mutating func adopt(_ cached: CachedOutputs, on clock: LogClock, except refusal: KVReply) {
         let now: Int64 = clock.time.milliseconds
         var writer: ByteWriter = ByteWriter()
@@ -317,9 +317,9 @@ struct RetryRecords {
         }
     }
 
-    /// Writes the records of some slots, and how far the sessions that have used them have come.
+    /// Writes the records of some slots, and the progress of the sessions that have used those slots.
     ///
-    /// That is the number of tokens in 4 bytes and the tokens, then the number of sessions and the sessions.
+    /// The layout is the number of tokens in 4 bytes and the tokens, then the number of sessions and the sessions.
     func write(_ slots: SlotRange, to writer: inout ByteWriter) {
         func isIncluded(_ record: Record) -> Bool {
             record.slot == Self.anySlot || slots.contains(record.slot)

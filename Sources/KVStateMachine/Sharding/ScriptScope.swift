@@ -30,7 +30,8 @@ struct ScriptScope {
         }
         if let declared = state.scriptSlots, use != .severalDatabases {
             do throws(KVError) { return try check(command, within: declared, semantics) } catch {
-                // The request may get another result alone, also if its script catches the error.
+                // Fail the batch even if the script catches the error, because the request may get another result
+                // alone.
                 if let workspace = state.workspace, workspace.isBatch {
                     workspace.fail(with: error)
                 }

@@ -119,7 +119,7 @@ extension ShardCommands {
                 throw .otherDatabasesInUse
             }
             guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }
-            // They may still hold keys that are due.
+            // Databases 1 to 15 look empty, but may still hold expired keys that have not been purged.
             for number in store.databases.visible.dropFirst() where !keepsDatabases {
                 store.databases.flush(number)
             }
@@ -129,7 +129,7 @@ extension ShardCommands {
             state.awaitsCachedOutputs = true
             state.mapChanges = 1
             store.databases.startSharding(state)
-            // Now, because the command may finish before the store looks at its sharding state.
+            // Do this now, because the command may finish before the store checks whether it is sharded.
             state.noteDefinitions(of: store)
             return SlotIndexing()
         }

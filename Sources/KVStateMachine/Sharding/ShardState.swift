@@ -50,7 +50,7 @@ package struct GroupSlots: Codable, Equatable, Sendable {
 
     var frozen: SlotRange? { outgoing?.stage == .frozen ? outgoing?.slots : nil }
 
-    /// True if the group reads and writes a slot now, in whatever epoch.
+    /// True if the group currently serves reads and writes for a slot, regardless of the epoch.
     package func serves(_ slot: UInt16) -> Bool {
         owners[slot].group == group && frozen?.contains(slot) != true
     }
@@ -68,7 +68,7 @@ package struct GroupSlots: Codable, Equatable, Sendable {
 /// Makes a group's replicas withhold their replies until the snapshots of all groups have begun.
 package struct BackupBarrier: Codable, Equatable, Sendable {
     package let id: UInt64
-    /// The time after which each replica replies again by itself.
+    /// The timeout after which each replica resumes replying on its own.
     package let milliseconds: UInt16
 
     package init(id: UInt64, milliseconds: UInt16) {
@@ -93,12 +93,12 @@ package struct Handover: Codable, Equatable, Sendable {
     var offset: Int64?
 }
 
-/// Everything that a store has in addition once it is part of a sharded cluster.
+/// The additional state that a store has once it is part of a sharded cluster.
 final class ShardState {
     var slots: GroupSlots {
         didSet { (slotChanges, frozenDatabase) = (slotChanges + 1, slots.frozen?.database ?? 0) }
     }
-    /// Only the directory has one.
+    /// The cluster map; nil except in the directory.
     var map: ClusterMap?
     var retries: RetryRecords = RetryRecords()
     let transactions: TransactionTable = TransactionTable()
@@ -106,7 +106,7 @@ final class ShardState {
     var definitionsVersion: UInt64 = 0
     /// The number of `SCRIPT FLUSH` commands in the directory.
     var scriptFlushes: UInt64 = 0
-    /// The start of a record of the incoming move whose end has not arrived.
+    /// The received bytes of an incomplete record of the incoming move.
     var partialRecord: [UInt8] = []
     /// The retry records of the incoming move, encoded.
     var incomingRetries: [UInt8] = []
@@ -117,7 +117,7 @@ final class ShardState {
 
     /// The client's command that is running.
     var running: (route: SlotRoute, identity: RetryIdentity, digest: UInt64)?
-    /// The slots that its scripts may use, if it has keys in several.
+    /// The slots that the running command's scripts may use, if the command has keys in several slots.
     var scriptSlots: Set<UInt16>?
     /// Set while the commands of a transaction across groups run on copies.
     var workspace: Workspace?
@@ -136,7 +136,7 @@ final class ShardState {
 
     init(_ slots: GroupSlots) { self.slots = slots }
 
-    /// True if the group has the route's slots, and the request was not authorized by outdated users.
+    /// True if the group serves the route's slots, and the request was not authorized against an outdated user table.
     @inline(__always)
     func serves(_ route: SlotRoute) -> Bool {
         slots.serves(route) && !route.definitions.isOlder(than: definitionsVersion)

@@ -33,7 +33,7 @@ package struct SlotCoverage {
         guard max(own.outgoing?.id ?? 0, own.incoming?.id ?? 0) <= move?.id ?? map.lastMove else {
             return false
         }
-        // Nobody would decide a move that the directory has closed.
+        // A move that the directory has closed must not be undecided here, because nothing would ever decide it.
         if let outgoing = own.outgoing, outgoing.id != move?.id,
             outgoing.stage == .copying || outgoing.stage == .frozen
         {

@@ -11,14 +11,14 @@ package import Raft
 package struct SlotEnvelope {
     private(set) var route: SlotRoute
     let identity: RetryIdentity
-    /// 0 for none.
+    /// The command's chain number; 0 for none.
     private(set) var chain: UInt64 = 0
     /// Positioned at the command.
     let contents: ByteReader
 
     static var number: UInt16 { 560 }
 
-    /// Writes everything that precedes a command of so many bytes.
+    /// Writes the bytes of the envelope that precede a command of `commandBytes` bytes.
     package static func writeHead(
         _ route: SlotRoute, _ identity: RetryIdentity, chain: UInt64 = 0, commandBytes: Int,
         to writer: inout ByteWriter
@@ -62,7 +62,7 @@ package struct SlotEnvelope {
 
     static var usualHeadBytes: Int { 27 }
 
-    /// Reads such a head; nil for any other bytes.
+    /// Reads a head that `writeUsualHead` has written; nil for any other bytes.
     @inline(__always)
     static func usualHead(of bytes: ByteView) -> (route: SlotRoute, chain: UInt64)? {
         guard bytes.count >= usualHeadBytes + KVCommand.numberBytes,
@@ -133,7 +133,8 @@ extension KVCommand {
 extension KVReply {
     /// The output of a command whose route is out of date. It was not executed, and clients never see this reply.
     ///
-    /// It is no error, because a script can return any error. No entry has so many messages.
+    /// It is not an error reply, because a script can return any error. The value cannot occur otherwise, because no
+    /// entry publishes that many messages.
     package static var redirect: KVReply { .published(.max) }
 
     package var isRedirect: Bool {

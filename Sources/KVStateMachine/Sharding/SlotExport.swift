@@ -11,7 +11,7 @@ internal import SwiftRaftNumerics
 /// contents. Use the export only on the store's thread, between commands.
 package final class SlotExport {
     enum RecordKind: UInt8 {
-        /// A key as in a snapshot. It is not staged yet.
+        /// A key, encoded as in a snapshot. The target must not have staged that key yet.
         case key = 1
         /// A slot in 2 bytes and a position of the ``SlotIndex`` in 8. The keys there are removed.
         case removal = 2
@@ -97,7 +97,7 @@ package final class SlotExport {
         next == nil && !isWithinKey && sentBytes == output.bytes.count
     }
 
-    /// True while a key takes further chunks. No other record may come in between.
+    /// True while a key's value needs further chunks. No other record may come in between.
     private var isWithinKey: Bool { edited != nil || !longValues.isEmpty }
 
     /// Starts another pass.
@@ -138,7 +138,8 @@ package final class SlotExport {
 
     /// Continues a key, or else adds further keys until the chunk is full.
     private func fillOutput(from store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) {
-        // Of a collection that the scan finds and that exceeds a chunk, only the start has been loaded.
+        // If the scan finds a collection that exceeds a chunk, only its start has been loaded, so its edits have to
+        // wait.
         let editableBytes: Int = edited != nil || !store.isTiered ? .max : byteCount
         var keysLeft: Int = isWithinKey ? 0 : keyCount
         repeat {
@@ -155,7 +156,7 @@ package final class SlotExport {
             && output.bytes.count < byteCount * 7 / 8
     }
 
-    /// Reaches for the values of the next chunk during a probe.
+    /// Accesses the values of the next chunk, so that a probe finds the cold ones.
     /// - Returns: The number of keys that this covers.
     private func probe(_ keyspace: borrowing Keyspace, _ byteCount: Int, _ keyCount: Int) -> Int {
         edited?.requireEdits(byteCount: byteCount)
@@ -217,7 +218,7 @@ package final class SlotExport {
                 state?.transactions.ended.write(slots, to: &$0)
             }
         }
-        // The target then refuses a copy that has missed a change.
+        // Use the digest of the whole database, so that the target refuses a copy that has missed a change.
         if changes != nil { digest = keyspace.shards.digest }
         next = nil
         return count
@@ -235,7 +236,7 @@ package final class SlotExport {
             (last, count) = ($0, count + 1)
         }
         if changes == nil { current.append((location, sum)) }
-        // A changed key of a database counts as sent with another digest.
+        // A database export keeps no digests, so treat a changed key as if it had been sent with a different digest.
         let old: UInt64? =
             previous.first?.location == location
             ? previous.removeFirst().digest : changed == nil ? nil : ~sum
@@ -297,7 +298,7 @@ package final class SlotExport {
         Self.record(kind, lacking: 0, to: &output, write)
     }
 
-    /// - Parameter lacking: The bytes of the record that follow later.
+    /// - Parameter lacking: The number of bytes of the record that the caller writes later.
     private static func record(
         _ kind: RecordKind, lacking: Int, to writer: inout ByteWriter,
         _ write: (inout ByteWriter) -> Void

@@ -5,13 +5,14 @@ import SwiftRaftNumerics
 
 /// Lists the keys of each hash slot of one database, in an order that is the same on all members.
 ///
-/// It holds a *position* for each key: the key's ``KeyPlace`` with its bytes reversed. In the order of the places
-/// themselves, copying or deleting a large slot would crowd the remaining keys into one end of each hash table.
+/// It holds a *position* for each key: the key's ``KeyPlace`` with its bytes reversed. If it used the places
+/// themselves, copying or deleting a large slot in order would crowd the remaining keys into one end of each hash
+/// table.
 final class SlotIndex {
     /// For each slot, its positions in order, in chunks that are never empty. Keys may share a position.
     private var slots: [[[UInt64]]] = Array(repeating: [], count: KeySlot.count)
 
-    /// For each of some classes of places, a revision after which no key was removed. It is not part of the state.
+    /// For each of 1,024 ranges of `KeyPlace`s, a revision after which no key was removed. It is not part of the state.
     private var removals: [UInt64]
     private let clock: LogClock
 

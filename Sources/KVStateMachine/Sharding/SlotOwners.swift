@@ -15,7 +15,7 @@ extension GroupNumber {
 /// Consecutive slots.
 package typealias SlotRange = ClosedRange<UInt16>
 
-/// The slot that a request is for, and the epoch in which its sender believes the group to own that slot.
+/// The slot that a request is for, and the epoch in which the sender believes that the group owns the slot.
 ///
 /// A group refuses a request from any other epoch. So once it has refused one request, it refuses all later ones that
 /// were routed by the same map, and a front end can send them again in their order.
@@ -123,7 +123,7 @@ package struct SlotOwners: Codable, Equatable, Sendable {
         return ranges
     }
 
-    /// Those of the databases 1 to 15 that a group has.
+    /// The numbers of the databases from 1 to 15 that a group owns.
     package func databases(of group: GroupNumber) -> [UInt8] {
         databaseRuns.filter { $0.group == group }.map(\.slots.database)
     }

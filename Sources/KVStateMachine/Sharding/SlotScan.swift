@@ -84,7 +84,9 @@ extension ShardCommands {
 }
 
 extension KVStore {
-    /// The first of some slots that together have about so many keys or bytes at most. It is at least one slot.
+    /// Returns the longest prefix of `slots` that stays within about `keyCount` keys and `byteCount` bytes.
+    ///
+    /// The result has at least one slot.
     package func prefix(of slots: SlotRange, keyCount: Int, byteCount: Int) -> SlotRange {
         guard slots.database == 0 else { return slots }
         var (keysLeft, bytesLeft): (Int, Int) = (keyCount, byteCount)

@@ -7,7 +7,7 @@ package enum SlotUse: Equatable {
     /// It names no key.
     case none
     case slot(UInt16)
-    /// It is about all keys of database 0: `DBSIZE`, `KEYS`, `SCAN` or `RANDOMKEY`.
+    /// It reads all keys of database 0: `DBSIZE`, `KEYS`, `SCAN` or `RANDOMKEY`.
     case readsAll
     /// `FLUSHALL`, or `FLUSHDB` in database 0.
     case flushes
@@ -16,16 +16,16 @@ package enum SlotUse: Equatable {
     /// A sharded cluster cannot run it.
     case refused(KVError)
 
-    /// How the use of a command is found.
+    /// How the slots of a command are determined.
     enum Rule: Sendable {
         /// From its keys.
         case keys
-        /// From a first argument that is no key.
+        /// From its first argument, which is not a key.
         case firstArgument
         case readsAll, flushes
         /// From the keys and the databases that these commands name.
         case move, swap, copy
-        /// From its keys, unless in database 0 a check of its arguments and of that use returns an error.
+        /// From its keys. In database 0, the closure gets the arguments and that result, and may refuse with an error.
         case checked(@Sendable ([ByteView], SlotUse) -> KVError?)
     }
 

@@ -2,16 +2,16 @@
 
 internal import SwiftRaftRDB
 
-/// What a snapshot file of a sharded store says besides its keys.
+/// The sharding metadata and key counts in a snapshot file of a sharded store.
 package struct SnapshotOutline: Sendable {
     package let slots: GroupSlots
-    /// Only the directory has one.
+    /// The cluster map; nil except in the directory.
     package let map: ClusterMap?
-    /// The keys that the group serves.
+    /// The number of keys that the group serves.
     package let keyCount: UInt64
     /// The databases that have keys.
     package let usedDatabases: [UInt8]
-    /// The copied keys of an incoming move.
+    /// The number of keys that an incoming move has staged.
     package let stagedKeyCount: UInt64
 
     /// Reads a snapshot file in parts.

@@ -4,7 +4,7 @@
 struct StagedTimeShift: StoreWork {
     private let milliseconds: Int64
     private var adoption: SlotAdoption
-    /// Where the keys begin that have not been looked at; nil after the last.
+    /// Where the scan of the staged keys continues; nil after the last key.
     private var next: KeyPlace? = KeyPlace(rawValue: 0)
     /// The collections whose elements have yet to be converted.
     private var collections: [KeyTimeShift] = []
@@ -38,7 +38,7 @@ struct StagedTimeShift: StoreWork {
         guard let start = next.take() else { return }
         var (names, last, left): ([[UInt8]], KeyPlace, Int) = ([], start, min(steps, 1024))
         staging.visitEntries(from: start) { place, entry in
-            // Several keys can have one place, so a batch ends only between places.
+            // Several keys can have the same `KeyPlace`, and the cursor cannot point between them.
             guard left > 0 || place == last else {
                 next = place
                 return false

@@ -99,7 +99,9 @@ package struct SubscriberCounts: Sendable {
     /// All subscriptions, in an order that depends only on their names.
     var all: [Subscription] { buckets.flatMap(\.entries) }
 
-    /// The first changes that lead to other counts. Removals come first, so that the additions stay within the limits.
+    /// Returns changes that lead towards `goal`, up to `byteLimit` bytes.
+    ///
+    /// Removals come first, so that the additions stay within the limits.
     func changes(to goal: SubscriberCounts, byteLimit: Int) -> [Subscription] {
         var (removals, updates): ([Subscription], [Subscription]) = ([], [])
         var (removedBytes, updatedBytes): (Int, Int) = (0, 0)

@@ -6,7 +6,7 @@ package import Raft
 ///
 /// A data group has a copy of the directory's table, in which the members are the nodes.
 package struct SubscriberTable: Sendable {
-    /// Sorted by member. No counts are empty.
+    /// One row for each member that has subscribers, sorted by member.
     private var rows: [(member: MemberID, counts: SubscriberCounts)] = []
     /// The contribution to the state hash; 0 if the table is empty.
     package private(set) var digest: UInt64 = 0
@@ -77,7 +77,9 @@ package struct SubscriberTable: Sendable {
         return names
     }
 
-    /// Writes the number of members in 2 bytes, and for each its id in 2, its number of subscriptions in 4, and those.
+    /// Writes the number of members in 2 bytes, and then the members.
+    ///
+    /// A member is its id in 2 bytes, the number of its subscriptions in 4, and the subscriptions.
     func write(to writer: inout ByteWriter) {
         writer.write(UInt16(rows.count))
         for row in rows {

@@ -15,7 +15,9 @@ package enum Topic: UInt8, CaseIterable, Codable, Sendable {
 struct Subscription: Sendable {
     let topic: Topic
     let name: [UInt8]
-    /// The hash of a channel, or of the literal start of a pattern. So a channel leads to the patterns that can match it.
+    /// The hash of a channel name, or of a pattern's literal prefix.
+    ///
+    /// So hashing the prefixes of a channel name finds the patterns that can match it.
     let hash: UInt64
     var count: UInt32
 
@@ -37,7 +39,7 @@ struct Subscription: Sendable {
         (hash ^ UInt64(byte)) &* 0x100_0000_01B3
     }
 
-    /// What it counts against ``SubscriberCounts/maximumBytes``.
+    /// The size that the subscription counts towards ``SubscriberCounts/maximumBytes``.
     var byteCount: Int { name.count + 32 }
 
     var digest: UInt64 {

@@ -2,13 +2,15 @@
 
 internal import Raft
 
-/// What the commands of the log wait for. A pause changes nothing that a command or a script can observe.
+/// The state of a logged command that waits for cold values.
+///
+/// A pause changes nothing that a command or a script can observe.
 struct ApplyGate {
     /// False while a command runs that cannot pause.
     var mayWait: Bool = true
     /// The lease of the command that waits or runs.
     var lease: ValueLease?
-    /// Whether that command has yet to begin.
+    /// True while that command waits for its values, and has not begun.
     var isWaiting: Bool = false
     /// True if only some of its values were loaded in advance, so that its first slice has to be prepared too.
     var isPartlyLoaded: Bool = false
@@ -25,7 +27,9 @@ struct ApplyGate {
 }
 
 extension KVStore {
-    /// Makes room for a command of the log, and has its values loaded. Call it when no command is in progress.
+    /// Evicts to free memory for a logged command, and starts to load its values.
+    ///
+    /// Call it when no command is in progress.
     /// - Returns: False if the command has to pause, and ask again.
     @inline(__always)
     func isReady(for call: CommandCall) -> Bool { !allocator.isTiered || prepare(for: call) }
@@ -33,7 +37,7 @@ extension KVStore {
     @inline(never)
     private func prepare(for call: CommandCall) -> Bool {
         guard let cache = allocator.cache else { return true }
-        // The member is about to discard the state.
+        // The value files have failed, so the member is about to discard its state.
         if cache.files.hasFailed { return !cache.gate.mayWait }
         if !cache.gate.isWaiting { cache.gate.reset() }
         cache.revision = databases.first.revision
@@ -69,7 +73,8 @@ extension KVStore {
         return true
     }
 
-    /// The same before the next slice of a command that has begun.
+    /// Evicts and loads values for the next slice of a command that has begun.
+    /// - Returns: False if the command has to pause, and ask again.
     @inline(__always)
     func isReady(for work: any StoreWork, _ steps: Int) -> Bool {
         !allocator.isTiered || work.isReady(for: min(steps, 1 << 20), in: self)

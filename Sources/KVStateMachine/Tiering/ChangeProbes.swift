@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What changes of single elements will look up. Plans and slices call these during a probe.
+// The lookups that a change of single elements will make. Load plans and slices call these during a probe,
+// to find the cold runs that they need.
 extension Elements {
-    /// Reaches for what any change may use.
+    /// Probes the runs that any change of the collection may use.
     func probeChange() {
         guard let cache = root?.allocator.cache else { return }
         // A collection that becomes small is rewritten as a whole.
@@ -11,23 +12,23 @@ extension Elements {
         require(count - 1)
     }
 
-    /// Reaches for what any change of a hash uses.
+    /// Probes the runs that any change of a hash uses.
     func probeHash(at now: Int64) {
         if isSmallHash { require(0..<count) }
         guard let expiring = expiringFields else { return }
-        // The first and the last deadline, and where most new ones go.
+        // Probe the first and the last deadline, and the position at which most new deadlines are inserted.
         expiring.elements.require(0)
         expiring.elements.require(expiring.count - 1..<expiring.count)
         _ = expiring.liveIndexes(at: now)
     }
 
-    /// Reaches for a field of a hash, and for the place of its new deadline.
+    /// Probes a field of a hash, and the position at which its new deadline would be inserted.
     func probeField(_ name: ByteView, expiringAt deadline: Int64? = nil) {
         _ = find(name)
         expiringFields?.probe(name, expiringAt: deadline)
     }
 
-    /// Reaches for a member of a sorted set, and for the place of its new score.
+    /// Probes a member of a sorted set, and the position at which its new score would be inserted.
     /// - Parameter newScore: Gets the old score, and returns nil if the member is removed.
     func probeMember(_ name: ByteView, newScore: (Double?) -> Double?) {
         let old: Double? = score(of: name)
@@ -37,7 +38,7 @@ extension Elements {
         }
     }
 
-    /// Reaches for what the next slice of ``PoppedElements/removeElements(of:_:_:_:in:)`` removes.
+    /// Probes the elements that the next slice of ``PoppedElements/removeElements(of:_:_:_:in:)`` removes.
     func probeRemoval(of places: Range<Int>, _ steps: Int, _ semantics: Semantics) {
         guard places.count < count else { return }
         require(places.prefix(1))
@@ -49,7 +50,7 @@ extension Elements {
         probeScores(at: requireSlice(of: places, at: .last, steps, semantics))
     }
 
-    /// Reaches into the index of a sorted set for members that are in memory.
+    /// Probes the name index of a sorted set for the members in a range, which must be in memory.
     func probeScores(at places: Range<Int>) {
         visit(places) { member in
             _ = score(of: member.name)

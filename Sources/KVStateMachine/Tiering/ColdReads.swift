@@ -2,10 +2,10 @@
 
 internal import Raft
 
-/// Reads beside the log that never wait for the disk.
+/// Answers reads that bypass the log, without ever blocking on the disk.
 ///
-/// Each returns nil or false after it has started to load what it lacks. The caller keeps the lease until its next attempt, and
-/// drops it as soon as it has used the result.
+/// If a value is cold, each function starts to load it and returns nil or false. The caller keeps the lease until its
+/// next attempt, and drops it as soon as it has used the result.
 package enum ColdReads {
     /// Does what ``KVStore/answer(_:_:at:)`` does, if the values are in memory.
     package static func answer(
@@ -49,7 +49,9 @@ package enum ColdReads {
         return cache.files.hasFailed ? .reply(.error(.valueUnreadable)) : result
     }
 
-    /// Answers a read beside the log. If the last probe has left values to the slices, not even the first one runs yet.
+    /// Answers a read that bypasses the log.
+    ///
+    /// If the last probe has left values to be loaded slice by slice, even the first slice is deferred.
     static func answerAfterProbe(_ call: inout CommandCall, in store: borrowing KVStore) -> KVAnswer
     {
         guard let cache = store.allocator.cache, cache.probe.isPartial, !cache.probe.isActive else {
@@ -78,7 +80,7 @@ package enum ColdReads {
         }
     }
 
-    /// Starts to load the values of a read that waits for earlier ones, if there is room.
+    /// Starts to load the values of a read that is queued behind other reads, if there is enough free memory.
     package static func preload(
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, in store: borrowing KVStore
     ) {
@@ -105,7 +107,7 @@ package enum ColdReads {
 }
 
 extension KVStore {
-    /// Whether a value could not be read. Nothing that has been read since may be sent to anybody.
+    /// True if a value could not be read from disk. No result that was computed since then may be sent.
     package var hasFailed: Bool { allocator.isTiered && allocator.cache?.files.hasFailed == true }
 
     /// Whether some values may be on disk only.
@@ -115,7 +117,7 @@ extension KVStore {
     /// Whether the last answer has elements that have to be loaded slice by slice.
     package var isAnswerPartlyLoaded: Bool { allocator.cache?.probe.isPartial ?? false }
 
-    /// Whether a read has loaded so much that it should load the rest slice by slice, if it can.
+    /// True if a read has loaded so much that it should load the rest slice by slice, if it can.
     package func hasLoadedEnough(_ lease: ValueLease?) -> Bool {
         guard let lease, !lease.isWaiting, let cache = allocator.cache else { return false }
         return lease.byteCount >= cache.commandBytes
@@ -126,7 +128,7 @@ extension KVStore {
         allocator.cache.flatMap { $0.coldBytes > 0 ? $0.scatteredSteps : nil } ?? .max
     }
 
-    /// Whether an answer is refused because a reply has to fit in memory, unlike the collection that it comes from.
+    /// True if an answer must be refused as too long. A collection may exceed memory, but a reply has to fit.
     package func isTooLong(_ answer: KVAnswer) -> Bool {
         switch answer {
         case .elements, .streams: isTiered && answer.byteCount > Self.maximumReplyBytes
@@ -134,9 +136,10 @@ extension KVStore {
         }
     }
 
-    /// Whether `body` finds everything in memory that it reads. It is called once, and its results are discarded.
+    /// True if all values that `body` reads are in memory. `body` is called at most once, and its results are
+    /// discarded.
     ///
-    /// If not, give up when the lease ``ValueLease/hasFailed``.
+    /// After false, try again later, unless the lease ``ValueLease/hasFailed``.
     package borrowing func isLoaded(lease: inout ValueLease?, _ body: () -> Void) -> Bool {
         guard let cache = allocator.cache, cache.coldBytes > 0 else { return true }
         return lease?.hasFailed != true && cache.isReady(&lease, body)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a ``LoadPlan`` uses to reach for the runs of a large collection that a write will change.
+/// Helps a ``LoadPlan`` to probe the runs of a large collection that a write will change.
 ///
 /// A lookup that meets a cold run returns a wrong result. So the lookups that depend on it wait for the next attempt.
 struct CollectionPlan {
@@ -12,10 +12,10 @@ struct CollectionPlan {
 
     /// The most elements of one command that are looked up in advance. A probe is not sliced.
     static var maximumLookups: Int { 4096 }
-    /// The same for a command that prepares its later slices itself.
+    /// The lookup limit for a command that prepares its later slices itself.
     static var lookupsPerSlice: Int { 256 }
 
-    /// Reaches for a command's small collections of a type, and calls `body` for each large one.
+    /// Probes a command's small collections of one type, and calls `body` for each large one.
     static func probe(
         _ type: DataType, of call: CommandCall, in keyspace: borrowing Keyspace,
         _ cache: ValueCache, _ body: (CollectionPlan, inout CommandCall) -> Void
@@ -37,7 +37,7 @@ struct CollectionPlan {
         }
     }
 
-    /// Calls `body` while enough arguments are left for it to take.
+    /// Calls `body` as long as `count` arguments are left, at most `limit` times.
     func forEach(
         _ rest: inout CommandCall, of count: Int = 1, limit: Int = maximumLookups,
         _ body: (inout CommandCall) -> Void
@@ -49,7 +49,7 @@ struct CollectionPlan {
         }
     }
 
-    /// An insertion goes behind the previous element, and a search may pass through it.
+    /// Probes the element before an index. An insertion goes behind that element, and a search may pass through it.
     func probeAround(_ place: Int) { elements.require(max(0, place - 1)..<place) }
 
     /// How many elements a pop takes at most, if its last argument may be a count.

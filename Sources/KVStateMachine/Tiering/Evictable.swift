@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// What the ``ValueCache`` knows of an item that is in memory.
+/// The eviction state that the ``ValueCache`` keeps for an item that is in memory.
 struct CacheSlot: BitwiseCopyable {
     /// The item's position in the cache's ring.
     var index: UInt32 = 0
@@ -10,7 +10,9 @@ struct CacheSlot: BitwiseCopyable {
     var lease: UInt32 = 0
     /// How many more times the ring's hand passes the item before it is evicted.
     var heat: UInt8 = 1
-    /// True until the use for which the item was loaded. That use earns no heat, so items that are read once go first.
+    /// True until the use for which the item was loaded.
+    ///
+    /// That use does not raise `heat`, so items that are read only once are evicted first.
     var awaitsFirstUse: Bool = false
 
     /// - Parameter cache: Is told if this is the use for which the item was loaded.
@@ -42,7 +44,7 @@ struct CacheSlot: BitwiseCopyable {
         }
     }
 
-    /// Only for an item that is in memory.
+    /// The item's eviction state. Valid only while the item is in memory.
     var slot: CacheSlot {
         get { match({ $0.slot }, { $0.slot }) }
         nonmutating set { match({ $0.slot = newValue }, { $0.slot = newValue }) }
@@ -62,7 +64,7 @@ struct CacheSlot: BitwiseCopyable {
 
     var isCold: Bool { match({ $0.isCold }, { $0.isCold }) }
 
-    /// Whether a client is being sent the item from where it lies.
+    /// True while the value is being sent to a client directly from the store's memory.
     var isLent: Bool { match({ $0.entry.isLent }, { _ in false }) }
 
     /// Whether an item that is in memory is one of some ``PinnedValues``.
@@ -70,14 +72,14 @@ struct CacheSlot: BitwiseCopyable {
         match({ pages.contains($0.pageAddress) }, { _ in false })
     }
 
-    /// Appends an item that is in memory to the value files, unless they have it.
+    /// Appends an item that is in memory to the value files, unless they already have a copy.
     @discardableResult
     func store() -> ValueAddress { match({ $0.store() }, { $0.store() }) }
 
     /// Frees the memory of an item that is stored.
     func evict() { match({ $0.evict() }, { $0.evict() }) }
 
-    /// Brings a cold item back.
-    /// - Parameter bytes: What was stored; nil if that could not be read, so that the state is about to be discarded.
+    /// Puts a cold item back into memory.
+    /// - Parameter bytes: The stored bytes; nil if they could not be read, and the state is about to be discarded.
     func install(_ bytes: [UInt8]?) { match({ $0.install(bytes) }, { $0.install(bytes) }) }
 }

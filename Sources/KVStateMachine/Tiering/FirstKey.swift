@@ -2,13 +2,14 @@
 
 /// What a cold run keeps of its first element, so that a search can tell whether to enter the run.
 ///
-/// The bytes are those of the element without its value. From machine version 15 on, a long name is cut off, and one more byte
-/// follows the element to say so, and the only run of a tree has no key. Earlier releases would take such a name in a manifest for the whole one.
+/// The bytes are those of the element without its value. From machine version 15 on, a long name is truncated, and an
+/// extra byte after the element marks that. From the same version on, the only run of a tree has no key. Earlier
+/// releases would mistake a truncated name in a manifest for the whole name.
 struct FirstKey {
-    /// Empty in a list.
+    /// The encoded key. It is empty in a list.
     private(set) var bytes: [UInt8] = []
 
-    /// The length of a name that has been cut off.
+    /// The length to which a long name is truncated.
     private static var prefixBytes: Int { 128 }
 
     init() {}
@@ -32,7 +33,7 @@ struct FirstKey {
         bytes = ElementKey(score: word, name).withElement(type) { $0.bytes + (isCut ? [1] : []) }
     }
 
-    /// Whether the key of a page that is not empty would add much to the memory of a cold run.
+    /// True if the first key of a non-empty page would add much to the memory of a cold run.
     static func isLong(ofPage page: ByteView, _ type: DataType) -> Bool {
         type.layout != .sequence && page.element(at: 0, type).name.count > prefixBytes / 2
     }
@@ -42,7 +43,7 @@ struct FirstKey {
 
     private func isPrefix(_ type: DataType) -> Bool { view.endOfElement(at: 0, type) < bytes.count }
 
-    /// Whether only the whole element can tell if it comes before a key with the same ``ElementKey/word``.
+    /// True if the truncated name is not enough to order this element against a key with the same ``ElementKey/word``.
     func isTooShort(toCompareWith key: ElementKey, _ type: DataType) -> Bool {
         guard isPrefix(type) else { return false }
         let prefix: ByteView = view.element(at: 0, type).name

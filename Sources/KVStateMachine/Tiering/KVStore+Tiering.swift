@@ -9,13 +9,14 @@ extension KVStore: TieredStateMachine {
         allocator.cache = ValueCache(files, allocator)
     }
 
-    /// Creates the store that a capture was made of, within the memory budget.
-    /// - Throws: If the bytes are not those of a capture.
+    /// Restores a store from a snapshot or a manifest, within the memory budget.
+    /// - Throws: If the bytes are not a valid snapshot or manifest.
     public init(
         restoring reader: inout ByteReader, isManifest: Bool, files: ValueFiles, _: Void
     ) throws(DecodingFailure) {
         self.init(files: files, ())
-        // Values would fill the memory that later keys need, and it cannot be compacted during a restore.
+        // Cache few values from a large snapshot. They would fill the memory that later keys need,
+        // and memory cannot be compacted during a restore.
         let budget: Int = files.budget.bytes
         if reader.remaining > budget / 2 {
             allocator.cache?.restoreBytes = max(1 << 20, budget / 16)
@@ -70,7 +71,7 @@ extension KVStore: TieredStateMachine {
     func reportMemory(to cache: ValueCache) {
         cache.indexBytes = databases.sum { $0.shards.indexBytes } + search.byteCount
         cache.gate.unreportedCount = 0
-        // A manifest in progress may have an earlier version.
+        // Do not switch while a manifest is being written, because it may have an earlier machine version.
         if !cache.shortensFirstKeys, semantics.has(.valueRepair) {
             cache.shortensFirstKeys = cache.files.manifest == nil
         }

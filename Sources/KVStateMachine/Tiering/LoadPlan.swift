@@ -14,13 +14,13 @@ struct LoadPlan: Sendable {
         case nothing
         /// All keys of a read that can run on placeholders.
         case trial
-        /// The keys that it does not just replace.
+        /// Its keys, except those that it only overwrites.
         case sources
         /// All of its keys.
         case keys
-        /// The same, but the command never waits, because the commands that it calls do.
+        /// All keys of a script. The script never waits for them, because each command that it calls waits itself.
         case script
-        /// The short strings among its sources, which watchers are sent.
+        /// The short strings among its sources, because watchers receive those values.
         case metadata
         case transaction
         /// The exports and the commands of a ``TransactionStep``.
@@ -28,28 +28,31 @@ struct LoadPlan: Sendable {
     }
 
     fileprivate let scope: Scope
-    /// Reaches for the values. It may leave traces in the counters.
+    /// Accesses the values that the command will use. It may change the lookup counters.
     fileprivate var probe: Probe?
-    /// False for a call that uses no value; nil if all calls do.
+    /// Returns false for a call that uses no value; nil if all calls use values.
     fileprivate var applies: (@Sendable (CommandCall) -> Bool)?
 
     /// For a command that uses no value, or only through commands that have their own plans.
     static var nothing: LoadPlan { LoadPlan(scope: .nothing) }
     static var trial: LoadPlan { LoadPlan(scope: .trial) }
     static var transaction: LoadPlan { LoadPlan(scope: .transaction) }
-    /// A `prepare` also loads what its `commit` will need, so that a lost value stops the transaction before the decision.
+    /// For a transaction step.
+    ///
+    /// A `prepare` also loads what its `commit` will need, so that a lost value stops the transaction before the
+    /// decision.
     static var step: LoadPlan { LoadPlan(scope: .step) }
     /// For a command that changes a key but not its value.
     static var metadata: LoadPlan { LoadPlan(scope: .metadata) }
 
-    /// For a command that uses all of every key that it reads.
+    /// For a command that uses the whole value of every key that it reads.
     static var wholeKeys: LoadPlan {
         .sources { call, keyspace, _ in
             keyspace.visitKeys(of: call, skippingTargets: true) { $0.requireAll() }
         }
     }
 
-    /// For a command that uses all of its keys, or nothing of them, depending on its arguments.
+    /// For a command that uses either the whole values of its keys or no values, depending on its arguments.
     static func wholeKeys(if applies: @escaping @Sendable (CommandCall) -> Bool) -> LoadPlan {
         LoadPlan(
             scope: .keys,
@@ -101,7 +104,7 @@ struct LoadPlan: Sendable {
 
     var isTrial: Bool { scope == .trial }
 
-    /// Reaches for a command's values during a probe. It leaves no trace in the store's counters.
+    /// Accesses a command's values during a probe, to find the cold ones. The store's counters stay unchanged.
     static func probe(_ call: CommandCall, in store: borrowing KVStore) {
         guard call.command.spec.loads.scope != .nothing, let cache = store.allocator.cache,
             call.command.spec.loads.applies?(call) ?? true
@@ -173,14 +176,14 @@ struct LoadPlan: Sendable {
 }
 
 extension Keyspace {
-    /// Runs a read during a probe, and reaches for what its answer has left to read.
+    /// Runs a read during a probe, and also probes the elements that its answer has yet to read.
     func tryRead(_ call: CommandCall) {
         guard case .read(_, let read) = call.command.spec.action else { return }
         var trial: CommandCall = call
         require(answer(read, &trial), of: call)
     }
 
-    /// Reaches for what an answer has left to read.
+    /// Probes the elements that an answer has yet to read.
     func require(_ answer: KVAnswer, of call: CommandCall) {
         switch answer {
         case .value, .reply: break

@@ -13,15 +13,17 @@ internal import Raft
 /// | cell | 1, the value's digest in 8 | one reference |
 /// | tree | 2, the size of the secondary tree in 8; for a hash with field TTLs, ``FieldExpiry`` in 24 | the runs, and then those of the secondary tree |
 ///
-/// A run is a reference and a note: its element count in 4 bytes, the digest and the power of its ``Extent`` in 8 each, and its
-/// ``FirstKey``. The runs of a sorted set's index are kept without being content.
+/// A run is a reference and a note. The note has the element count in 4 bytes, the digest and the power of the run's
+/// ``Extent`` in 8 each, and its ``FirstKey``. The runs of a sorted set's index are listed too, but are not part of the
+/// ordinary snapshot that the manifest stands for.
 enum ManifestEntry {
     private enum Form: UInt8 { case inline, cell, tree }
 
     // MARK: Writing
 
     /// Writes a key, or as many of its runs as there are steps for. Values that are only in memory are stored first.
-    /// - Parameter written: The bytes of its runs that are written; 0 afterwards if the key is complete.
+    /// - Parameter written: How many bytes of the key's runs have been written. It is reset to 0 when the key is
+    ///   complete.
     /// - Returns: Whether the key is complete.
     static func write(
         _ entry: Entry, from written: inout Int, _ steps: inout Int, _ manifest: ManifestWriter,

@@ -9,7 +9,7 @@ final class PendingLoad {
     var item: Evictable?
     /// False if only compaction wants the bytes.
     var isWanted: Bool = false
-    /// Whether compaction waits for it.
+    /// True if compaction waits for this load, to move the item to another file.
     private(set) var isMove: Bool = false
     private var isHurried: Bool = false
     /// The ids of the leases that wait for it.
@@ -30,7 +30,7 @@ final class PendingLoad {
         cache.files.load(address, for: self) { self.finish($0, from: address) }
     }
 
-    /// Reads the item a second time, for a command of the log. The first read may be queued behind those of many clients.
+    /// Starts a second read of the item for a logged command. The first may be queued behind the reads of many clients.
     func hurry() {
         guard !exchange(&isHurried, with: true), let address = item?.address else { return }
         cache.files.load(address, for: self) { self.finish($0, from: address) }

@@ -2,15 +2,17 @@
 
 /// Well-formed data that stands in for a value that is not in memory. Whatever is computed from it is discarded.
 ///
-/// Commands cannot stop in the middle. So a probe gets placeholders for what it has to wait for, and a command gets them for
-/// what could not be read, after which the member replaces the whole state.
+/// Commands cannot stop in the middle. So a probe gets placeholders for cold values. A command gets them for values
+/// that could not be read, and the member then replaces its whole state.
 enum Placeholder {
-    /// Pages that are never written take no memory.
+    /// Zeros for a string of any length. The mapped pages are never written, so they take no memory.
     @safe nonisolated(unsafe) private static let zeroPages: ByteView = unsafe ByteView(
         UnsafeRawPointer(SystemPages.map(KVStore.maximumValueBytes)),
         count: KVStore.maximumValueBytes)
 
-    /// One element for each layout, by its number. That of a stream can be read as any kind of ``StreamElement``.
+    /// A one-element page for each layout, indexed by its raw value.
+    ///
+    /// The element for streams can be read as any kind of ``StreamElement``.
     @safe nonisolated(unsafe) private static let pages: [ByteView] = (0...UInt8(5)).map { number in
         switch ElementLayout(rawValue: number) ?? .bytes {
         case .sequence: immortal([0])
@@ -38,11 +40,11 @@ enum Placeholder {
     @inline(never)
     static func element(of type: DataType) -> Element { page(of: type).element(at: 0, type) }
 
-    /// Elements with the count and the size of an extent.
+    /// Returns placeholder elements with the same count and total size as an extent.
     static func elements(of type: DataType, _ extent: Extent) -> [UInt8] {
         var element: [UInt8] = page(of: type).bytes
         if type.layout == .orderedPairs {
-            // As much of the usual name and value as fits.
+            // Use as much of the standard placeholder's name and value as fits the average element size.
             let size: Int = extent.bytes / extent.count
             let name: Int = min(size - 2, size >= 90 ? 40 : size >= 51 ? 25 : 17)
             let value: Int = min(48, size - 2 - name)
@@ -50,7 +52,7 @@ enum Placeholder {
                 [UInt8(name)] + element[1...name] + [UInt8(value)] + repeatElement(0, count: value)
         }
         var bytes: [UInt8] = Array(repeatElement(element, count: extent.count).joined())
-        // The last run of bytes takes the rest.
+        // Resize the last length-prefixed string to fill the remaining bytes.
         let start: Int = bytes.count - element.count + (type.hasPairs ? 1 + Int(element[0]) : 0)
         let length: Int = extent.bytes - start - 1
         bytes.removeSubrange(start...)

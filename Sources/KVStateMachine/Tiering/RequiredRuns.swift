@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// How a probe names the runs that a command will use.
+// The functions with which a probe declares the runs that a command will use.
 extension Elements {
-    /// The most bytes of one collection that are loaded for a command in advance: as many as a reply can have.
+    /// The most bytes of one collection that are loaded for a command in advance. It equals the limit on a reply.
     private static var maximumRequiredBytes: Int { KVStore.maximumReplyBytes }
 
-    /// Calls `body` with the runs that have elements at some places, and the offset and first place of each.
+    /// Calls `body` with each run that overlaps a range of element indexes, and with the index of its first element.
     func visitRuns(
         _ places: Range<Int>, isReversed: Bool = false, _ body: (TreeNode, _ start: Int) -> Bool
     ) {
@@ -26,9 +26,10 @@ extension Elements {
         if let root, places.overlaps(0..<root.extent.count) { _ = visit(root, start: 0) }
     }
 
-    /// Tells a probe that the elements at some places, and the one after them, will be needed.
+    /// Tells a probe that the elements in a range of indexes, and the one after them, will be needed.
     ///
-    /// Before a command begins, only the ends of too many are loaded. It is then refused, or reads the rest as it goes.
+    /// Before a command begins, only the two ends of an oversized range are loaded. The command is then refused, or
+    /// loads the rest as it goes.
     func require(_ places: Range<Int>) {
         // Earlier slices of the command may have shortened the collection.
         guard root != nil, places.lowerBound <= count else { return }
@@ -49,18 +50,20 @@ extension Elements {
         }
     }
 
-    /// The same for one element, which need not exist.
+    /// Tells a probe that one element will be needed. The element need not exist.
     func require(_ place: Int) {
         visitRuns(place..<place + 1) { node, _ in node.use() }
     }
 
-    /// The same for all elements, including those of the secondary tree.
+    /// Tells a probe that all elements will be needed, including those of the secondary tree.
     func requireAll() {
         require(0..<count)
         if let secondary { Elements(secondary, secondary: nil).requireAll() }
     }
 
-    /// Requires elements for a command that can also load them slice by slice. Of too many, only the ends are loaded.
+    /// Requires elements for a command that can also load them slice by slice.
+    ///
+    /// If the range is too large, only its two ends are loaded.
     func requireIfFew(_ places: Range<Int>) {
         guard let cache = root?.allocator.cache else { return }
         // Replies of up to this size are never built in slices.
@@ -77,7 +80,7 @@ extension Elements {
         require(places)
     }
 
-    /// The same for all elements, including those of the secondary tree.
+    /// Requires all elements, including those of the secondary tree, or only the ends if there are too many.
     func requireAllIfFew() {
         requireIfFew(0..<count)
         if let secondary { Elements(secondary, secondary: nil).requireAllIfFew() }
@@ -90,14 +93,14 @@ extension Elements {
         root?.allocator.cache?.probe.isPartial = true
     }
 
-    /// Requires the elements at one end of a range whose bytes cost at least `steps`.
-    /// - Returns: How many they are.
+    /// Requires enough elements at one end of a range for `steps` steps of work.
+    /// - Returns: The number of those elements.
     @discardableResult
     func require(_ places: Range<Int>, from end: ListEnd, steps: Int) -> Int {
         var (count, left): (Int, Int?) = (places.count, nil)
         visitRuns(places, isReversed: end == .last) { node, start in
             node.use()
-            // Of the first run, only one element may be in the range.
+            // Do not count the bytes of the first run, because as little as one of its elements may be in the range.
             left = left.map { $0 - node.extent.bytes } ?? steps * Semantics.bytesPerStep
             count =
                 end == .first
@@ -108,7 +111,7 @@ extension Elements {
     }
 
     /// Requires what ``Semantics/slice(_:of:in:at:steps:)`` will choose.
-    /// - Returns: The places, if the elements are in memory and can be looked at; otherwise none.
+    /// - Returns: The indexes of those elements if they are in memory; otherwise an empty range.
     @discardableResult
     func requireSlice(
         of places: Range<Int>, at end: ListEnd, _ steps: Int, _ semantics: Semantics
@@ -119,10 +122,10 @@ extension Elements {
         return isCertain ? slice : 0..<0
     }
 
-    /// Whether all lookups of the current probe have had their true results.
+    /// True if the current probe has met no cold value, so the results of its lookups are correct.
     var isCertain: Bool { root?.allocator.cache?.probe.missCount ?? 0 == 0 }
 
-    /// The steps after which a read that looks elements up at random pauses for the first time; nil for the usual number.
+    /// The length in steps of the first slice of a read that accesses elements at random; nil for the default.
     func firstSliceSteps(for call: CommandCall) -> Int? {
         guard !call.isLogged, let cache = root?.allocator.cache,
             byteCount + (secondary?.extent.bytes ?? 0) > cache.commandBytes
@@ -130,7 +133,8 @@ extension Elements {
         return cache.scatteredSteps
     }
 
-    /// Where the runs end that make up about so many bytes from a place on. This never needs the disk.
+    /// Returns the end index of the runs that make up about `limit` bytes, starting at an index. It never reads the
+    /// disk.
     func end(ofBytes limit: Int, from place: Int) -> Int {
         var (end, bytes): (Int, Int) = (count, 0)
         visitRuns(place..<count) { node, start in

@@ -34,7 +34,7 @@ internal import Raft
         allocator.nodeBytes -= countedBytes
     }
 
-    /// What a command has to keep in memory that reads a collection, and keeps only what ``copy(_:)`` returns.
+    /// The values to pin for a command that reads a collection, and retains only the results of ``copy(_:)``.
     func pinned(reading elements: Elements) -> PinnedValues {
         room < 0 ? .all : PinnedValues([elements])
     }

@@ -38,17 +38,17 @@ package enum PinnedValues {
     }
 }
 
-/// What the next slice of a long command waits for. The cache has the gate of the command that is running.
+/// The cold-value state of a long command between its slices. The cache holds the gate of the running command.
 struct SliceGate {
     /// True for a read of ``FrozenKeys``, which neither evicts nor keeps entries from being applied.
     var isDetached: Bool = false
-    /// True from an eviction beside such a read until the read declares that it points into no run.
+    /// True if runs were evicted during a detached read, until the read declares that it points into no run.
     var hasLostRuns: Bool = false
     /// Set while the values of the slice are being loaded. Nothing is evicted meanwhile, so each attempt gets further.
     fileprivate(set) var lease: ValueLease?
     /// The bytes that evictions have written since the command began.
     fileprivate var spilledBytes: Int = 0
-    /// True while the work is part of other work that points into values.
+    /// True while the work is nested in other work that points into values, so nothing may be evicted.
     fileprivate var isAllPinned: Bool = false
     /// The length to which the command's slices have been shortened, because longer ones need too many cold bytes.
     fileprivate var maximumSteps: Int = .max
@@ -57,8 +57,10 @@ struct SliceGate {
     /// The lowest value of ``SlabAllocator/largeBytes`` before any of the command's slices.
     fileprivate var leastLargeBytes: Int = .max
 
-    /// Random changes to a collection that is larger than the cache write a whole run each, and files are not compacted
-    /// during a command. Beyond this many bytes, the command exceeds the allowance instead of filling the disk.
+    /// The most bytes that one command's evictions may write.
+    ///
+    /// Each random change to a collection that is larger than the cache writes a whole run, and files are not compacted
+    /// during a command. Beyond this limit, the command exceeds the memory allowance instead of filling the disk.
     fileprivate static var maximumSpilledBytes: Int { 2 * KVStore.maximumProcessedBytes }
 
     mutating func reset() {
@@ -72,7 +74,9 @@ extension Keyspace {
     @inline(__always)
     var isTiered: Bool { allocator.isTiered }
 
-    /// What work that builds a collection keeps in memory: all, if that is small or evictions have cost more than they save.
+    /// Chooses the values to pin for work that builds a collection.
+    ///
+    /// All values are pinned if the collection is small, or if evictions have cost more than they save.
     ///
     /// Elements that come in random order would otherwise cost a read and a write of a whole run each.
     func pinned(whileBuilding result: PackedTree?, otherwise pinned: PinnedValues) -> PinnedValues {
@@ -89,10 +93,10 @@ extension Keyspace {
         return cache.gate.slice.spilledBytes > (2 + passes) * result.byteCount + cacheBytes
     }
 
-    /// Evicts what earlier slices have used, and has the values of the next slice loaded.
+    /// Evicts what earlier slices have used, and starts to load the values of the next slice.
     ///
     /// Call it only between slices: a pause within one would change the steps that a script is charged.
-    /// - Parameter probe: Reaches for what the slice will use. What it misses costs a blocking load.
+    /// - Parameter probe: Accesses the values that the slice will use. A value that it misses costs a blocking load.
     /// - Returns: False if the caller has to pause, and ask again.
     func prepareSlice(keeping pinned: PinnedValues, _ probe: () -> Void) -> Bool {
         guard let cache = allocator.cache, cache.gate.mayWait else { return true }
@@ -143,13 +147,13 @@ extension Keyspace {
         elements.root == nil || prepareSlice(keeping: .nothing, probe)
     }
 
-    /// The same for work that looks its collection up in each slice, and points into no value.
+    /// Prepares a slice of work that looks its collection up again in each slice, and points into no value.
     /// - Parameter probe: Called only for a large collection.
     func prepareSlice(changing key: [UInt8], _ probe: (Elements) -> Void) -> Bool {
         prepareSlice(keeping: .nothing) { probeChange(of: key, probe) }
     }
 
-    /// The same for work that takes the strings of some keys one after the other, and keeps none.
+    /// Prepares a slice of work that reads the strings of some keys in order, and retains none of them.
     /// - Parameter cost: The steps for a key that exists, from its name and the length of its value.
     func prepareSlice(
         forStrings keys: ArraySlice<[UInt8]>, steps: Int, cost: ([UInt8], Int) -> Int
@@ -168,7 +172,7 @@ extension Keyspace {
         }
     }
 
-    /// Reaches for what every change of a collection uses, and lets `probe` reach for the rest.
+    /// Probes the runs that every change of a collection uses, and calls `probe` for the others.
     func probeChange(of key: [UInt8], _ probe: (Elements) -> Void) {
         let entry: Entry? = unsafe key.withUnsafeBytes { unsafe peek(Key(ByteView($0))) }
         guard let elements = entry?.tree?.elements else { return entry?.requireAll() ?? () }

@@ -2,13 +2,15 @@
 
 internal import Raft
 
-/// The placement of a *run*: a node of a large collection that is directly above pages. Its pages are evicted together.
+/// The cache and disk state of a *run*, which is a node of a large collection that is directly above pages.
+///
+/// The pages of a run are evicted together.
 ///
 /// A cold run keeps its extent and the key of its first element, which is all that the nodes above it need. Evicting and
 /// loading change no element, so they may happen while the node is shared.
 @safe final class StoredRun {
     // In this order, and without optional addresses, the properties take 88 bytes, which fit a malloc chunk of 112.
-    /// The node owns this object, and the cache through its allocator.
+    /// These references are safe: the node owns this object, and keeps the cache alive through its allocator.
     private unowned(unsafe) let node: TreeNode
     private unowned(unsafe) let cache: ValueCache
     var pendingLoad: PendingLoad?
@@ -16,7 +18,7 @@ internal import Raft
     private(set) var firstKey: FirstKey = FirstKey()
     @safe @exclusivity(unchecked) var slot: CacheSlot = CacheSlot()
     @safe @exclusivity(unchecked) private(set) var isCold: Bool = false
-    /// True if no node is above the run. Only a change of the run can give it one.
+    /// True if the run is the root of its tree. It can get a parent only through a change of the run.
     @safe @exclusivity(unchecked) private var isRoot: Bool = false
     /// The run's position in ``ValueCache/runs``.
     var position: UInt32 = 0
@@ -32,7 +34,7 @@ internal import Raft
         set { stored = newValue ?? .absent }
     }
 
-    /// A member that is behind may need a part of it for a repair.
+    /// The stored copy from before the run's recent changes. A lagging member may need a part of it for a repair.
     private(set) var former: FormerRun? {
         get {
             guard formerRevision != 0 else { return nil }
@@ -46,7 +48,7 @@ internal import Raft
         }
     }
 
-    /// The memory of this object and its key. A root also stands for its ``PackedTree``.
+    /// The memory of this object and its key. For a root, it includes the ``PackedTree``.
     private var overheadBytes: Int {
         112 + (isRoot ? 64 : 0) + (firstKey.bytes.isEmpty ? 0 : 48 + firstKey.bytes.count)
     }
@@ -91,7 +93,7 @@ internal import Raft
         unsafe cache.allocator.nodeBytes += overheadBytes - before
     }
 
-    /// Drops the first key of a run that no node refers to. Many small collections have just one run.
+    /// Drops the first key of a run that has no parent. That saves memory, because many collections have just one run.
     func markAsRoot() {
         if !isRoot, unsafe cache.shortensFirstKeys { keep(FirstKey(), asRoot: true) }
     }
@@ -122,7 +124,7 @@ internal import Raft
         return FormerRun(address: address, revision: now)
     }
 
-    /// Call it on a run that takes the place of another, or of its end.
+    /// Inherits the former copy of a run that this one replaces, or from whose end it was split off.
     func follow(_ other: StoredRun, isSplitOff: Bool) {
         former = other.formerAfterChange
         if isSplitOff { former?.address = nil }
@@ -166,7 +168,7 @@ internal import Raft
             ? total - 1 : index == 0 && type.layout == .sequence ? 1 : total / 2
     }
 
-    /// Whether the next run can be merged into this one. That is never worth a load.
+    /// True if the next run can be merged into this one. Both must be in memory, because a merge is not worth a load.
     func canJoin(_ next: TreeNode) -> Bool {
         unsafe !isCold && next.run?.isCold == false
             && node.extent.bytes + next.extent.bytes <= cache.runBytes / 4 * 3

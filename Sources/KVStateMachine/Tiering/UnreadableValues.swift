@@ -28,7 +28,7 @@ extension Databases {
         "\(position == staging ? "incoming move" : "database \(position)"), key \(quoted(key))"
     }
 
-    /// As redis-cli reads and prints a key.
+    /// Quotes a key name the way redis-cli reads and prints it.
     private static func quoted(_ name: [UInt8]) -> String {
         let characters: [String] = name.map { byte in
             let isPlain: Bool = 0x20...0x7E ~= byte && !#"\""#.utf8.contains(byte)

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Owns the decision which values of a store are in memory. It is not part of the state.
+/// Decides which values of a store stay in memory. It is not part of the state.
 ///
 /// Commands do not know about it: they read ``Entry/value`` and ``Elements``, which call ``load(_:)`` for what is cold. To keep
 /// that from blocking, each command is first *probed*: see ``LoadPlan``.
@@ -10,7 +10,7 @@ internal import Raft
 /// Eviction uses CLOCK with a counter of uses (GCLOCK). It invalidates pointers into values, so it runs only between commands,
 /// and between their slices: see ``PinnedValues``.
 @safe final class ValueCache {
-    /// What is left after some eviction.
+    /// The outcome of one call of `evict`.
     enum Pressure {
         /// The values fit, or none can be evicted.
         case relieved
@@ -23,7 +23,8 @@ internal import Raft
     /// The allocator owns the cache.
     @safe unowned(unsafe) let allocator: SlabAllocator
     let leases: LeaseTable
-    /// Shorter values stay in their entries, which a cell would hardly shrink.
+    /// The length of the shortest evictable value. Shorter ones stay in their entries, where they take hardly more than
+    /// a cell.
     let smallestValue: Int
     /// The size above which a run is split.
     let runBytes: Int
@@ -43,7 +44,7 @@ internal import Raft
     var compaction: ValueCompaction?
     /// The store's revision at the latest command.
     @safe @exclusivity(unchecked) var revision: UInt32 = 0
-    /// The names of the large collections in which damage has been found. Only looked up.
+    /// The names of the large collections in which damage has been found. Never iterated.
     var damagedCollections: Set<[UInt8]> = []
     /// See ``FirstKey``.
     var shortensFirstKeys: Bool
@@ -54,12 +55,13 @@ internal import Raft
     /// The items that are in memory.
     @safe @exclusivity(unchecked) private var ring: [Evictable] = []
     @safe @exclusivity(unchecked) private var hand: Int = 0
-    /// How many items in a row the hand has passed that cannot be evicted.
+    /// How many unevictable items in a row the hand has passed.
     @safe @exclusivity(unchecked) private var heldCount: Int = 0
     /// The memory of the allocator at the last report during a restore.
     private var reportedBytes: Int = 0
 
-    /// Tells ``FrozenKeys`` whether pointers into large collections are still valid.
+    /// The number of runs evicted so far. It tells ``FrozenKeys`` whether pointers into large collections are still
+    /// valid.
     var evictedRunCount: Int = 0
     /// How far values may exceed the allowance, for reads that an eviction would restart.
     @safe @exclusivity(unchecked) var graceBytes: Int = 0
@@ -140,7 +142,9 @@ internal import Raft
         unsafe runs[Int(run.position)] = last
     }
 
-    /// The root that all hashes share whose fields all have a TTL. Its only owner may have changed the last one in place.
+    /// Returns the empty root that is shared by the hashes in which every field has a TTL.
+    ///
+    /// The cached page is checked first, because a sole owner may have changed it in place.
     func emptyPage(of type: DataType) -> TreeNode {
         if let emptyHash, emptyHash.type == type, emptyHash.extent.count == 0, emptyHash.isPage {
             return emptyHash
@@ -156,7 +160,7 @@ internal import Raft
 
     // MARK: Loading
 
-    /// Makes a cold item available to a command that reaches for it.
+    /// Loads a cold item that a command accesses.
     ///
     /// During a probe the item is only noted. Otherwise the thread waits for the disk.
     /// - Returns: Whether the item is in memory now.
@@ -176,7 +180,8 @@ internal import Raft
         }
         item.install(files.read(address) { item.verifier($0) })
         guard !item.isCold else { return false }
-        // Otherwise it could be evicted each time before the command that waits for it runs.
+        // Keep the item under the waiting lease. Otherwise it could be evicted each time before the waiting command
+        // runs.
         item.slot.lease = pending?.leaseID ?? 0
         return true
     }
@@ -240,7 +245,7 @@ internal import Raft
         return .relieved
     }
 
-    /// Fetches the entries that the hand will reach soon, and the blocks that the nearer ones point to.
+    /// Prefetches into the CPU cache the entries that the hand will reach soon, and the blocks of the nearer ones.
     @inline(__always)
     private func prefetchAhead() {
         guard hand + 8 < ring.count else { return }

@@ -9,7 +9,7 @@ internal import Raft
 /// | 12 | the file, offset and checksum of the stored copy; the file is 0 if there is none |
 /// | 8 | the address of the value's block; or, with a tag in the low bits, that of the cache or of the ``PendingLoad`` |
 ///
-/// The entry stays where it is when its value comes and goes, so tables, heaps and snapshots need not know.
+/// The entry does not move when its value is loaded or evicted, so tables, heaps and snapshots are not affected.
 @safe struct ValueCell {
     /// The start of the block of a value that is in memory. The value follows.
     @safe private struct Block {
@@ -142,25 +142,25 @@ internal import Raft
 
     // MARK: Reading and changing
 
-    /// The value. If it stays cold (``ValueCache/load(_:)``), as many zeros.
+    /// The value, or zeros of the same length if it stays cold (see ``ValueCache/load(_:)``).
     @inline(never)
     var value: ByteView { bytes ?? Placeholder.zeros(entry.valueLength) }
 
-    /// The elements of a small collection. If they stay cold, those of another collection of the same type.
+    /// The elements of a small collection, or a placeholder of the same type if it stays cold.
     @inline(never)
     var page: ByteView { bytes ?? Placeholder.page(of: entry.type) }
 
     @inline(__always)
     private var bytes: ByteView? {
         guard !isCold || cache.load(.value(self)) else { return nil }
-        // The wait for the block's header then overlaps with that for the value.
+        // Prefetch, so that the CPU cache misses for the block's header and for the value overlap.
         prefetch(bytes: min(entry.valueLength, 512))
         unsafe block.pointee.slot.noteUse(in: block.pointee.cache)
         return unsafe ByteView(
             UnsafeRawPointer(target + Self.headerBytes), count: entry.valueLength)
     }
 
-    /// Has the processor fetch the header and the first bytes of a value that is in memory.
+    /// Prefetches the header and the first bytes of a value that is in memory into the CPU cache.
     @inline(__always)
     func prefetch(bytes: Int) {
         unsafe ByteView(UnsafeRawPointer(target), count: Self.headerBytes + bytes).prefetch()
@@ -169,7 +169,7 @@ internal import Raft
     /// See ``Elements/pageAddress``. Only for a value that is in memory.
     var pageAddress: UInt { link + UInt(Self.headerBytes) }
 
-    /// The length to which the value can grow where it is; -1 if it is cold.
+    /// The length to which the value can grow in place; -1 if it is cold.
     var capacity: Int { isCold ? -1 : unsafe Int(block.pointee.byteCount) - Self.headerBytes }
 
     /// Drops the stored copy of a value that is in memory.
@@ -206,7 +206,9 @@ internal import Raft
         cache.coldBytes += entry.valueLength
     }
 
-    /// A string that could not be read becomes zeros, which a command can change. A collection stays cold.
+    /// Puts the loaded bytes into memory.
+    ///
+    /// If they could not be read, a string becomes zeros, which a command can change, and a collection stays cold.
     func install(_ bytes: [UInt8]?) {
         guard bytes != nil || entry.isString else { return }
         let cache: ValueCache = cache

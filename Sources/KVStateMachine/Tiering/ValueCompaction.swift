@@ -6,13 +6,15 @@ internal import Raft
 ///
 /// Commands may run between its slices. A value that the pass misses only keeps its file until the next pass.
 struct ValueCompaction {
-    /// The runs below this position are left. Going down, the pass misses none when the last one fills a gap.
+    /// The runs below this position have yet to be visited.
+    ///
+    /// The pass goes downwards, so it misses no run when the last one is moved into the position of a removed one.
     private var runCount: Int = .max
     private var database: UInt8 = 0
     /// The pass continues with the first entry of the database that is not before this place.
     private var place: KeyPlace = KeyPlace(rawValue: 0)
 
-    /// Commands must not queue behind more loads than this.
+    /// The most loads for compaction at a time, so that the loads of commands do not queue behind too many.
     private static var maximumMoves: Int { 512 }
 
     /// - Returns: Whether more can be done at once; nil if the pass is complete.
@@ -30,7 +32,7 @@ struct ValueCompaction {
                 keyspace.shards[place.shard].visit(from: place) { its, entry in
                     isWaiting =
                         left > 0 && entry.isEvictable && !Self.move(.value(entry.cell), cache)
-                    // Keys at the same place come together, so that the cursor advances.
+                    // Keys with the same `KeyPlace` are visited in one slice. Otherwise the cursor might never advance.
                     if isWaiting || left <= 0 && its != place { next = its }
                     left -= 1
                     return next == nil
@@ -46,11 +48,11 @@ struct ValueCompaction {
         return cache.moveCount == 0 ? nil : false
     }
 
-    /// - Returns: False if the item has to wait for its turn.
+    /// - Returns: False if the item cannot be moved yet, and has to be tried again.
     private static func move(_ item: Evictable, _ cache: ValueCache) -> Bool {
         guard let address = item.address, cache.files.needsMove(address) else { return true }
         guard item.isCold else {
-            // It is written again when it is evicted, or by the next snapshot.
+            // Drop the stored copy. The item is written again when it is evicted, or by the next snapshot.
             item.address = nil
             cache.files.release(address)
             return true

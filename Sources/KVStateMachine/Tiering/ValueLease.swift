@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The claim of one command to the values that it waits for. They are not evicted while it exists.
+/// Pins the values that one command waits for. They are not evicted while the lease exists.
 package final class ValueLease {
     /// Called when the command should be tried again. It must not use the store.
     package var onReady: (() -> Void)?
     /// Refers to the lease without keeping it from ending, and costs less than a weak reference. It is never 0.
     let id: UInt32
-    /// Whether its loads start however much other leases hold, because they would wait for it.
+    /// True if its loads start regardless of the memory that other leases hold, because their commands would wait for
+    /// it.
     let isUrgent: Bool
     /// The seed of a read's random choices, which must be the same in each attempt.
     var seed: UInt64?
@@ -26,7 +27,7 @@ package final class ValueLease {
 
     deinit { table.close(id, byteCount: byteCount) }
 
-    /// True until the loads have finished, or until other leases have made room for them.
+    /// True until the lease's loads have finished, or until other leases have freed the memory to start them.
     package var isWaiting: Bool { waitCount > 0 }
 
     /// True while it waits for other leases to end.
@@ -92,7 +93,7 @@ package final class ValueLease {
 
     /// Whether a lease may start loads. If not, it waits until another has ended.
     ///
-    /// One that has begun may always continue, so that leases cannot wait for each other.
+    /// A lease that has begun to load may always continue, so that leases cannot deadlock.
     func admits(_ lease: ValueLease) -> Bool {
         if lease.isUrgent || lease.byteCount > 0 || byteCount < limit { return true }
         lease.beginWait()

@@ -2,34 +2,35 @@
 
 internal import Raft
 
-/// Collects the cold items that some code reaches for while it runs on trial.
+/// Collects the cold items that code accesses during a trial run, which is called a *probe*.
 struct ValueProbe {
     var isActive: Bool = false
     /// The seed that all random choices of the current read use, so that each attempt needs the same values.
     var seed: UInt64?
-    /// Valid until the store changes.
+    /// The cold items to load. They are valid until the store changes.
     private(set) var wanted: [Evictable] = []
-    /// How often a cold item was reached.
+    /// The number of accesses to cold items.
     private(set) var missCount: Int = 0
     private var wantedBytes: Int = 0
     private var last: ValueAddress?
 
-    /// What one attempt loads at most. A command that needs more finds the rest in its next attempt.
+    /// The most bytes that one attempt loads. A command that needs more finds the rest in its next attempt.
     private var maximumBytes: Int = 0
-    /// What is left for ranges that can also be loaded slice by slice.
+    /// The bytes that may still be required in advance for ranges that could also be loaded slice by slice.
     var optionalBytes: Int = 0
-    /// Whether the last probe has left something to the slices of its command.
+    /// True if the last probe has left some values to be loaded slice by slice.
     var isPartial: Bool = false
     /// Whether earlier attempts have loaded so much that a plan should leave the rest to the slices, if it can.
     private(set) var hasLoadedEnough: Bool = false
-    /// True while the next slice of a command is probed. It cannot be refused, so all of it is loaded.
+    /// True while the next slice of a command is probed. A slice cannot be refused, so all of its values are loaded.
     var isForSlice: Bool = false
-    /// True while a read beside the log begins whose first slice has not been prepared.
+    /// True if a read that bypasses the log must not run its first slice yet, because that slice has not been prepared.
     var defersFirstSlice: Bool = false
 
     var isFull: Bool { wantedBytes >= maximumBytes }
 
-    /// - Parameter loadedBytes: What earlier attempts have loaded. Doubling it keeps their number small.
+    /// - Parameter loadedBytes: The bytes that earlier attempts have loaded. Each attempt may double them, so few are
+    ///   needed.
     @inline(__always)
     mutating func begin(commandBytes: Int, loadedBytes: Int) {
         (isActive, isPartial, optionalBytes) = (true, false, commandBytes)
@@ -53,7 +54,7 @@ struct ValueProbe {
 
 extension ValueCache {
     /// Runs `body` without touching the disk. It gets a ``Placeholder`` for each cold item, and must not change the store.
-    /// - Returns: Whether it met none. Otherwise call ``loadWanted(for:)`` next.
+    /// - Returns: True if `body` met no cold item. Otherwise call ``loadWanted(for:)`` next.
     @inline(__always)
     func probing(after loadedBytes: Int = 0, _ body: () -> Void) -> Bool {
         probe.begin(commandBytes: commandBytes, loadedBytes: loadedBytes)

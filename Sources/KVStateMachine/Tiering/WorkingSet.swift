@@ -15,7 +15,9 @@ struct WorkingSet {
     /// True once the current entry has paused often.
     var isActive: Bool { pauseCount >= 64 }
 
-    /// What values may take even if the allowance is lower. It is small, because all groups of a node may use it at once.
+    /// The memory that cached values may take even if the allowance is lower.
+    ///
+    /// It is small, because all groups of a node may use it at once.
     var minimumBytes: Int { isActive ? 128 << 10 : 0 }
 
     @inline(__always)
@@ -33,7 +35,7 @@ struct WorkingSet {
 }
 
 extension ValueCache {
-    /// Loads the values that `body` reaches for, as far as that needs no disk.
+    /// Loads the values that `body` accesses, as far as they are in the operating system's page cache.
     func loadCached(_ body: () -> Void) {
         guard !probing(body) else { return }
         defer { probe.clear() }

@@ -4,15 +4,18 @@ import Raft
 
 /// Keeps a connection's commands in order when one of them meets a lock or a frozen slot.
 ///
-/// The commands that a connection has in flight carry the same number, their *chain*. Once the group has turned one of them
-/// away, it turns the later ones away too. The connection sends all of them again, with a new number.
+/// The commands that a connection has in flight carry the same number, their *chain*. Once the group has rejected one
+/// of them, the chain is broken, and the group rejects the later ones too. The connection resends all of them with a
+/// new number.
 struct BrokenChains {
     private var chains: Set<UInt64> = []
-    /// A cache, which is not part of the state.
+    /// The last chain that was found to be intact. It is only a cache, and not part of the state.
     private var lastIntact: UInt64 = 0
     private var order: Queue<(chain: UInt64, time: Int64)> = Queue()
 
-    /// Ten times as long as a command can be in flight before its client is told that it is in doubt.
+    /// How long a broken chain is remembered.
+    ///
+    /// That is ten times as long as a command can be in flight before its client is told that it is in doubt.
     private static var milliseconds: Int64 { 30_000 }
     private static var capacity: Int { 1 << 16 }
 

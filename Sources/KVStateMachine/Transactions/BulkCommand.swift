@@ -3,9 +3,12 @@
 import Raft
 import SwiftRaftNumerics
 
-/// Divides a command or `MULTI` block with too many keys to lock one by one, if it treats each key by itself.
+/// Splits a command or `MULTI` block among groups, if it has too many keys to lock one by one.
 ///
-/// Its transaction locks all that its groups have of database 0. Dividing runs in slices, and allocates nothing for a key.
+/// This works only for commands that treat each key independently.
+///
+/// The transaction locks all keys of database 0 in each of its groups. Splitting runs in slices, and makes no
+/// allocation per key.
 package struct BulkCommand {
     struct Part {
         let group: GroupNumber
@@ -13,7 +16,7 @@ package struct BulkCommand {
         var pieces: [KVCommand] = []
     }
 
-    /// What has been divided of one command.
+    /// The progress of splitting one command.
     private struct Progress {
         var position: Int = 0
         var pieces: [UInt16] = []
@@ -27,7 +30,7 @@ package struct BulkCommand {
     package private(set) var isComplete: Bool = false
     package let owners: SlotOwners
     private let command: KVCommand
-    /// The index of each slot's part; the maximum until the slot is first used.
+    /// The index of each slot's part; `UInt16.max` until the slot is first used.
     private var partOfSlot: [UInt16]
     private var conditions: [KeyCondition] = []
     /// The start of the first item of a `MULTI` block that is not yet divided.
@@ -72,7 +75,7 @@ package struct BulkCommand {
         return false
     }
 
-    /// The slots of such a command, each once and that of its first key first; nil for any other command.
+    /// The distinct slots of a bulk command, starting with that of its first key; nil for any other command.
     package static func slots(of command: KVCommand) -> [UInt16]? {
         command.withCall(at: 0) { call in
             guard !command.isTransaction, isBulk(call) else { return nil }
@@ -87,7 +90,7 @@ package struct BulkCommand {
         }
     }
 
-    /// No shorter command has enough keys.
+    /// The size below which a command cannot have enough keys to be a bulk command.
     package static var minimumBytes: Int { TransactionLimits.keyCount * CommandCall.lengthBytes }
 
     private static func isBulk(_ call: CommandCall) -> Bool {

@@ -15,7 +15,7 @@ package struct CommandKeys {
     /// True for `SORT` with patterns that name keys.
     private(set) var hasPatterns: Bool = false
 
-    /// Stands in place of the names for a ``PipelineLock``.
+    /// The summary that replaces `names` for a ``PipelineLock``.
     package private(set) var footprint: KeyFootprint?
 
     package init(_ footprint: KeyFootprint) { self.footprint = footprint }
@@ -72,7 +72,7 @@ package struct CommandKeys {
         names += named
         if command.isScript {
             hasScripts = true
-            // Any key routes the script to its database.
+            // A script without keys gets an empty key, which routes it to its database.
             if named.isEmpty, command.database != 0 {
                 names.append(DatabaseKey([], in: command.database))
             }
@@ -91,7 +91,8 @@ package struct CommandKeys {
             if command.database == 0 {
                 refusal = refusal ?? arguments.first.flatMap { check(arguments, .slot($0.slot)) }
             }
-            // Any pattern that names keys fails the check for a slot that does not exist.
+            // Detect patterns by checking against a slot that does not exist. Any pattern that names keys fails that
+            // check.
             if check(arguments, .slot(.max)) == .sortPattern { hasPatterns = true }
         }
     }
@@ -165,10 +166,12 @@ extension KVCommand {
 
     package var id: CommandID { withCall(at: 0) { $0.command } }
 
-    /// The same script, which must not add data; nil for any other command. See ``CommandID/lacksRoom``.
+    /// A copy of a script command that is marked as not allowed to add data; nil for any other command.
+    ///
+    /// See ``CommandID/lacksRoom``.
     package var withoutRoom: KVCommand? { settingLacksRoom(true) }
 
-    /// - Returns: nil unless that changes a script, or a transaction of one script.
+    /// - Returns: nil unless the command is a script or a transaction of one script, and the flag had the other value.
     func settingLacksRoom(_ lacksRoom: Bool) -> KVCommand? {
         guard let script = withCall(at: 0, { $0.onlyScript.map { KVCommand($0) } }) else {
             return nil

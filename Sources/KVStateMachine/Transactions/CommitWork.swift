@@ -12,7 +12,8 @@ struct CommitWork: StoreWork {
     private var hasReplayed: Bool = false
     private let repeatable: RepeatableRun
 
-    /// The longest reply that a resolver's `commit` keeps for a coordinator that is only slow.
+    /// The longest reply that is kept when the resolver commits, in case the coordinator is only slow and still asks
+    /// for it.
     static var recoveredReplyBytes: Int { 2 << 20 }
 
     init(_ step: TransactionStep.Commit, _ lock: TransactionLock, _ table: TransactionTable) {
@@ -45,7 +46,7 @@ struct CommitWork: StoreWork {
         return StepOutcome.committed(reply).reply
     }
 
-    /// Repeats the home's calls. They have passed the limit on data, and must not fail now.
+    /// Repeats the home's calls with the data limit lifted. They have passed that limit already, and must not fail now.
     private mutating func repeatCalls(_ steps: Int, on store: inout KVStore) -> Bool {
         let margin: Int = exchange(&store.limits.margin, with: .max / 2)
         defer { store.limits.margin = margin }
@@ -57,7 +58,9 @@ struct CommitWork: StoreWork {
         return true
     }
 
-    /// The commands use only keys that were locked, and so nothing else sees the other time.
+    /// Runs commands with the store's clock set to `time`.
+    ///
+    /// They use only keys that were locked, so nothing else can observe that time.
     private mutating func run(
         _ commands: KVCommand, at time: Int64, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {

@@ -70,7 +70,7 @@ package enum CrossGroupCommands: CommandFamily {
 }
 
 extension TransactionStep {
-    /// True if one of the keys that it takes may not exist.
+    /// True if one of the keys that the step locks may not exist yet.
     func mayAddKeys(to store: borrowing KVStore) -> Bool {
         (part?.keys ?? []).contains { key in
             key.isWhole || key.read(in: store.databases) { $1.storedEntry($0) == nil }

@@ -3,9 +3,9 @@
 package import Raft
 internal import SwiftRaftNumerics
 
-/// What a transaction locks: a key of a database, or all keys that one group has of a database.
+/// The unit that a transaction locks: one key of a database, or all of a group's keys in a database.
 package struct DatabaseKey: Hashable, Sendable {
-    /// For all keys of database 0, the group's ranges of slots, each bound in 2 bytes.
+    /// The key's name. For all keys of database 0, it holds the group's slot ranges instead, each bound in 2 bytes.
     package let name: [UInt8]
     package let database: UInt8
     /// True if it stands for all keys.
@@ -56,7 +56,8 @@ package struct DatabaseKey: Hashable, Sendable {
     }
 }
 
-// The length of the name in 3 bytes, the database in 1, plus 128 for all keys, and then the name.
+// The wire format starts with 4 bytes: the length of the name in 3, and the database in 1, plus 128 if `isWhole`.
+// The name follows.
 extension DatabaseKey: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         let head: UInt32 = try reader.read()

@@ -8,7 +8,7 @@ struct DecisionWork: StoreWork {
     private let step: TransactionStep.Decide
     private let state: ShardState
     private let marker: TransactionMarker
-    /// nil if the commands use only the home's declared keys, and so cannot be refused any more.
+    /// nil if the commands use only the home's declared keys. They then run directly, and can no longer be refused.
     private let workspace: Workspace?
     private let messageCount: Int
     /// nil without a ``CallRound``.

@@ -7,7 +7,7 @@ struct EndedTransactions {
     /// The encoded reply of a `commit`. It moves with its slot, so a group can have those of several participants.
     private typealias KeptReply = (slot: UInt16, bytes: [UInt8])
 
-    /// No forgotten id has a later time.
+    /// An upper bound on the times of the ids that have been forgotten.
     private(set) var floor: UInt64 = 0
     private var replies: [TransactionID: [KeptReply]] = [:]
     private var order: Queue<TransactionID> = Queue()

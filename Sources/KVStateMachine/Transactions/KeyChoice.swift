@@ -4,7 +4,8 @@ import Raft
 
 /// A pop or a stream read over several keys. Across groups, a read first finds out which keys exist.
 ///
-/// The command then runs on single keys, on the condition that this is still true. So no collection is shipped.
+/// The command then runs on single keys, on the condition that the same keys still exist. So no collection has to be
+/// shipped between groups.
 package struct KeyChoice {
     let keys: [[UInt8]]
     private let id: CommandID
@@ -73,7 +74,7 @@ package struct KeyChoice {
             atomically: keys.map { KVCommand(survey, checked: [$0, group].compactMap(\.self)) })
     }
 
-    /// The `XREAD` with the ids that `$` stands for in a survey.
+    /// Returns the `XREAD` with each `$` replaced by the stream's last id from the survey.
     package func resolvingLastIDs(by survey: [KVReply]) -> KVCommand {
         var resolved: [[UInt8]] = arguments
         for (index, found) in zip(range.upperBound..<arguments.count, survey)

@@ -2,7 +2,7 @@
 
 import Raft
 
-/// A key on its way from a participant to the home.
+/// A copy of a key that a participant sends to the transaction's home group.
 struct KeyImage {
     let key: DatabaseKey
     /// The key as in a snapshot. It is empty if the key does not exist, or has a stand-in.
@@ -47,7 +47,7 @@ struct KeyImage {
     }
 }
 
-/// A key that the home has changed, on its way back to its group.
+/// A key that the home group has changed, and sends back to the participant that owns it.
 struct KeyResult {
     /// A change as watchers and keyspace notifications report it.
     struct Event {
@@ -60,7 +60,7 @@ struct KeyResult {
     }
 
     let key: DatabaseKey
-    /// As in a ``KeyImage``.
+    /// The key, encoded as in a ``KeyImage``.
     var bytes: [UInt8] = []
     let events: [Event]
 

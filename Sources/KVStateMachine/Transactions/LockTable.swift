@@ -62,7 +62,7 @@ package struct LockTable {
         byKey[key] ?? byDatabase[key.database]
     }
 
-    /// True if a transaction keeps the key from expiring and from being evicted.
+    /// True if a transaction has locked the key, which keeps it from expiring and from being evicted.
     @inline(__always)
     func contains(_ key: ByteView, in database: UInt8) -> Bool {
         !byKey.isEmpty && holder(of: DatabaseKey(key.bytes, in: database)) != nil
@@ -129,7 +129,9 @@ package struct LockTable {
         locks[id]?.suspended.append(TransactionLock.SuspendedExpiry(key: key, deadline: deadline))
     }
 
-    /// The top bit of the number of locks says that those of pipelines come first, with a number of their own.
+    /// Writes the number of transaction locks in 4 bytes, and then the locks.
+    ///
+    /// If the top bit of that number is set, the pipeline locks come first, after their own count.
     func write(to writer: inout ByteWriter) {
         let ofPipelines: [TransactionLock] = all.filter { $0.pipeline != nil }
         writer.write(UInt32(locks.count - ofPipelines.count) | (ofPipelines.isEmpty ? 0 : 1 << 31))

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Divides pops over several keys among those keys, by the lengths that a read has found.
+/// Assigns each of several multi-key pops to one key, using the lengths that a read has found.
 ///
 /// Each pop runs on one key. A pop skips a key only on the condition that the earlier pops empty it.
 package struct PopBatch {
     /// A pop of one client.
     package struct Pop {
         let choice: KeyChoice
-        /// False if its client goes on waiting when there is no element, which then needs no confirmation.
+        /// False if the client keeps blocking when there is no element. The transaction then need not confirm that
+        /// there is none.
         let isFinal: Bool
 
         package init(_ choice: KeyChoice, isFinal: Bool) {
@@ -17,21 +18,22 @@ package struct PopBatch {
 
     /// The transaction that runs the pops.
     package struct Assignment {
-        /// One for each of the first pops; nil if no element is left for it. The other pops need another batch.
+        /// The command for each of the leading pops; nil if no element is left for it. The remaining pops need another
+        /// batch.
         package fileprivate(set) var commands: [KVCommand?] = []
         package fileprivate(set) var hints: TransactionPlan.Hints = TransactionPlan.Hints()
         /// For each key, whether it has more elements than pops.
         package fileprivate(set) var hasSurplus: [Bool] = []
     }
 
-    /// Without repetitions.
+    /// The distinct keys of all pops.
     package private(set) var keys: [DatabaseKey] = []
     private let pops: [Pop]
     private let isOfLists: Bool
     /// For each pop, the indexes of its keys.
     private var indexes: [[Int]] = []
 
-    /// For the estimated reply. It is well below that at which a participant refuses the batch.
+    /// The limit on the estimated reply size. It is well below the size at which a participant refuses the batch.
     private static var maximumReplyBytes: Int { CommitWork.recoveredReplyBytes / 4 }
 
     /// - Parameter pops: All for lists, or all for sorted sets, in database 0.
@@ -47,7 +49,7 @@ package struct PopBatch {
         }
     }
 
-    /// A read of the length of each key, and for several pops then of the size of each key.
+    /// A read that returns the length of each key. For more than one pop, the memory usage of each key follows.
     package var survey: KVCommand {
         let measured: [DatabaseKey] = pops.count > 1 ? keys : []
         return KVCommand(

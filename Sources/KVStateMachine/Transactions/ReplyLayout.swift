@@ -15,7 +15,7 @@ package struct ReplyLayout {
     /// True for `MULTI`, whose reply is an array.
     package let isBlock: Bool
     var items: [Item] = []
-    /// The replies of ``CombinedReads``, by item. They are not encoded, and only looked up.
+    /// The replies of ``CombinedReads``, by item index. They are not encoded, and never iterated.
     package var combined: [Int: KVReply] = [:]
 
     /// True for an `MGET` with more keys than a transaction locks one by one.

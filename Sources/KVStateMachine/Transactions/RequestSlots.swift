@@ -4,7 +4,7 @@ package import Raft
 
 /// The slots of each write in a transaction that was made of separate requests.
 ///
-/// The store ignores them. They tell a reader of the log which keys a client has written together.
+/// The store ignores these slots. They tell a reader of the log which keys a client has written together.
 package struct RequestSlots: Sendable {
     /// Each request's slots are followed by the separator.
     private let slots: [UInt16]

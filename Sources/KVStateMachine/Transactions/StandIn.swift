@@ -2,7 +2,9 @@
 
 import Raft
 
-/// Before machine version 16, represents a large value in the home, so that appending to it or replacing it does not ship it.
+/// Represents a large value in the home group, so that appending to the value or replacing it does not ship it.
+///
+/// It is used before machine version 16.
 ///
 /// The home runs commands on a value with one element, and the key's own group replays them.
 struct StandIn {
@@ -11,11 +13,11 @@ struct StandIn {
         case inspects
         /// It replies with the length of a list, and with `pushes` it also adds elements.
         case counts(pushes: Bool)
-        /// It has the same reply as for the real value.
+        /// It changes the key, and has the same reply as for the real value.
         case changes
-        /// The same, but the length of the list is unknown afterwards.
+        /// Like `changes`, but the length of the list is unknown afterwards.
         case trims
-        /// It adds its reply to a list with this command.
+        /// It pushes the element that it returns onto this list. The string names the push command to replay.
         case receivesElement(String)
         case receivesMember([UInt8])
         /// It deletes or overwrites the key. If it is conditional, the reply 0 means that it has not.
@@ -25,7 +27,7 @@ struct StandIn {
     private enum Kind: UInt8 { case other, list, set, stream }
 
     private let kind: Kind
-    /// The elements of a list that the stand-in lacks.
+    /// The number of elements of a list that the stand-in lacks.
     let hiddenCount: Int64
     /// The id of a stream's last entry.
     private let lastID: [UInt8]
@@ -53,7 +55,7 @@ struct StandIn {
         }
     }
 
-    /// - Parameter index: That of the key among the arguments.
+    /// - Parameter index: The index of the key among the arguments.
     /// - Returns: nil if the command needs the value.
     func use(by command: CommandID, _ arguments: [ByteView], at index: Int) -> Use? {
         guard command.name == "type" else { return Self.use(by: command, arguments, at: index) }

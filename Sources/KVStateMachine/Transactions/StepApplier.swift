@@ -3,7 +3,7 @@
 import Raft
 import SwiftRaftNumerics
 
-/// Applies the steps of transactions across groups. It owns nothing.
+/// Applies the steps of transactions across groups. It has no state of its own.
 struct StepApplier {
     private let state: ShardState
     private let table: TransactionTable
@@ -88,7 +88,10 @@ struct StepApplier {
         step.marker.note(.transactionEnded, in: store.news)
     }
 
-    /// A repeated `commit` follows its slot, which may have moved to the home or to another participant that still has its lock.
+    /// Releases the lock that a `commit` is for, and only if that lock names the same slot.
+    ///
+    /// A repeated `commit` follows its slot. The slot may have moved to the home, or to another participant that still
+    /// holds its own lock.
     private func unlock(for step: TransactionStep.Commit, in store: inout KVStore)
         -> TransactionLock?
     {
@@ -96,7 +99,7 @@ struct StepApplier {
         return table.unlock(step.marker.id, in: &store.databases)
     }
 
-    /// Why a transaction cannot take some keys; nil if it can.
+    /// The reply that explains why a transaction cannot lock some keys; nil if it can.
     private func obstacle(to id: TransactionID, _ part: TransactionStep.Part) -> KVReply? {
         guard !table.ended.mayContain(id), !table.isDecided(id), table.locks[id] == nil else {
             return StepOutcome.outdated(floor: table.ended.floor).reply
@@ -166,7 +169,7 @@ struct StepApplier {
         return failure.map { end(step, with: $0, in: store) }
     }
 
-    /// Ends a transaction that has changed nothing. A failed `WATCH` is a result, which a retry gets too.
+    /// Ends a transaction that has changed nothing. A failed `WATCH` is recorded, so that a retry gets the same reply.
     func end(_ step: TransactionStep.Decide, with failure: StepOutcome, in store: borrowing KVStore)
         -> KVReply
     {
@@ -201,7 +204,8 @@ struct StepApplier {
                 digest: step.digest, layout: isKept ? step.layout : nil, reply: isKept ? reply : nil
             ))
         table.startCount &+= 1
-        // A retry has the same first key, and must wait for the record.
+        // Keep the first key locked. A retry has the same first key, and must wait until `finish` stores the retry
+        // record.
         if step.identity.isSome {
             table.locks.add(
                 TransactionLock(
@@ -241,7 +245,9 @@ struct StepApplier {
 }
 
 extension TransactionStep.Prepare {
-    /// Calls `body` for each exported key, with an image that lacks the bytes, and with its entry if that is shipped. It stops at the limit.
+    /// Calls `body` for each exported key, until the limit on shipped bytes is reached.
+    ///
+    /// `body` gets an image without the value's bytes, and the key's entry if the value is shipped.
     /// - Returns: The bytes to ship.
     @discardableResult
     func visitExports(

@@ -14,8 +14,8 @@ extension TransactionID: WireCodable {
 
 extension TransactionStep: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        // In a `prepare` or `decide`, the top bit of the case says that a round precedes the other properties.
-        // The next bit says that it is a batch. In a `decide`, the third bit says that the slots of its requests follow them.
+        // In a `prepare` or `decide`, the tag has flags. 0x80 means that a round precedes the other properties, and
+        // 0x40 marks a batch. In a `decide`, 0x20 means that the slots of its requests follow the properties.
         var tag: UInt8 = try reader.read()
         let hasRequests: Bool = tag & 0x3F == 0x22
         if hasRequests { tag ^= 0x20 }

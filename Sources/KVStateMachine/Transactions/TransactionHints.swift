@@ -16,7 +16,7 @@ package struct TransactionHints {
     package var isBatch: Bool = false
     /// Set for the requests of a pipeline, which need not have a key in common.
     package var requests: RequestSlots?
-    /// The command, as far as it is divided. It counts only for the same owners of the slots.
+    /// The progress of splitting a bulk command. It is valid only while the slots have the same owners.
     package var bulk: BulkCommand?
 
     package init() {}

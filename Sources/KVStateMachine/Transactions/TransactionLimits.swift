@@ -15,7 +15,7 @@ package enum TransactionLimits {
     static var openBytes: Int { 64 << 20 }
     /// A larger value is shipped only if the home asks for it.
     static var standInBytes: Int { 32 << 10 }
-    /// The same for a collection in the first rounds.
+    /// The size above which a collection is not shipped in the first rounds, unless the home asks for it.
     static var smallCollectionBytes: Int { 512 }
     /// The undeclared keys of other groups that scripts may use. Each costs another attempt.
     package static var undeclaredKeys: Int { 8 }

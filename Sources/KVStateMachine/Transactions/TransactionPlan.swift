@@ -38,7 +38,7 @@ package struct TransactionPlan {
     private var hints: Hints
     /// nil if no value is shipped, or before ``StoreFeature/remoteCalls``.
     private var round: CallRound?
-    /// The index of each key's part. Only looked up, like `shipped`.
+    /// The index of each key's part. Neither this nor `shipped` is ever iterated.
     private var owners: [DatabaseKey: Int] = [:]
     private var shipped: Set<DatabaseKey> = []
     private var pieceBytes: Int = 0
@@ -115,14 +115,16 @@ package struct TransactionPlan {
         }
     }
 
-    /// True if a batch is on its way to shipping a large value, which fewer of its requests may not need.
+    /// True if a batch has taken so many rounds that it should be split.
+    ///
+    /// The batch would end up shipping a large value, which a smaller batch may not need.
     package var shouldBeDivided: Bool {
         hints.isBatch && round?.number ?? 0 >= CallRound.batchLimit
     }
 
     // MARK: Steps
 
-    /// Makes the further steps those of the round that the home has asked for.
+    /// Switches to the round that the home has asked for. The following steps belong to that round.
     package mutating func begin(_ next: CallRound) {
         round = next
         hints.wholeKeys += next.questions.filter { $0.needsValue || next.number >= CallRound.limit }
@@ -185,7 +187,9 @@ package struct TransactionPlan {
             || round?.number ?? 0 >= 2 * CallRound.limit
     }
 
-    /// Attempts find out which values are needed. After a few, it is cheaper to send all.
+    /// How many bytes of values each participant ships without being asked.
+    ///
+    /// Each failed attempt finds one more value that is needed. After a few attempts, it is cheaper to send them all.
     private var optionalBytes: UInt32 {
         guard !isSingleCommand else { return 0 }
         return hints.wholeKeys.count < 8 || round != nil
@@ -218,7 +222,7 @@ package struct TransactionPlan {
         return (items, watches)
     }
 
-    /// What each group has of database 0, in the order of the slots.
+    /// For each group, the lock on all of its keys in database 0, in the order of the slots.
     private static func sharesOfDatabase0(by map: SlotOwners) -> [DatabaseKey] {
         var seen: Set<GroupNumber> = []
         return map.runs.filter { seen.insert($0.group).inserted }.map {
@@ -295,10 +299,11 @@ package struct TransactionPlan {
         }
     }
 
-    /// Adds such a command once for each database and each part that has keys of it.
+    /// Adds a command that reads or flushes all keys, once for each database and each part that has keys in it.
     private mutating func spread(_ item: KVCommand, over names: [DatabaseKey]) throws(KVError) {
         let piece: KVCommand = item.id.flushesAllDatabases ? KVCommand(own: "flushdb") : item
-        // The archive is searched by name. In a sharded store `FLUSHALL` empties only database 0, but never its copies.
+        // Keep `FLUSHALL` in the log if possible, because the archive is searched by command name. In a sharded store
+        // it empties only database 0. But it never empties a workspace's copies, so those need `FLUSHDB`.
         let keepsName: Bool = !hasScripts && shipped.isEmpty
         var (seen, added): (Set<[Int]>, [UInt16]) = ([], [])
         for key in names where seen.insert([location(of: key), Int(key.database)]).inserted {
@@ -370,7 +375,7 @@ package struct TransactionPlan {
     }
 
     private mutating func add(_ piece: KVCommand, to index: Int) throws(KVError) -> UInt16 {
-        // The overhead covers its share of the layout, so that every step fits into one argument.
+        // The 16 extra bytes cover the piece's share of the layout, so that every step fits into one argument.
         pieceBytes += piece.byteCount + 16
         guard pieceBytes <= TransactionLimits.commandBytes else { throw .transactionTooLarge }
         parts[index].pieces.append(piece)

@@ -26,7 +26,7 @@ package enum TransactionStep: Sendable {
     case abort(TransactionID, slot: UInt16)
     /// The replies are those of the participants, in order. They are nil unless a retry record can keep them.
     case finish(TransactionID, replies: [KVReply]?)
-    /// Ended by an `abort`.
+    /// Locks the keys of a pipeline, until an `abort` releases them.
     case lock(PipelineLock)
 
     /// What one group checks, locks and runs.
@@ -46,14 +46,17 @@ package enum TransactionStep: Sendable {
         let homeSlot: UInt16
         /// The keys whose values the home needs.
         let exports: [DatabaseKey]
-        /// Those of them for which a stand-in was not enough.
+        /// The exported keys that must be sent whole, because a stand-in was not enough.
         let wholeKeys: [DatabaseKey]
-        /// How many bytes of the other values are sent, if they are small. The rest get a ``StandIn``. With the maximum, only
-        /// large lists and streams do.
+        /// The byte budget for shipping the other exported values, if they are small.
+        ///
+        /// The remaining values get a ``StandIn``. If the budget is `UInt32.max`, only large lists and streams get one.
         let optionalBytes: UInt32
         /// Set from machine version 16 on. A ``KeyOutline`` then takes the place of each ``StandIn``.
         var round: CallRound?
-        /// True if the commands were not sent as one transaction. It is then refused if a resolver could not keep its reply.
+        /// True if the commands were not sent as one transaction.
+        ///
+        /// Such a batch is refused if its reply is too long to keep when the resolver commits it.
         var isBatch: Bool = false
     }
 
@@ -94,7 +97,7 @@ package enum TransactionStep: Sendable {
         var results: [KeyResult] = []
         /// What the home has run on stand-ins, as a `MULTI` block.
         var replays: KVCommand = KVCommand(atomically: [])
-        /// True if the coordinator may ask for the reply later.
+        /// True if the resolver sends this step in place of the coordinator, which may ask for the reply later.
         package var isRecovery: Bool = false
         /// True if the replays come from a ``CallRound``. They then run before the results are installed.
         var hasRounds: Bool = false
@@ -102,7 +105,7 @@ package enum TransactionStep: Sendable {
 
     package static var number: UInt16 { 650 }
 
-    /// What a `prepare` or a `decide` takes.
+    /// The keys, conditions and commands of a `prepare` or a `decide`; nil for other steps.
     var part: Part? {
         switch self {
         case .prepare(let step): step.part
@@ -140,7 +143,7 @@ package enum TransactionStep: Sendable {
 /// The result of a ``TransactionStep``.
 package enum StepOutcome {
     case prepared(TransactionStep.Participant)
-    /// The transaction has happened. The reply is that of the home's commands.
+    /// The home has decided to commit. The reply is that of the home's commands.
     case decided([TransactionStep.Commit], KVReply)
     /// The reply is nil if the step was repeated, and the group has not kept it.
     case committed(KVReply?)
@@ -149,7 +152,7 @@ package enum StepOutcome {
     case aborted
     /// The answer to an `abort` that came too late.
     case alreadyDecided
-    /// The id has ended here, or is not above this floor.
+    /// The id has already ended in this group, or its time is not above `floor`.
     case outdated(floor: UInt64)
     /// The keys are no longer as a ``KeyChoice`` has found them.
     case conditionFailed
@@ -157,7 +160,7 @@ package enum StepOutcome {
     case needsKey(DatabaseKey)
     /// The next attempt has to send a value in place of its stand-in.
     case needsValue(DatabaseKey)
-    /// The id has ended, and ``TransactionID/next`` has locked the keys of the home.
+    /// The home needs another round. This id has ended, and ``TransactionID/next`` has locked the home's keys.
     case needsRound(CallRound)
 }
 
@@ -181,7 +184,7 @@ struct KeyCondition: Sendable {
         case revision(UInt64)
         /// Whether the key exists, or with a name, whether it is a stream with that consumer group.
         case exists(Bool, group: [UInt8]?)
-        /// The key does not exist, or is a list or else a sorted set of up to so many elements.
+        /// The key does not exist, or has at most this many elements and is a list (if `isList`) or a sorted set.
         case hasAtMost(UInt32, isList: Bool)
     }
 

@@ -2,7 +2,7 @@
 
 import Raft
 
-/// A transaction that has happened, and whose participants may not all know it yet.
+/// A transaction that the home has decided to commit, and whose participants may not all have committed yet.
 package struct TransactionDecision {
     package let id: TransactionID
     /// The slot of the first key.
@@ -29,7 +29,7 @@ package final class TransactionTable {
     package internal(set) var locks: LockTable = LockTable() {
         didSet { hasLocks = !locks.isEmpty }
     }
-    /// Checked for every command. Looking at the locks themselves would copy them.
+    /// True if any lock exists. Every command checks this flag, because reading `locks` would copy the table.
     package private(set) var hasLocks: Bool = false
     var ended: EndedTransactions = EndedTransactions()
     var chains: BrokenChains = BrokenChains()

@@ -9,7 +9,7 @@ struct TrialRun: StoreWork {
     /// Continues the step, given the error of the limit that was met.
     typealias Continuation = (KVError?, inout KVStore) -> any StoreWork
 
-    /// A longer reply counts as a limit.
+    /// The longest allowed reply. A longer one counts as meeting a limit.
     var maximumReplyBytes: Int = .max
 
     private let commands: KVCommand

@@ -7,13 +7,13 @@ extension ByteWriter {
         repeat (each values).write(to: &self)
     }
 
-    /// The same bytes as those of the array, without its dynamic casts.
+    /// Writes the same bytes as the array's generic encoding, but avoids its dynamic casts.
     mutating func write(keys: [DatabaseKey]) {
         write(UInt32(keys.count))
         for key in keys { key.write(to: &self) }
     }
 
-    /// Writes one byte, which is that of a `Bool` if the second flag is false.
+    /// Writes two flags in one byte. If the second is false, the byte equals the encoding of the first as a `Bool`.
     mutating func write(flags first: Bool, _ second: Bool) {
         write(UInt8((first ? 1 : 0) | (second ? 2 : 0)))
     }

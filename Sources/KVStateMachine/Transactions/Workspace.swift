@@ -13,11 +13,11 @@ final class Workspace {
     /// See ``TransactionStep/Decide/isBatch``. Each script then has only the slots of its own keys.
     let isBatch: Bool
     private let state: ShardState
-    /// The records of changes of the keyspaces in use.
+    /// The change recorder of each workspace database that is in use.
     private var news: [(database: UInt8, record: News)] = []
-    /// The databases of which all keys are here, with the slots that each group has of them.
+    /// The databases that have been copied whole, each with the slots that one group has of it.
     private var wholes: [(copy: WorkspaceKey, slots: [SlotRange])] = []
-    /// Those that have been flushed or swapped. Only looked up.
+    /// The databases that have been flushed or swapped. Never iterated.
     private var replaced: Set<UInt8> = []
     private let semantics: Semantics
     /// The time of the log entry. The commands may run at an earlier one.
@@ -26,7 +26,7 @@ final class Workspace {
     private let shifts: [Int64]
     /// nil for a transaction without a ``CallRound``.
     private let recorder: CallRecorder?
-    /// Only looked up.
+    /// The copies by key. Never iterated: `order` has them in a deterministic order.
     private var copies: [DatabaseKey: WorkspaceKey] = [:]
     private var order: [WorkspaceKey] = []
     /// The `SPUBLISH` commands that participants run when they commit.
@@ -38,7 +38,7 @@ final class Workspace {
     private var swappedCount: Int = 0
     private var overwrittenBytes: Int = 0
 
-    /// Once the changes that later ones have overwritten take so many bytes, watchers get only a key's last change.
+    /// Once overwritten change events take this many bytes, watchers get only the last change of each key.
     private static var maximumOverwrittenBytes: Int { 1 << 20 }
 
     init(_ state: ShardState, for step: TransactionStep.Decide, in store: inout KVStore) {
@@ -84,7 +84,7 @@ final class Workspace {
                 old.hasDeadline
                 ? old.deadline
                 : (image.standIn?.deadline ?? image.outline?.deadline)?.shifted(by: shift)
-            // With an earlier revision, every write changes the digest.
+            // Give the copy an earlier revision, so that every write changes its digest.
             keyspace.restoreDeadline(of: key, to: deadline, revision: keyspace.revision &- 1)
             copy.digest = keyspace.storedEntry(key)?.stateDigest(key.hash)
             // A key that has expired since its `prepare` is deleted, whatever the clock of its group says.
@@ -219,7 +219,7 @@ final class Workspace {
             ($0.index, copies[$0.key] ?? WorkspaceKey($0.key, of: nil))
         }
         recorder.begin(call, used, ignoresReply: ignoresReply, in: &store)
-        // The group of a remote key reports the changes up to its replacement.
+        // Drop the events of stand-ins. A remote key's own group reports its changes, until the key is replaced.
         collectEvents()
         for (_, copy) in used where !copy.hasValue { copy.events = [] }
         if recorder.remote.isFull { fail(with: .replaysTooMuch) }
@@ -272,14 +272,14 @@ final class Workspace {
         return reply
     }
 
-    /// Leaves a message to the participant that has its shard channel, because the subscribers listen there.
+    /// Queues a message for the participant that owns its shard channel, because the subscribers listen there.
     func forward(_ text: ByteView, to channel: ByteView, in store: inout KVStore) throws(KVError) {
         guard channel.count <= KVStore.maximumKeyBytes else {
             throw .tooLarge(limit: KVStore.maximumKeyBytes)
         }
         let name: DatabaseKey = DatabaseKey(channel.bytes, in: 0)
         if copies[name] == nil { loadOwn(name, from: &store) }
-        // Otherwise the attempt has failed, and the next one includes the channel.
+        // Without a copy, the attempt has failed, and the next attempt will include the channel.
         guard let participant = copies[name]?.participant else { return }
         let command: KVCommand = KVCommand(own: "spublish", channel.bytes, text.bytes)
         messages.append((participant, command))

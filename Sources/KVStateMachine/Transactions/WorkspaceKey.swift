@@ -9,7 +9,9 @@ final class WorkspaceKey {
     var digest: UInt64?
     var events: [KeyResult.Event] = []
     var remote: RemoteKey?
-    /// All writes of a shipped value, as long as its group could repeat them. They go back if the value has grown too much.
+    /// All writes to a shipped value; nil if its group could not repeat them.
+    ///
+    /// They are sent back in place of the value if the value has grown too much.
     var journal: [KVCommand]?
     // Without a ``CallRound``:
     var standIn: StandIn?

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Tracks where flushes and swaps have put the keys that each database had at a ``Savepoint``.
 struct DatabaseLayout {
-    /// For each database, the one whose keys it has now; nil after a flush.
+    /// For each database, the number that its current keys had at the savepoint; nil after a flush.
     private var origins: [UInt8?] = (0..<UInt8(KVStore.databaseCount)).map { $0 }
     private let swappedAt: [LogIndex]
     /// The original keys that have been flushed. They are also in ``Databases/flushed``, where a snapshot finds them.

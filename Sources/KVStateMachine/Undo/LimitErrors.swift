@@ -2,9 +2,11 @@
 
 internal import SwiftRaftLua
 
-// Which errors undo a script or transaction is replicated behavior, and so are these texts.
+// These error texts are replicated behavior, because they decide whether a script or transaction is undone.
 extension KVError {
-    /// Whether Redis would have run the command that got this error. The error of a new limit should begin with `TOOLARGE`.
+    /// True if the error comes from a limit of kvd, so Redis would have run the command.
+    ///
+    /// The error of a new limit should begin with `TOOLARGE`.
     package var isOwnLimit: Bool {
         Self.limitPrefixes.contains { text.starts(with: $0) } || Self.otherLimits.contains(self)
             || Self.limitSuffixes.contains { text.suffix($0.count).elementsEqual($0) }
@@ -26,17 +28,17 @@ extension KVError {
         .stringTooLong(0, .current), .bitOffset(0, .current),
     ]
 
-    /// The longest string of Redis.
+    /// The maximum length of a string in Redis.
     private static var redisValueBytes: Int64 { 512 << 20 }
 
-    /// A string would get this length, which is more than it may have.
+    /// The error for a write that would make a string longer than allowed.
     static func stringTooLong(_ length: Int64, _ semantics: Semantics) -> KVError {
         beyondString(
             "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
             isOwn: (0...redisValueBytes).contains(length) && semantics.has(.scriptRollback))
     }
 
-    /// A bit offset is no number, or lies outside the longest string.
+    /// The error for a bit offset that is not a number, or lies beyond the longest allowed string.
     static func bitOffset(_ offset: Int64?, _ semantics: Semantics) -> KVError {
         beyondString(
             "ERR bit offset is not an integer or out of range",

@@ -3,11 +3,15 @@
 /// Undoes a transaction if one of its commands meets a limit of kvd.
 struct TransactionSavepoint {
     private var keys: Savepoint
-    /// Kept only if the transaction has `SCRIPT` or `FUNCTION`, because a kept cache is copied by each use of a script.
+    /// The scripts and functions at the savepoint.
+    ///
+    /// They are saved only if the transaction has `SCRIPT` or `FUNCTION`. While the script cache is shared with this
+    /// copy, each use of a script would copy it.
     private var definitions: (scripts: ScriptCache, libraries: FunctionLibraries, flushes: UInt64)?
 
-    /// By ``CommandID/place``, whether a write has passed all its limits once it is in the log. A transaction of only such
-    /// commands is never undone, and does not pay for a savepoint.
+    /// Whether each command is a write that cannot meet a limit once it is in the log, indexed by ``CommandID/place``.
+    ///
+    /// A transaction of only such commands is never undone, so it avoids the cost of a savepoint.
     private static let isUnlimited: [Bool] = {
         let names: [Substring] = """
             set setex psetex setnx mset incr incrby decr decrby incrbyfloat del unlink expire pexpire expireat pexpireat \

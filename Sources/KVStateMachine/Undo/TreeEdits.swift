@@ -91,7 +91,7 @@ final class TreeEdits {
         if tree === primary { hasKeptRoot = true } else { tree.isRecorded = false }
     }
 
-    /// The same for the secondary tree, which may then also be added or removed.
+    /// Keeps the secondary tree as it is now, so that the command may change, add or remove it without further records.
     @inline(never)
     func keepSecondary(of tree: PackedTree) {
         guard !exchange(&hasKeptSecondary, with: true) else { return }

@@ -12,23 +12,25 @@ final class UndoLog {
         init(_ secret: PlaceSecret) { table = KeyTable(secret) }
     }
 
-    /// The bytes that the long names of created keys may take here. It is the same on all members.
+    /// An upper bound on the extra bytes that the long names of created keys take in the log.
+    ///
+    /// It is the same on all members.
     private(set) var nameBytes: Int = 0
     /// nil until a database is flushed or swapped.
     var layout: DatabaseLayout?
 
     private var records: [UndoRecord] = []
     private var copiedBytes: Int = 0
-    /// By database and shard. It is empty while each write gets a record.
+    /// The saved keys, indexed by database and shard. The array is empty while each write gets its own record.
     private var saved: [SavedKeys?] = []
-    /// The saved bytes of long strings, by database number and key. Only looked up.
+    /// The number of bytes saved of each long string, by database number and key. Never iterated.
     private var partBytes: [[UInt8]: Int] = [:]
     private let allocator: SlabAllocator
     private let edits: TreeEdits
 
     private static var shortLogRecords: Int { 256 }
     private static var shortLogBytes: Int { 128 << 10 }
-    /// A longer string is not copied to change a part of it.
+    /// Above this length, a partial write to a string saves only the overwritten bytes instead of the whole string.
     private static var longString: Int { 2048 }
     private static var recordBytes: Int { 64 }
 
@@ -65,7 +67,7 @@ final class UndoLog {
     @inline(never)
     func willEdit(_ tree: PackedTree, of key: Key, _ old: Entry, in keyspace: borrowing Keyspace) {
         guard let database = unsavedDatabase(of: key, in: keyspace) else { return }
-        // Reversing an edit would have to load its run again.
+        // With value files, save the whole entry, because reversing an edit might have to load its run again.
         guard saved.isEmpty, !allocator.isTiered else {
             return saveValue(of: key, old, in: database, keyspace.secret)
         }

@@ -20,7 +20,7 @@ struct UndoRecord {
     /// The number that the key's database had at the ``Savepoint``.
     let database: UInt8
     let deadline: Int64?
-    /// It has the key and its former revision, and is in no shard.
+    /// Holds the key's name and its former revision. The entry is not in any shard.
     let entry: Entry
 
     init(
@@ -40,7 +40,7 @@ struct UndoRecord {
         }
     }
 
-    /// Reaches for the cold string that ``restore(in:)`` changes.
+    /// Accesses the string that ``restore(in:)`` changes, so that a probe loads it if it is cold.
     func probe(in keyspace: borrowing Keyspace) {
         let current: Entry? = keyspace.storedEntry(Key(entry.key))
         switch kind {

@@ -47,7 +47,7 @@ extension KVStore {
         return true
     }
 
-    /// Whether this is the only member, and has a value that is damaged for good.
+    /// True if this is the only member, and it has a permanently damaged value.
     package var hasLostValues: Bool {
         allocator.isTiered && allocator.cache?.files.hasLostValues == true
     }

@@ -7,7 +7,7 @@ struct OwnerSearch {
     private var database: UInt8 = 0
     private var place: KeyPlace = KeyPlace(rawValue: 0)
 
-    /// Describes the strings and small collections that loads are waiting for, which need no walk.
+    /// Reports the owners of the strings and small collections that loads are waiting for. Finding those needs no walk.
     static func visitOwners(of search: ValueSearch, in store: borrowing KVStore) {
         for case let load as PendingLoad in search.owners {
             guard case .value(let cell)? = load.item else { continue }
@@ -28,7 +28,7 @@ struct OwnerSearch {
             var next: KeyPlace?
             store.databases.read(database) { [database, place] keys in
                 keys.visitEntries(from: place) { its, entry in
-                    // Keys at the same place come together, so that the cursor advances.
+                    // Keys with the same `KeyPlace` are visited in one slice. Otherwise the cursor might never advance.
                     if left <= 0 && its != place || search.isComplete { next = its }
                     if next == nil { left -= Self.visit(entry, in: database, of: store, search) }
                     return next == nil
@@ -92,7 +92,7 @@ extension ByteView {
 }
 
 extension Evictable {
-    /// Tells by the item's digest whether some bytes are its stored copy. The closure outlives the item.
+    /// A function that checks by the item's digest whether some bytes are its stored copy. It may outlive the item.
     var verifier: ([UInt8]) -> Bool {
         switch self {
         case .value(let cell):

@@ -7,7 +7,7 @@ struct RunCopies {
     private let root: TreeNode
     private let locator: ValueLocator
 
-    /// How far the run may have moved because the two members are at different entries.
+    /// How many bytes the run may have shifted, because the two members have applied different log entries.
     private static var margin: Int { 192 << 10 }
 
     /// - Returns: The candidates, the cheapest first.
@@ -25,8 +25,8 @@ struct RunCopies {
     }
 
     /// - Parameters:
-    ///   - needsUndo: Whether the result is nil unless a change was undone.
-    ///   - undoes: Tells for which runs the former copy is taken.
+    ///   - needsUndo: True to return nil unless the former copy of at least one run was used.
+    ///   - undoes: Selects the runs whose former copy is used in place of their current contents.
     private func pieces(margin: Int, needsUndo: Bool = false, undoes: (FormerRun) -> Bool)
         -> [ValueCopy.Piece]?
     {
@@ -38,7 +38,7 @@ struct RunCopies {
             guard range.overlaps(core.lowerBound - margin..<core.upperBound + margin) else {
                 return
             }
-            // A long element in the margin is not worth its memory.
+            // Skip a very large node that lies only in the margin. It is not worth the memory.
             if node.isPage || node.run != nil, range.count > 4 * margin, !range.overlaps(core) {
                 return
             }
@@ -69,7 +69,7 @@ struct FormerRun {
     /// The store's revision at the first of those changes.
     let revision: UInt32
 
-    /// For how many entries further changes keep this copy.
+    /// The number of log entries during which further changes of the run keep this copy as the former one.
     private static var lifetime: UInt32 { 1024 }
 
     func isAtOrAfter(_ other: UInt32) -> Bool { Int32(bitPattern: revision &- other) >= 0 }

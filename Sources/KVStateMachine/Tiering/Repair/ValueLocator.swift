@@ -2,7 +2,9 @@
 
 internal import Raft
 
-/// Names a stored value so that another member can find it, although runs have other boundaries there. Little endian:
+/// Identifies a stored value so that another member can find it, although its runs have different boundaries.
+///
+/// The encoding is little-endian:
 ///
 /// | bytes | |
 /// | --- | --- |

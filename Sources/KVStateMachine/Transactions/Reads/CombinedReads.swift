@@ -16,7 +16,7 @@ package struct CombinedReads {
         case done([Int: KVReply])
     }
 
-    /// The keys that one part has of a read.
+    /// The keys of one read that belong to one part, and so to one group.
     private struct Share {
         let part: Int
         var keys: [[UInt8]] = []
@@ -38,7 +38,7 @@ package struct CombinedReads {
 
     package var isEmpty: Bool { reads.isEmpty }
 
-    /// True for the reads whose replies point into none of their keys.
+    /// True for the supported reads, whose replies do not point into the values of their keys.
     static func accepts(_ command: KVCommand) -> Bool {
         command.id.database == 0
             && [

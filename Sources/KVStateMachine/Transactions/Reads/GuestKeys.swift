@@ -2,7 +2,8 @@
 
 import Raft
 
-/// Copies of other groups' keys, which one read sees beside those of its own group. They are not part of the state.
+/// Copies of other groups' keys, which one read sees in addition to its own group's keys. They are not part of the
+/// state.
 final class GuestKeys {
     private var keyspace: Keyspace = Keyspace()
 
@@ -21,7 +22,9 @@ final class GuestKeys {
     func entry(of key: Key) -> Entry? { keyspace.storedEntry(key) }
 }
 
-/// The commands of ``CombinedReads``. They declare no keys, so they wait for no lock. They reply with null if a slot has left.
+/// The internal commands of ``CombinedReads``.
+///
+/// They declare no keys, so they wait for no lock. They reply with null if the group no longer serves a key's slot.
 enum GuestCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .read(
@@ -70,12 +73,12 @@ enum GuestCommands: CommandFamily {
     ]
 
     private static func serves(_ keys: [Key], _ keyspace: borrowing Keyspace) -> Bool {
-        // Keys are frozen only after the store itself has accepted the read.
+        // A store of frozen keys has no slots. That is safe, because the live store has accepted the read before.
         guard let slots = keyspace.sharding?.slots else { return keyspace.lookups.frozen != nil }
         return keys.allSatisfy { slots.serves($0.bytes.slot) }
     }
 
-    /// - Returns: No entries if they exceed the limit.
+    /// - Returns: The total size, with the entries unless they exceed the limit; nil if a slot is not served here.
     private static func loan(_ call: CommandCall, in keyspace: borrowing Keyspace) throws(KVError)
         -> (size: Int, entries: [Entry]?)?
     {

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is known about a command for one key without the key's elements. It is replicated behavior.
+/// What can be predicted about a single-key command without knowing the key's elements. It is replicated behavior.
 enum CallEffect: Equatable {
     /// It reads whether the key exists, or its TTL.
     case inspects
     case changesTTL
     case counts(KeyOutline.Kind)
-    /// It adds so many elements to a list, and replies with the length.
+    /// It adds this many elements to a list, and replies with the length.
     case pushes(Int)
     /// `XADD`, whose reply depends only on the stream's last id.
     case appends
-    // Whether these fail depends only on their arguments and on the key's type.
+    // Whether the next two cases fail depends only on their arguments and on the key's type.
     case adds(KeyOutline.Kind)
     case removes(KeyOutline.Kind)
     case unknown
@@ -44,7 +44,8 @@ enum CallEffect: Equatable {
         }
     }
 
-    /// True if the command succeeds on every value of a kind, and on a missing key, or on none of them.
+    /// True if the command either succeeds for every value of this kind and for a missing key, or fails for all of
+    /// them.
     func failsAlike(for kind: KeyOutline.Kind) -> Bool {
         switch self {
         case .changesTTL: true

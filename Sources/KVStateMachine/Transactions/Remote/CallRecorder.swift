@@ -34,7 +34,7 @@ final class CallRecorder {
         for (index, copy) in copies {
             guard let key = copy.remote, !key.isReplaced else { continue }
             if key.isMirrored, copy.key.copiedKind(in: store) == nil {
-                // A TTL in the past has deleted it.
+                // An expiry time in the past has deleted the key.
                 (key.isReplaced, copy.events) = (true, [])
             } else {
                 uses.append((index, key))

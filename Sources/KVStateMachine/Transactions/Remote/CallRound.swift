@@ -22,7 +22,8 @@ package struct CallRound: Sendable {
 
     /// From this round on, each key with a question is shipped. After twice as many rounds, all keys are.
     static var limit: UInt8 { 16 }
-    /// A batch gives up before this round. The samples have stopped growing, so each further round may settle only one call.
+    /// The round at which a batch gives up. The samples have stopped growing, so each further round may settle only one
+    /// call.
     static var batchLimit: UInt8 { 8 }
 
     /// True if a value is too large to ship unless the home asks for it.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Runs the calls that the home has asked about on a participant's locked keys, keeps their replies, and undoes them.
+/// Runs the calls that the home has asked about on a participant's locked keys, records the replies, and undoes the
+/// writes.
 struct CallTrial: StoreWork {
     private let id: TransactionID
     private var participant: TransactionStep.Participant

@@ -2,7 +2,7 @@
 
 import Raft
 
-/// What the home gets in place of a value that stays in its group.
+/// A summary that the home gets in place of a large value, which stays in its own group.
 struct KeyOutline {
     enum Kind: UInt8 {
         case other, list, set, sortedSet, hash, stream

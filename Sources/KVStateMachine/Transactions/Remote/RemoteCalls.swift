@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Gives the home's commands on ``RemoteKey``s the replies that they have with the real values.
+/// Determines the replies that the home's commands on ``RemoteKey``s would have with the real values.
 ///
 /// Every command runs on the stand-ins. Its reply is certain if it does not depend on the elements, if a script ignores it, or if the
 /// key's group has answered the same calls. Any other reply is a guess, which only serves to find the further calls.
@@ -55,7 +55,8 @@ final class RemoteCalls {
             if let choice = KeyChoice(command), choice.isPop {
                 return pop(choice, uses, in: &store)
             }
-            // A script may make this call only because of a wrong guess.
+            // After a guess, do not ask for the values for a script's call. The script may make it only because the
+            // guess was wrong.
             for use in sources where !hasGuessed || call.turn == 0 { use.key.needsValue = true }
             hasGuessed = true
         }
@@ -149,7 +150,7 @@ final class RemoteCalls {
             if index == 0 || key.kind != .set || !key.hasKind { matchType(of: key, in: &store) }
             guard index == 0, key.key.copiedKind(in: store) == .set else { continue }
             let isMember: Bool = ask(key.command("sismember", member), of: key) != .integer(0)
-            // Another member keeps the stand-in from becoming empty.
+            // Add a dummy member, which keeps the stand-in from becoming empty.
             key.changeStandIn(by: key.command("sadd", member.isEmpty ? [0] : []), in: &store)
             key.changeStandIn(by: key.command(isMember ? "sadd" : "srem", member), in: &store)
         }
@@ -180,7 +181,7 @@ final class RemoteCalls {
     private func matchType(of key: RemoteKey, in store: inout KVStore) {
         guard !key.isMirrored else { return }
         guard let type = ask(key.command("type"), of: key) else {
-            // A large collection is seldom emptied.
+            // Guess that the key still exists, because a large collection is seldom emptied.
             return key.setStandIn(to: key.kind, in: &store)
         }
         key.setStandIn(to: .named(by: type), in: &store)

@@ -18,10 +18,10 @@ final class RemoteKey {
     var isReplaced: Bool = false
     var needsValue: Bool = false
     private var calls: [KVCommand] = []
-    /// The answers that are left. They hold only as long as the calls are those of the trial.
+    /// The unused answers from the participant's trial. They are valid only while the calls match those of the trial.
     private var answers: ArraySlice<KeyOutline.Answer>
     private var askedCount: Int = 0
-    /// The size of the calls after the last whose reply is needed.
+    /// The size of the calls that follow the last call whose reply is needed.
     private(set) var unaskedBytes: Int = 0
 
     init(_ key: DatabaseKey, _ outline: KeyOutline) {

@@ -7,7 +7,7 @@ final class RepeatableRun {
     let time: Int64
     private let seed: UInt64
     private var commandCount: UInt64 = 0
-    /// The number of `SPOP` commands so far for each key. Only looked up.
+    /// The number of `SPOP` commands so far for each key. Never iterated.
     private var popCounts: [DatabaseKey: UInt64] = [:]
 
     init(of id: TransactionID, at time: Int64) { (seed, self.time) = (id.nonce, time) }
@@ -31,7 +31,9 @@ final class RepeatableRun {
     /// The seed of the running command.
     var commandSeed: UInt64 { mixed(commandCount) }
 
-    /// A `commit` repeats only the writes of a trial, so their seeds do not depend on other commands.
+    /// Returns the seed for a command's random choices on a key.
+    ///
+    /// A `commit` repeats only the writes of a trial, so the seed of a write must not depend on other commands.
     func seed(for call: CommandCall, _ key: Key) -> UInt64 {
         guard call.turn == 0, call.command.kind == .write else {
             return commandSeed ^ UInt64(call.turn) << 32
