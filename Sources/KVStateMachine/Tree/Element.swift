@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One thing of a collection, as it lies in a page: one or two runs of bytes, each behind its length.
+/// One element of a collection, as it is stored in a page: one or two length-prefixed byte strings, called runs.
 ///
 /// | ``ElementLayout`` | first run | second run |
 /// | --- | --- | --- |
@@ -10,26 +10,27 @@
 /// | scores | the score, see ``ElementKey/init(score:_:)`` | the member |
 /// | ordered pairs | the name, such as a ``StreamElement`` | the value |
 ///
-/// A length has one byte, or is 255 and four more. Where things have no place of their own, the order of their bytes
-/// is that of the elements: what a client sees in which order follows from what there is, not from how it came there.
-/// The exception is a ``SmallHash``, which keeps insertion order.
+/// A length below 255 takes one byte. Any other length is the byte 255, followed by the length in four bytes.
+///
+/// Except in a sequence, elements are sorted by their ``ElementKey``. So the order that a client sees depends only on
+/// the contents, not on the history of writes. The other exception is a ``SmallHash``, which keeps insertion order.
 struct Element {
-    /// What the element is found by, a member or a field; in a list, the value.
+    /// The member or field name by which the element is looked up. In a list, this is the value.
     let name: ByteView
-    /// What belongs to the name: the value of a field, the bytes of a score.
+    /// The value of a field, or the encoded score of a sorted set's member.
     let value: ByteView
-    /// All of its bytes.
+    /// The whole encoded element, including its length prefixes.
     let bytes: ByteView
 
     /// The score of a sorted set's element.
     var score: Double { ElementKey.score(ofOrdered: value.leadingWord) }
 
-    /// What it has its place by, but in a list.
+    /// Returns the key by which the element is sorted. It has no meaning in a list.
     func key(_ type: DataType) -> ElementKey {
         type.layout == .scores ? ElementKey(score: value.leadingWord, name) : type.key(of: name)
     }
 
-    /// The hash that a member of a set or a field has its place by.
+    /// The stored hash of the name, by which set members and hash fields are sorted.
     var hash: UInt32 {
         bytes.load(UInt32.self, at: bytes.run(at: 0).lowerBound).byteSwapped
     }
@@ -42,18 +43,18 @@ extension DataType {
     @inline(__always)
     var hasPairs: Bool { layout == .fields || layout == .scores || layout == .orderedPairs }
 
-    /// What an element of that name has its place by, but in a list or a sorted set.
+    /// Returns the sort key of the element with this name. Not for lists or sorted sets.
     @inline(__always)
     func key(of name: ByteView) -> ElementKey {
         layout == .orderedPairs ? ElementKey(inOrder: name) : ElementKey(name)
     }
 }
 
-/// A page: elements one after the other.
+/// Operations on a page, which is a sequence of encoded elements.
 extension ByteView {
     static var empty: ByteView { unsafe ByteView(UnsafeRawBufferPointer(start: nil, count: 0)) }
 
-    /// The run of bytes whose length stands at an offset.
+    /// Returns the range of the run whose length prefix starts at `offset`. The range excludes the prefix.
     @inline(__always)
     func run(at offset: Int) -> Range<Int> {
         let short = Int(self[offset])
@@ -61,10 +62,10 @@ extension ByteView {
         return offset + 5..<offset + 5 + Int(load(UInt32.self, at: offset + 1))
     }
 
-    /// The first eight bytes as a big-endian number, zeros after the end.
+    /// The first eight bytes as a big-endian number, padded with zeros if there are fewer.
     var leadingWord: UInt64 { paddedWord(at: 0).byteSwapped }
 
-    /// Where the element ends that begins at an offset.
+    /// Returns the end offset of the element that starts at `offset`.
     @inline(__always)
     func endOfElement(at offset: Int, _ type: DataType) -> Int {
         let end = run(at: offset).upperBound
@@ -105,15 +106,15 @@ extension ByteView {
     func hasElement(at offset: Int, _ type: DataType, before key: ElementKey) -> Bool {
         let first = run(at: offset)
         var word = paddedWord(at: first.lowerBound).byteSwapped
-        // What follows the run does not count.
+        // Mask out the bytes that follow the run.
         if first.count < 8 { word &= ~(UInt64.max >> UInt64(8 * first.count)) }
         if word != key.word { return word < key.word }
         return (type.layout == .orderedPairs ? self[first] : element(at: offset, type).name)
             < key.name
     }
 
-    /// The first element that does not come before a key.
-    /// - Returns: How many there are before it, and where it begins; the page's end if all come before.
+    /// Finds the first element that does not sort before `key`.
+    /// - Returns: The element's index and byte offset. If all elements sort before the key, the end of the page.
     func search(_ key: ElementKey, _ type: DataType) -> (place: Int, offset: Int) {
         var (place, offset) = (0, 0)
         while true {
@@ -127,8 +128,10 @@ extension ByteView {
         return (place, offset)
     }
 
-    /// Passes short elements that come before a word: most of what a search does, hence without a check of each byte.
-    /// - Returns: How many, and where the next element begins.
+    /// Skips short elements whose first eight bytes are less than `word`.
+    ///
+    /// A search spends most of its time here, so the reads have no bounds checks.
+    /// - Returns: The number of skipped elements, and the offset of the next element.
     @inline(__always)
     private func skip(
         from start: Int, _ type: DataType, before word: UInt64
@@ -136,7 +139,8 @@ extension ByteView {
         guard let base = unsafe buffer.baseAddress else { return (0, start) }
         var (passed, offset): (Int, Int) = (0, start)
         @inline(__always) func pass(hasPairs: Bool) {
-            // Eight bytes can be read after the length. Those beyond a short run only make the word larger, which ends the loop early.
+            // The first condition keeps the eight-byte read within the page. Bytes beyond a short run can only make the
+            // word larger, so at worst they end the loop early.
             while offset < count &- 8,
                 unsafe base.loadUnaligned(fromByteOffset: offset &+ 1, as: UInt64.self).bigEndian
                     < word,
@@ -165,7 +169,7 @@ extension ByteView {
         return second < 255 ? end &+ 1 &+ second : nil
     }
 
-    /// Passes the first elements, at most `limit` of them.
+    /// Skips up to `limit` elements from the start of the page.
     @inline(__always)
     private func skip(atMost limit: Int, _ type: DataType) -> (passed: Int, offset: Int) {
         guard let base = unsafe buffer.baseAddress else { return (0, 0) }
@@ -185,7 +189,7 @@ extension ByteView {
     /// The number of elements in the page.
     func elementCount(_ type: DataType) -> Int { skip(atMost: .max, type).passed }
 
-    /// Where the element at a place begins; the page's end if there are no more.
+    /// Returns the byte offset of the element at index `place`, or the end of the page if there is no such element.
     func offset(ofElement place: Int, _ type: DataType) -> Int {
         let offset: Int = skip(atMost: place, type).offset
         precondition(offset <= count, "an element up to byte \(offset) of \(count)")
@@ -193,9 +197,9 @@ extension ByteView {
     }
 }
 
-/// What decides about an element's place: a hash of its name, or its score, and then the name.
+/// The sort key of an element: first the hash of its name or its score, then the name.
 struct ElementKey {
-    /// The first eight bytes of such an element's first run, as a big-endian number.
+    /// The first eight bytes of the element's first run, as a big-endian number.
     let word: UInt64
     let name: ByteView
 
@@ -205,20 +209,20 @@ struct ElementKey {
         self.name = name
     }
 
-    /// The key of a sorted set's member.
-    /// - Parameter score: As a number in whose order scores are: see ``ordered(_:)``.
+    /// Creates the key of a sorted set's member.
+    /// - Parameter score: The score in the order-preserving encoding of ``ordered(_:)``.
     init(score: UInt64, _ name: ByteView) {
         word = score
         self.name = name
     }
 
-    /// The key of what has its place by its name alone.
+    /// Creates the key of an element that is sorted by its name alone.
     init(inOrder name: ByteView) {
         word = name.leadingWord
         self.name = name
     }
 
-    /// The least key with a hash.
+    /// Creates the smallest key that has this hash.
     init(firstOf hash: UInt32) {
         word = UInt64(hash) << 32
         name = .empty
@@ -231,7 +235,7 @@ struct ElementKey {
         return UInt32(truncatingIfNeeded: mix >> 32)
     }
 
-    /// A number that is less if the score is; of 0 there is only one.
+    /// Encodes a score as an integer that sorts in the same order. Both 0 and -0 have the same encoding.
     static func ordered(_ score: Double) -> UInt64 {
         let bits = score == 0 ? 0 : score.bitPattern
         return bits >> 63 == 1 ? ~bits : bits | 1 << 63
@@ -241,12 +245,14 @@ struct ElementKey {
         Double(bitPattern: number >> 63 == 1 ? number & ~(1 << 63) : ~number)
     }
 
-    /// How many bytes of an ordered score are kept: all but the zeros at its end. Small integers have two or three.
+    /// Returns how many bytes of an encoded score are stored.
+    ///
+    /// Trailing zero bytes are dropped, so small integers take two or three bytes.
     private static func keptBytes(ofOrdered number: UInt64) -> Int {
         8 - number.trailingZeroBitCount / 8
     }
 
-    /// Calls `body` with the bytes of the score that is the key's, as elements have it.
+    /// Calls `body` with the key's score, encoded as it is stored in an element.
     func withScore<Result>(_ body: (ByteView) -> Result) -> Result {
         var bytes = word.bigEndian
         return unsafe withUnsafeBytes(of: &bytes) {
@@ -255,7 +261,7 @@ struct ElementKey {
     }
 
     /// Calls `body` with the bytes of an element that has this key.
-    /// - Parameter value: What belongs to the name in a hash or a stream.
+    /// - Parameter value: The element's value in a hash or a stream.
     @inline(__always)
     func withElement<Result>(
         _ type: DataType, _ value: ByteView = .empty, _ body: (ByteView) -> Result
@@ -271,6 +277,7 @@ struct ElementKey {
         }
     }
 
+    /// Encodes one or two runs as an element, and calls `body` with the bytes.
     /// - Parameters:
     ///   - headBytes: How many of the topmost bytes of `head` the first run begins with.
     ///   - second: nil if there is only one run.

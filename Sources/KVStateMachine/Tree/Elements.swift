@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The elements of a collection, to be read. For a hash, these are the fields without a TTL: ``HashFields`` has all.
+/// A read-only view of a collection's elements.
 ///
-/// What it gives lies where the collection has it, and is good until the store changes.
+/// For a hash, these are only the fields without a TTL. ``HashFields`` has all fields. The returned elements point into
+/// the collection's memory, and are valid until the store changes.
 struct Elements {
     let type: DataType
-    /// All of a small collection, which has no nodes.
+    /// The single page of a small collection, which has no tree nodes. Empty for a tree.
     private let page: ByteView
     let root: TreeNode?
     /// See ``PackedTree/secondary``.
@@ -39,7 +40,7 @@ struct Elements {
         page.count == 0 ? nil : unsafe UInt(bitPattern: page.buffer.baseAddress)
     }
 
-    /// Whether the elements of a hash are within the limits of ``SmallHash``. A lone page always is.
+    /// Whether the elements of a hash are within the limits of ``SmallHash``. A hash without a tree always is.
     @inline(__always)
     var isSmallHash: Bool {
         root.map { SmallHash.fits(count: $0.extent.count, bytes: $0.extent.bytes) } ?? true
@@ -52,14 +53,14 @@ struct Elements {
         return ExpiringFields(Elements(secondary, secondary: nil))
     }
 
-    /// What the elements amount to, counted anew.
+    /// The extent of all elements, recomputed from the pages.
     var recount: Extent {
         var sum = Extent()
         visitPages { sum = sum + Extent(page: $0, type) }
         return sum
     }
 
-    /// ``PackedTree/digest``, counted anew.
+    /// ``PackedTree/digest``, recomputed from the pages.
     var recountedDigest: ValueDigest {
         (recount + (expiringFields?.elements.recount ?? Extent())).digest(type)
     }
@@ -68,7 +69,7 @@ struct Elements {
 // MARK: - Finding
 
 extension Elements {
-    /// The element at a place; there is one.
+    /// Returns the element at index `place`, which must exist.
     /// - Complexity: O(log n).
     func element(at place: Int) -> Element {
         var place = place
@@ -101,7 +102,7 @@ extension Elements {
         return (elements, bytes ?? page)
     }
 
-    /// How many bytes the elements before a place have.
+    /// Returns the total size in bytes of the elements before index `place`.
     func bytes(before place: Int) -> Int {
         guard let root, place < root.extent.count else {
             return root?.extent.bytes ?? page.offset(ofElement: place, type)
@@ -116,13 +117,13 @@ extension Elements {
         return bytes + page.offset(ofElement: place, type)
     }
 
-    /// How many bytes the elements at some places have.
+    /// Returns the total size in bytes of the elements in a range of indexes.
     func byteCount(of places: Range<Int>) -> Int {
         places.isEmpty ? 0 : bytes(before: places.upperBound) - bytes(before: places.lowerBound)
     }
 
-    /// Where the first element is that does not come before a key.
-    /// - Returns: Its place, and the element itself if it has that key.
+    /// Finds the first element that does not sort before `key`.
+    /// - Returns: The element's index, and the element itself if it has exactly that key.
     /// - Complexity: O(log n).
     func search(_ key: ElementKey) -> (place: Int, found: Element?) {
         assert(WorkProbe.note())
@@ -137,7 +138,7 @@ extension Elements {
         if offset < page.count {
             return (start + place, matching(page.element(at: offset, type), key))
         }
-        // It may be the first one of the next page.
+        // The element may be the first one of the next page.
         guard let root, start + place < root.extent.count, page.count > 0 else {
             return (start + place, nil)
         }
@@ -174,7 +175,7 @@ extension Elements {
         return score
     }
 
-    /// The elements in the order of their names' hashes, if they are more than a page.
+    /// The elements in the order of their names' hashes; nil for a small collection, which has no tree.
     var byHash: Elements? {
         if type.layout == .scores { return secondary.map { Elements($0, secondary: nil) } }
         return root == nil ? nil : self
@@ -184,10 +185,10 @@ extension Elements {
 // MARK: - Visiting
 
 extension Elements {
-    /// Visits elements until `body` wants no more.
+    /// Visits elements until `body` returns false.
     /// - Parameters:
-    ///   - places: Which, if not all; there may be fewer.
-    ///   - isReversed: Whether the last comes first.
+    ///   - places: The indexes to visit. The range may extend beyond the last element.
+    ///   - isReversed: Whether to visit the last element first.
     func visit(
         _ places: Range<Int> = 0..<Int.max, isReversed: Bool = false, _ body: (Element) -> Bool
     ) {
@@ -199,8 +200,9 @@ extension Elements {
         }
     }
 
-    /// - Parameter hasMissed: Whether a probe has met a cold run. It gets placeholders for the first, so that its loops
-    ///   advance, and ends at the second.
+    /// Visits the elements below a node, and returns false if the visit has stopped early.
+    /// - Parameter hasMissed: Whether a probe has met a cold run. The probe gets placeholders for the first cold run,
+    ///   so that its loops advance. The visit stops at the second one.
     private static func visit(
         _ places: Range<Int>, of node: TreeNode, _ isReversed: Bool, _ hasMissed: inout Bool,
         _ body: (Element) -> Bool
@@ -247,7 +249,7 @@ extension Elements {
             }
             return true
         }
-        // Lengths stand before what they are of: from the end there is no way.
+        // Elements are length-prefixed, so a page cannot be read backwards. Collect the offsets first.
         var offsets: [Int] = []
         while left > 0, offset < page.count {
             offsets.append(offset)
@@ -260,7 +262,7 @@ extension Elements {
         return true
     }
 
-    /// Whether there are at most so many elements, and all satisfy a condition.
+    /// Returns true if there are at most `limit` elements, and all of them satisfy `condition`.
     func areFew(atMost limit: Int, _ condition: (Element) -> Bool) -> Bool {
         var (count, holds): (Int, Bool) = (0, true)
         visit { element in
@@ -277,7 +279,7 @@ extension Elements {
     /// Visits all pages.
     func visitPages(_ body: (ByteView) -> Void) { visitBytes(0..<byteCount, body) }
 
-    /// Visits some of the bytes that all elements have one after the other.
+    /// Visits a byte range of the concatenated elements, one page at a time.
     func visitBytes(_ range: Range<Int>, _ body: (ByteView) -> Void) {
         if let root {
             Self.visit(range, of: root, body)

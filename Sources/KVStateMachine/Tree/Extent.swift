@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What elements amount to that follow each other.
+/// A summary of consecutive elements: their count, their size in bytes and their digest.
 struct Extent: BitwiseCopyable, Equatable {
     var count = 0
     var bytes = 0
-    /// The sum of the elements' digests, in a list each times ``factor`` to the power of how many follow it.
+    /// The sum of the elements' digests.
     ///
-    /// So it says which elements there are in which order, and nothing of how they are cut into pages or came there.
+    /// In a list, each digest is first multiplied by ``factor`` to the power of the number of elements that follow it.
+    /// So the sum depends on the elements and their order, but not on page boundaries or on the history of writes.
     var digest: UInt64 = 0
-    /// ``factor`` to the power of the count; 1 where what the elements are says in which order.
+    /// ``factor`` to the power of the count in a list. Otherwise 1, because the elements imply their order.
     var power: UInt64 = 1
 
     private static let factor: UInt64 = 0xD134_2543_DE82_EF95
@@ -17,7 +18,7 @@ struct Extent: BitwiseCopyable, Equatable {
 
     init() {}
 
-    /// One element.
+    /// Creates the extent of one element.
     init(_ element: ByteView, _ type: DataType) {
         count = 1
         bytes = element.count
@@ -27,7 +28,7 @@ struct Extent: BitwiseCopyable, Equatable {
         power = type.layout == .sequence ? Self.factor : 1
     }
 
-    /// A page.
+    /// Computes the extent of a page.
     /// - Complexity: O(bytes).
     init(page: ByteView, _ type: DataType) {
         self.init()
@@ -39,7 +40,7 @@ struct Extent: BitwiseCopyable, Equatable {
         }
     }
 
-    /// A page whose digest is known: see ``digest(_:)``.
+    /// Computes the extent of a page whose digest is already known from ``digest(_:)``.
     /// - Complexity: O(elements).
     init(page: ByteView, _ type: DataType, digest: ValueDigest) {
         self.init()
@@ -55,7 +56,7 @@ struct Extent: BitwiseCopyable, Equatable {
         }
     }
 
-    /// The digest of a whole collection, which says of what type it is, too.
+    /// Returns the digest of a whole collection, which also covers its type.
     func digest(_ type: DataType) -> ValueDigest {
         ValueDigest(rawValue: digest &+ Self.mark(of: type))
     }
@@ -64,7 +65,7 @@ struct Extent: BitwiseCopyable, Equatable {
         UInt64(type.number) &* 0xA24B_AED4_963E_E407
     }
 
-    /// Both, one after the other.
+    /// Returns the extent of the elements of `a` followed by those of `b`.
     static func + (a: Extent, b: Extent) -> Extent {
         var sum = a
         sum.count += b.count
@@ -74,19 +75,21 @@ struct Extent: BitwiseCopyable, Equatable {
         return sum
     }
 
-    /// The same with another element before the one at a place; nil in the middle of a list, where that takes adding up anew.
+    /// Returns the extent after an element is inserted at index `place`.
+    /// - Returns: nil for the middle of a list, where the caller must recompute the extent.
     func adding(_ element: Extent, at place: Int) -> Extent? {
         if place == 0 { return element + self }
         return place == count || !element.isOfList ? self + element : nil
     }
 
-    /// The same without the element at a place; nil in the middle of a list.
+    /// Returns the extent after the element at index `place` is removed.
+    /// - Returns: nil for the middle of a list, where the caller must recompute the extent.
     func removing(_ element: Extent, at place: Int) -> Extent? {
         if place == 0 || !element.isOfList { return without(first: element) }
         return place == count - 1 ? without(last: element) : nil
     }
 
-    /// The same after the digest of one element has changed by `difference`; nil in a list.
+    /// Returns the extent after the digest of one element has changed by `difference`; nil in a list.
     func addingToDigest(_ difference: UInt64, _ type: DataType) -> Extent? {
         guard type.layout != .sequence else { return nil }
         var changed: Extent = self
@@ -94,17 +97,17 @@ struct Extent: BitwiseCopyable, Equatable {
         return changed
     }
 
-    /// Whether a single element is one of a list.
+    /// For the extent of a single element, whether that element belongs to a list.
     private var isOfList: Bool { power != 1 }
 
-    /// The same without its first element; outside of lists, any.
+    /// Returns the extent without its first element. Outside lists, this works for any element.
     private func without(first: Extent) -> Extent {
         var rest = without(first)
         rest.digest = digest &- first.digest &* rest.power
         return rest
     }
 
-    /// The same without the last element of a list.
+    /// Returns the extent of a list without its last element.
     private func without(last: Extent) -> Extent {
         var rest = without(last)
         rest.digest = (digest &- last.digest) &* Self.inverse

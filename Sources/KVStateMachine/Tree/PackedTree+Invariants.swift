@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension PackedTree {
-    /// Stops the process if the order of the elements, or what nodes know of what is below them, is wrong.
-    /// - Returns: How many bytes there are.
+    /// Traps if the elements are out of order, or if a node's summary does not match its contents.
+    /// - Returns: The size of the collection in bytes.
     func checkInvariants() -> Int {
         precondition(!isSmall, "\(byteCount) bytes lie outside of their entry")
         precondition(countedBytes == byteCount, "\(byteCount) bytes counted as \(countedBytes)")

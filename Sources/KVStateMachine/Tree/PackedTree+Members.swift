@@ -3,8 +3,10 @@
 // MARK: - By name
 
 extension PackedTree {
-    /// Adds a member to a set, or gives a name in a sorted tree a value. Hashes are changed through ``HashEditor``.
-    /// - Returns: Whether it was not there before.
+    /// Adds a member to a set, or sets the value of a name in a sorted tree.
+    ///
+    /// Use ``HashEditor`` to change a hash.
+    /// - Returns: Whether the name is new.
     /// - Complexity: O(log n).
     @discardableResult
     func put(_ name: ByteView, _ value: ByteView = .empty) -> Bool {
@@ -23,8 +25,8 @@ extension PackedTree {
         insert(element, at: place)
     }
 
-    /// Takes a member or a field out.
-    /// - Returns: Whether it was there.
+    /// Removes a member or a field.
+    /// - Returns: Whether it existed.
     /// - Complexity: O(log n); for a sorted set with one page, O(n).
     @discardableResult
     func remove(_ name: ByteView) -> Bool {
@@ -45,7 +47,7 @@ extension PackedTree {
 // MARK: - By score
 
 extension PackedTree {
-    /// Where the index of a large sorted set has a member, or would have it.
+    /// The position in a large sorted set's index at which a member is stored, or would be inserted.
     struct IndexSlot {
         fileprivate let key: ElementKey
         fileprivate let index: Int
@@ -61,10 +63,10 @@ extension PackedTree {
         return (found?.score, IndexSlot(key: key, index: index, oldBytes: found?.bytes.count))
     }
 
-    /// Gives a member of a sorted set a score.
+    /// Sets the score of a sorted set's member, and adds the member if it is new.
     /// - Parameters:
-    ///   - old: The one that it has, if any.
-    ///   - slot: What ``findMember(_:)`` has returned, if the set has not changed since.
+    ///   - old: The member's current score; nil if the member is new.
+    ///   - slot: The result of ``findMember(_:)``, if the set has not changed since that call.
     /// - Complexity: O(log n).
     func setScore(of name: ByteView, from old: Double?, to score: Double, slot: IndexSlot? = nil) {
         let key = ElementKey(score: ElementKey.ordered(score), name)
@@ -99,15 +101,15 @@ extension PackedTree {
         replaceSecondary(with: secondary)
     }
 
-    /// Takes members out of a sorted set, and indexes the others again: see ``Elements/keepsFew(without:_:)``.
+    /// Removes members from a sorted set, and rebuilds the index for the rest: see ``Elements/keepsFew(without:_:)``.
     func removeMostMembers(_ places: Range<Int>) {
         replaceSecondary(with: nil)
         remove(places)
         if !isSmall { indexScores() }
     }
 
-    /// Takes an element out by its place, be it of a sorted set.
-    /// - Parameter look: Sees it before; must not look at the collection.
+    /// Removes the element at an index. For a sorted set, it also removes the member from the score index.
+    /// - Parameter look: Called with the element before it is removed. It must not access the collection.
     /// - Complexity: O(log n).
     func removeMember(at place: Int, _ look: (Element) -> Void) {
         remove(at: place) {
@@ -116,13 +118,13 @@ extension PackedTree {
         }
     }
 
-    /// Takes members out of a sorted set by their places.
+    /// Removes the elements in a range of indexes, and for a sorted set their entries in the score index.
     /// - Complexity: O(m log n) for m members.
     func removeMembers(_ places: Range<Int>) {
         if secondary != nil, places.count == count {
             replaceSecondary(with: nil)
         } else if let secondary {
-            // Not all of ``elements``: with a part in the scores' nodes they would have these copied.
+            // Avoid ``elements``: it retains the score index's root, so the removal would copy shared nodes.
             Elements(root, secondary: nil).visit(places) {
                 secondary.remove($0.name)
                 return true
@@ -133,7 +135,7 @@ extension PackedTree {
 }
 
 extension PackedTree {
-    /// Takes an element out of a list or a set.
+    /// Removes the element at an index from a list or a set.
     /// - Returns: Its value or name.
     /// - Complexity: O(log n).
     func takeName(at place: Int) -> [UInt8] {

@@ -22,7 +22,7 @@ extension PackedTree {
             self.init(root: root, secondary: nil)
             return
         }
-        // Only a restore evicts while it reads. The keys that a move stages are in memory.
+        // Only a restore evicts values while it reads. The keys that a slot move stages stay in memory.
         let isTooLarge: Bool =
             allocator.cache.map { $0.files.isRestoring && root.extent.bytes > $0.sortBytes }
             ?? false
@@ -151,14 +151,14 @@ extension ByteView {
         return !type.hasPairs || soundRun(at: first.upperBound) != nil
     }
 
-    /// The whole element that begins at an offset, if it is valid.
+    /// Returns the element at `offset` if it is valid. The caller has checked that the element is complete.
     fileprivate func soundElement(at offset: Int, _ type: DataType) -> Element? {
         let first = run(at: offset)
         if type.layout == .names || type.layout == .fields, first.count < Element.hashBytes {
             return nil
         }
         let element = element(at: offset, type)
-        // There is one way to write it.
+        // Accept only the canonical encoding of each element.
         let isRight =
             switch type.layout {
             case .sequence: true

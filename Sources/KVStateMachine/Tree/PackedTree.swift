@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A collection that is being changed, or is too large to lie in its entry: packed elements in pages, and above the
-/// pages nodes that know how much is below them.
+/// A collection that is stored as a tree: pages of packed elements, below nodes that count their contents.
 ///
-/// Elements have places, counted from 0, and are found by place or by key in O(log n). Nodes are shared with captures,
-/// copies and readers, and replaced rather than changed as long as they are: so a copy of any size takes no time.
+/// A collection has this form while it is being changed, or if it is too large to be stored inline in its entry.
+/// Elements have indexes ("places") from 0, and a lookup by index or by key takes O(log n).
+///
+/// Nodes are shared with snapshots, copies and readers, and are copied on write. So copying a collection takes O(1).
 final class PackedTree {
     @safe @exclusivity(unchecked) private(set) var root: TreeNode
     /// For a large sorted set, a hash from member to score. For a hash, its ``ExpiringFields``, if it has any.
     @safe @exclusivity(unchecked) private(set) var secondary: PackedTree?
-    /// Nodes that went with all that is below them, and are too much to be freed at once.
+    /// Removed subtrees that are too large to be freed immediately.
     @safe @exclusivity(unchecked) private var removed: [TreeNode] = []
-    /// Bytes that its shard has counted.
+    /// The collection's size in bytes, as last recorded in its shard's memory accounting.
     private(set) var countedBytes = 0
     // In this order the properties take 39 bytes, which fit a malloc chunk of 64.
-    /// Bytes of nodes that had to be copied because they are shared, since the count was last taken.
+    /// The bytes of shared nodes that were copied on write since the last call of ``takeCopiedBytes()``.
     @safe @exclusivity(unchecked) private(set) var copiedBytes: UInt32 = 0
-    /// Whether there is something else in it than when this was last made false.
+    /// True if the contents have changed since this flag was last cleared.
     @safe @exclusivity(unchecked) var isChanged = false
-    /// Whether a stream has got a consumer since this was last made false.
+    /// True if a stream has gained a consumer since this flag was last cleared.
     @safe @exclusivity(unchecked) var hasNewConsumer: Bool = false
     /// Whether the fields of a hash are in insertion order, as of ``prepareForEviction()``; nil without a ``ValueCache``.
     var isUnsortedHash: Bool?
@@ -34,7 +35,7 @@ final class PackedTree {
         self.secondary = secondary
     }
 
-    /// Opens a small collection, as it lies in its entry.
+    /// Creates a one-page tree from a small collection that is stored inline in its entry.
     init(_ type: DataType, page: ByteView, digest: ValueDigest, in allocator: SlabAllocator) {
         root = TreeNode(
             type, page: page, Extent(page: page, type, digest: digest), room: 128, in: allocator)
@@ -63,24 +64,24 @@ final class PackedTree {
             .digest(type)
     }
 
-    /// Whether the collection belongs into its entry, as one page. It follows from what there is alone.
+    /// True if the collection should be stored inline in its entry, as one page. This depends only on its contents.
     var isSmall: Bool { root.extent.bytes <= TreeNode.lonePageBytes && !hasExpiringFields }
 
-    /// Whether somebody else has most of it too.
+    /// True if the root or one of its children is shared, for example with a snapshot or a copy.
     var isShared: Bool {
         if count == 0, let secondary { return secondary.isShared }
         return !isKnownUniquelyReferenced(&root) || root.hasSharedBranches
     }
 
-    /// The elements as they are now, to be read.
+    /// A read-only view of the current elements.
     var elements: Elements { Elements(root, secondary: secondary?.root) }
 }
 
 // MARK: - Changes
 
 extension PackedTree {
-    /// Adds an element before the one at a place, or at the end.
-    /// - Parameter element: Its bytes, none of the collection's own.
+    /// Inserts an element at index `place`, which may be `count`.
+    /// - Parameter element: The encoded element. It must not point into this collection.
     /// - Complexity: O(log n).
     func insert(_ element: ByteView, at place: Int) {
         precondition(place >= 0 && place <= count, "an element at place \(place) of \(count)")
@@ -99,11 +100,11 @@ extension PackedTree {
         finishChange(copied)
     }
 
-    /// - Returns: What follows the node from now on, if there was no room.
+    /// - Returns: The new siblings that follow `node` if it had to be split; otherwise none.
     private static func insert(
         _ element: ByteView, _ its: Extent, at place: Int, in node: TreeNode, _ copied: inout Int
     ) -> [TreeNode] {
-        // Between two nodes it goes to the end of the first.
+        // An element at the boundary of two children is appended to the first child.
         let (index, start, _) = node.branch(holding: place - 1)
         let more = node.change(index, &copied) { below, copied in
             below.isPage
@@ -143,8 +144,8 @@ extension PackedTree {
         return difference
     }
 
-    /// Takes an element out.
-    /// - Parameter look: Sees it before; must not look at the collection.
+    /// Removes the element at an index.
+    /// - Parameter look: Called with the element before it is removed. It must not access the collection.
     /// - Complexity: O(log n).
     func remove(at place: Int, _ look: (Element) -> Void = { _ in }) {
         precondition(place >= 0 && place < count, "the element at place \(place) of \(count)")
@@ -163,8 +164,8 @@ extension PackedTree {
         finishChange(copied)
     }
 
-    /// - Parameter node: Has other elements too.
-    /// - Returns: What the element amounted to.
+    /// - Parameter node: Must have more than one element.
+    /// - Returns: The extent of the removed element.
     private func remove(
         at place: Int, from node: TreeNode, _ copied: inout Int, _ look: (Element) -> Void
     ) -> Extent {
@@ -187,8 +188,8 @@ extension PackedTree {
         return its
     }
 
-    /// Takes elements out.
-    /// - Complexity: O(log n), however many they are.
+    /// Removes the elements in a range of indexes.
+    /// - Complexity: O(log n), whatever their number.
     func remove(_ places: Range<Int>) {
         precondition(
             places.lowerBound >= 0 && places.upperBound <= count,
@@ -234,7 +235,7 @@ extension PackedTree {
         isChanged = true
     }
 
-    /// Gives a sorted set another index of scores, or none.
+    /// Replaces or removes the secondary tree, such as the score index of a sorted set.
     func replaceSecondary(with new: PackedTree?) {
         if isRecorded { allocator.treeEdits.keepSecondary(of: self) }
         if let secondary { drop(secondary.root) }
@@ -251,7 +252,7 @@ extension PackedTree {
         isChanged = true
     }
 
-    /// Has `body` change the root, which nobody else has then; it must not put another one in its place.
+    /// Calls `body` to change the root, after copying the root if it is shared. `body` must not replace the root.
     @inline(__always)
     private func changeRoot<Result>(_ body: (TreeNode) -> Result) -> Result {
         if !isKnownUniquelyReferenced(&root) {
@@ -274,7 +275,7 @@ extension PackedTree {
         if node.extent.bytes > RemovedNodes.bytesFreedAtOnce { removed.append(node) }
     }
 
-    /// Puts all elements into one page, if they belong into one.
+    /// Merges all elements into one page if the collection is small.
     func flatten() {
         guard isSmall else { return }
         secondary = nil
@@ -285,10 +286,10 @@ extension PackedTree {
     }
 }
 
-// MARK: - What the shard asks
+// MARK: - Memory accounting, eviction and compaction
 
 extension PackedTree {
-    /// Has the shard count what there is now.
+    /// Records the current size as ``countedBytes``.
     func countBytes() { countedBytes = byteCount }
 
     /// Puts a root that is a page into a run, and notes what a snapshot has to know without the pages.
@@ -310,7 +311,7 @@ extension PackedTree {
         if isKnownUniquelyReferenced(&root) { root.run?.markAsRoot() }
     }
 
-    /// Gives the number of bytes that were copied since the last call.
+    /// Returns the number of bytes that were copied since the last call.
     func takeCopiedBytes() -> Int {
         defer { copiedBytes = 0 }
         return Int(copiedBytes) + (secondary?.takeCopiedBytes() ?? 0)
@@ -319,7 +320,7 @@ extension PackedTree {
     /// Whether there is something for ``takeRemoved()``.
     var hasRemoved: Bool { !removed.isEmpty || secondary?.hasRemoved ?? false }
 
-    /// Gives the nodes that were removed since the last call.
+    /// Returns the nodes that were removed since the last call.
     func takeRemoved() -> [TreeNode] {
         defer { removed = [] }
         return removed + (secondary?.takeRemoved() ?? [])
@@ -338,6 +339,6 @@ extension PackedTree {
         return secondary.compact(from: &doneInScores, &steps)
     }
 
-    /// Gives all nodes away: the collection is not used any more.
+    /// Returns all subtrees so that the caller can free them. The collection must not be used afterwards.
     func takeAll() -> [TreeNode] { [root] + takeRemoved() + (secondary.map { [$0.root] } ?? []) }
 }

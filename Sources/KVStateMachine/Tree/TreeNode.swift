@@ -2,10 +2,10 @@
 
 internal import Raft
 
-/// A part of a ``PackedTree``: a page of elements, or the nodes below.
+/// A node of a ``PackedTree``: either a page of elements, or an inner node with children.
 ///
-/// A capture, a copy of the key or somebody who reads may have the same node: then it must not change, and who would
-/// change it takes a ``copy()``.
+/// A snapshot, a copy of the key or a reader may share the node. A shared node must not change, so a writer first
+/// replaces it with a ``copy()``.
 @safe final class TreeNode {
     /// The size limit of a page that holds a whole collection. See ``ElementLayout/pageBytes`` for other pages.
     static let lonePageBytes = 2048
@@ -19,12 +19,15 @@ internal import Raft
     let allocator: SlabAllocator
     /// In a store with a ``ValueCache``, set for each node directly above pages. Call ``use()`` before you look below it.
     @safe @exclusivity(unchecked) private(set) var run: StoredRun?
-    // Nobody is called while one of these changes who could look at it: to check that takes longer than the change.
+    // No code that could read these properties runs while one of them is being changed. Exclusivity checks are off
+    // because they would take longer than the change itself.
     @safe @exclusivity(unchecked) private(set) var extent = Extent()
     /// Empty if the node is a page, or a run that is cold.
     @safe @exclusivity(unchecked) private(set) var branches: [Branch] = []
     @safe @exclusivity(unchecked) private var buffer = PageBuffer()
-    /// An element a little before the one that was changed last, and where it begins: from its end a page can't be read.
+    /// The index and offset of an element shortly before the last change.
+    ///
+    /// A page cannot be read backwards, so this saves scanning it from the start for the next change nearby.
     @safe @exclusivity(unchecked) private var bookmark: (place: UInt16, offset: UInt16) = (0, 0)
     let type: DataType
 
@@ -36,10 +39,10 @@ internal import Raft
         if capacity > 0 { buffer.fit(spare: capacity, in: allocator) }
     }
 
-    /// Creates a page.
+    /// Creates a page with a copy of the given elements.
     /// - Parameters:
-    ///   - extent: What its elements amount to.
-    ///   - room: How many bytes more it takes without moving.
+    ///   - extent: The extent of those elements.
+    ///   - room: The spare capacity in bytes.
     convenience init(
         _ type: DataType, page: ByteView, _ extent: Extent, room: Int = 0,
         in allocator: SlabAllocator
@@ -49,7 +52,7 @@ internal import Raft
         self.extent = extent
     }
 
-    /// Creates a node above others.
+    /// Creates an inner node with the given children.
     convenience init(
         _ type: DataType, above branches: ArraySlice<Branch>, in allocator: SlabAllocator
     ) {
@@ -79,7 +82,7 @@ internal import Raft
 
     var isPage: Bool { branches.isEmpty && run == nil }
 
-    /// Brings the pages of a cold run back: see ``ValueCache/load(_:)``.
+    /// Loads the pages of a cold run: see ``ValueCache/load(_:)``.
     /// - Returns: False if the node is still cold, which happens only during a probe.
     @inline(__always) @discardableResult
     func use() -> Bool { run?.use() ?? true }
@@ -91,13 +94,15 @@ internal import Raft
 
     private var used: Int { buffer.count }
 
-    /// Calls `body` with a node that stays where it is meanwhile: to count the reference takes as long as most changes.
+    /// Calls `body` with this node without retaining it. The caller must keep the node alive.
+    ///
+    /// A retain and release would take as long as most changes.
     @inline(__always)
     func withoutCounting<Result>(_ body: (TreeNode) -> Result) -> Result {
         unsafe Unmanaged.passUnretained(self)._withUnsafeGuaranteedRef(body)
     }
 
-    /// The same for somebody who changes it.
+    /// Returns an unshared copy that a writer may change. The children stay shared.
     func copy() -> TreeNode {
         use()
         guard !isPage else { return TreeNode(type, page: page, extent, in: allocator) }
@@ -109,19 +114,19 @@ internal import Raft
         return copy
     }
 
-    /// Bytes of memory, about.
+    /// The approximate memory of this node in bytes, excluding its children.
     var memoryBytes: Int { buffer.capacity + branches.count * MemoryLayout<Branch>.stride + 128 }
 
-    /// Adds up what is below.
-    /// - Parameter known: What that amounts to, if it is known already.
+    /// Updates the extent after a change.
+    /// - Parameter known: The new extent, if the caller knows it. Otherwise it is recomputed from the children.
     @inline(__always)
     func sumUp(to known: Extent?) {
         if let known { extent = known } else { sumUp() }
     }
 
-    /// Adds up what is below.
+    /// Recomputes the extent from the children.
     func sumUp() {
-        // Here and below by index, in a local array: anything else counts a reference for each branch.
+        // This loop and similar ones index into a local array. Any other form retains and releases each branch.
         let branches = branches
         var sum = Extent()
         for index in branches.indices { sum = sum + branches[index].extent }
@@ -129,14 +134,14 @@ internal import Raft
     }
 }
 
-// MARK: - Nodes with nodes below
+// MARK: - Inner nodes
 
 extension TreeNode {
-    /// Has `body` change a node below, which nobody else has then, and learns what has become of it.
+    /// Calls `body` to change a child, and then refreshes the child's branch. A shared child is copied first.
     /// - Parameters:
-    ///   - copied: Grows by the bytes that had to be copied for that.
+    ///   - copied: Increased by the bytes that had to be copied.
     ///   - keepsElements: Whether `body` only moves memory.
-    ///   - body: Gets the node and `copied`; must not look at this node.
+    ///   - body: Receives the child and `copied`. It must not access this node.
     @inline(__always)
     func change<Result>(
         _ index: Int, _ copied: inout Int, keepsElements: Bool = false,
@@ -146,7 +151,7 @@ extension TreeNode {
             guard let first = branches.baseAddress, index >= 0, index < branches.count else {
                 preconditionFailure("node \(index) of \(branches.count)")
             }
-            // Not by a subscript, which would copy the branch.
+            // A subscript would copy the branch, so use a pointer.
             let branch = unsafe first + index
             if unsafe !isKnownUniquelyReferenced(&branch.pointee.node) {
                 unsafe branch.pointee.node = branch.pointee.node.copy()
@@ -159,7 +164,7 @@ extension TreeNode {
         }
     }
 
-    /// Calls `body` to change the elements below this node, which nobody else has.
+    /// Calls `body` to change the elements below this node, which must not be shared.
     @inline(__always)
     func changing<Result>(_ body: () -> Result) -> Result {
         run?.beginChange()
@@ -167,13 +172,13 @@ extension TreeNode {
         return body()
     }
 
-    /// Whether somebody else has nodes that are below this one.
+    /// True if at least one child is shared.
     var hasSharedBranches: Bool {
         branches.indices.contains { !isKnownUniquelyReferenced(&branches[$0].node) }
     }
 
-    /// Takes more nodes behind one that is below.
-    /// - Returns: What follows this one, if it has become too much.
+    /// Inserts new children after the child at `index`.
+    /// - Returns: The new sibling that follows this node if it had to be split; otherwise none.
     func insert(_ more: [TreeNode], behind index: Int) -> [TreeNode] {
         branches = Branch.joined(
             branches[...index], more.map(Branch.init)[...], branches[(index + 1)...])
@@ -188,12 +193,12 @@ extension TreeNode {
 
     func removeBranch(_ index: Int) -> TreeNode { branches.remove(at: index).node }
 
-    /// Whether it has no more than the smaller of two nodes that are put together.
+    /// True if the node is at most 3/8 full, which is half of the limit up to which two nodes are merged.
     var isSparse: Bool {
         isPage ? used <= type.layout.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
     }
 
-    /// Has what has become small on either side of an index join its neighbours.
+    /// Merges the children on either side of `index` with their neighbours, where they have become small enough.
     func joinNodes(around index: Int, _ copied: inout Int) {
         guard branches.count > 1 else { return }
         let arePages = branches[0].node.withoutCounting { $0.isPage }
@@ -202,7 +207,7 @@ extension TreeNode {
         }
     }
 
-    /// Puts two nodes below together that follow each other, if they leave room for more.
+    /// Merges the children at `index` and `index + 1` if the result is at most 3/4 full.
     private func join(_ index: Int, arePages: Bool, _ copied: inout Int) {
         guard index + 1 < branches.count else { return }
         let size =
@@ -217,7 +222,7 @@ extension TreeNode {
         change(index, &copied) { node, _ in node.append(next) }
     }
 
-    /// Takes over what another node has, behind what this one has.
+    /// Appends the elements or children of another node to this one.
     func append(_ next: TreeNode) {
         if !isPage { branches = Branch.joined(branches[...], next.branches[...]) }
         append(next.page, next.extent)
@@ -247,20 +252,21 @@ extension TreeNode {
 // MARK: - Pages
 
 extension TreeNode {
-    /// Adds an element to the page.
+    /// Inserts an element into the page, and splits the page if necessary.
     /// - Parameters:
-    ///   - its: What the element amounts to.
-    ///   - most: The most bytes that the page may have, unless it has one element only.
-    /// - Returns: What follows this page from now on, if there was no room.
+    ///   - its: The element's extent.
+    ///   - most: The size limit of the page in bytes. A page with a single element may exceed it.
+    /// - Returns: The new pages that follow this one if it had to be split; otherwise none.
     func insert(_ element: ByteView, _ its: Extent, at place: Int, most: Int) -> [TreeNode] {
         if used + element.count > most, extent.count > 0 {
             guard place < extent.count else {
                 fit()
                 return [TreeNode(type, page: element, its, in: allocator)]
             }
-            // An element that is long has a page of its own sooner or later.
+            // A long element will end up on a page of its own anyway, so split at its index.
             let isLong = element.count > type.layout.pageBytes / 4
-            // A stream appends to several runs of elements. Cutting at the end of a run lets it fill its pages.
+            // A stream appends at several points of its tree, one for each kind of element. Splitting at the insertion
+            // point leaves the earlier pages full.
             let half = type.layout == .orderedPairs ? max(middle, place) : middle
             let next = cut(at: isLong || place == 0 ? place : half)
             let most = type.layout.pageBytes
@@ -279,11 +285,11 @@ extension TreeNode {
         extent = extent + its
     }
 
-    /// Gives up the page's free space.
+    /// Shrinks the page's buffer to fit its contents.
     func fit() { buffer.fit(in: allocator) }
 
-    /// Gives the element at a place other bytes, as many; not in a list.
-    /// - Parameter look: Sees the old bytes first.
+    /// Replaces the element at an index with one of the same size. Not for lists.
+    /// - Parameter look: Called with the old bytes before they are replaced.
     /// - Returns: What the change has added to the digest.
     @inline(__always)
     func overwrite(_ element: ByteView, at place: Int, _ look: (ByteView) -> Void) -> UInt64 {
@@ -297,8 +303,8 @@ extension TreeNode {
         return difference
     }
 
-    /// Takes an element out of the page, after `look` has seen it.
-    /// - Returns: What it amounted to.
+    /// Calls `look` with the element at an index, and then removes that element from the page.
+    /// - Returns: The extent of the removed element.
     @inline(__always)
     func remove(at place: Int, _ look: (Element) -> Void) -> Extent {
         let start = offset(ofElement: place)
@@ -310,7 +316,7 @@ extension TreeNode {
         return its
     }
 
-    /// Takes elements out of the page.
+    /// Removes the elements in a range of indexes from the page.
     func remove(_ places: Range<Int>) {
         splice(
             offset(ofElement: places.lowerBound)..<page.offset(ofElement: places.upperBound, type),
@@ -318,8 +324,8 @@ extension TreeNode {
         extent = Extent(page: page, type)
     }
 
-    /// Where the element at a place begins, for somebody who changes the page.
-    /// - Complexity: O(1) amortised near the place before, else O(n).
+    /// Returns the byte offset of the element at an index. It updates the bookmark, so only writers may call it.
+    /// - Complexity: O(1) amortised near the index of the previous call, otherwise O(n).
     private func offset(ofElement place: Int) -> Int {
         func offset(of place: Int) -> Int {
             let start = Int(bookmark.offset)
@@ -331,7 +337,7 @@ extension TreeNode {
         return offset(of: place)
     }
 
-    /// Leaves the elements from a place on to another page.
+    /// Moves the elements from index `place` onwards to a new page, and returns that page.
     private func cut(at place: Int) -> TreeNode {
         guard place > 0 else { return moveAll() }
         let offset = page.offset(ofElement: place, type)
@@ -343,7 +349,7 @@ extension TreeNode {
         return next
     }
 
-    /// Leaves all elements to another page without copying them: one element may have 32 MiB.
+    /// Moves all elements to a new page without copying them, because a single element may have 32 MiB.
     private func moveAll() -> TreeNode {
         let next = TreeNode(type, in: allocator)
         (next.buffer, next.extent) = (buffer, extent)
@@ -351,7 +357,7 @@ extension TreeNode {
         return next
     }
 
-    /// The place, but for the first, at which the page's second half begins.
+    /// The index at which the second half of the page's bytes begins. It is at least 1.
     private var middle: Int {
         var (place, offset) = (1, page.endOfElement(at: 0, type))
         while place < extent.count - 1, offset < used / 2 {
@@ -361,8 +367,8 @@ extension TreeNode {
         return place
     }
 
-    /// Puts other bytes in the place of some.
-    /// - Parameter bytes: None of the page's own.
+    /// Replaces a range of the page's bytes.
+    /// - Parameter bytes: The new bytes, which must not point into this page.
     private func splice(_ range: Range<Int>, _ bytes: ByteView) {
         assert(WorkProbe.note(bytes: bytes.count))
         if range.lowerBound < bookmark.offset { bookmark = (0, 0) }

@@ -2,10 +2,10 @@
 
 // How a search descends through the nodes of a tree.
 extension TreeNode {
-    /// Goes down to a page.
+    /// Descends from this node to a page.
     /// - Parameters:
     ///   - prefetches: False if the caller reads only the start of each node and page.
-    ///   - choose: Names a branch of each node on the way.
+    ///   - choose: Returns the index of the branch to follow in each inner node.
     /// - Returns: The page; an empty one if a probe has reached a cold run.
     @inline(__always)
     func findPage(prefetches: Bool = true, _ choose: (TreeNode) -> Int) -> ByteView {
@@ -22,12 +22,12 @@ extension TreeNode {
         return unsafe next._withUnsafeGuaranteedRef { $0.page }
     }
 
-    /// The node below that has the element at a place; there is one.
-    /// - Returns: With how many elements and bytes come before that node.
+    /// Finds the child that holds the element at index `place`, which must exist.
+    /// - Returns: The child's index, and the number of elements and of bytes before that child.
     @inline(__always)
     func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
         let branches = branches
-        // Lists grow and shrink at their ends.
+        // Check the last child first, because lists grow and shrink at their ends.
         let last = branches[branches.count - 1].extent
         if place >= extent.count - last.count {
             return (branches.count - 1, extent.count - last.count, extent.bytes - last.bytes)
@@ -41,8 +41,8 @@ extension TreeNode {
         return (index, start, bytes)
     }
 
-    /// The last node below whose first element comes before a key; the first if none does.
-    /// - Returns: With how many elements come before that node.
+    /// Finds the last child whose first element sorts before `key`, or the first child if there is none.
+    /// - Returns: The child's index, and the number of elements before that child.
     @inline(__always)
     func branch(before key: ElementKey) -> (index: Int, start: Int) {
         let branches = branches
@@ -57,7 +57,7 @@ extension TreeNode {
         return branch(before: key, from: index, start)
     }
 
-    /// The same where many may begin with the key's word: their first elements tell them apart.
+    /// Continues the search among children that begin with the same word as `key`, by comparing their full first keys.
     @inline(never)
     private func branch(
         before key: ElementKey, from index: Int, _ start: Int

@@ -11,9 +11,9 @@ package struct DataType: Hashable, Sendable {
         .string, .hash, .list, .set, .sortedSet, .stream, .json, .bloom,
     ]
 
-    /// For a tree that belongs to another one, and that finds a value by its name.
+    /// The type of a secondary tree that maps names to values, sorted by the hashes of the names.
     static var nameIndex: DataType { DataType(number: 0, layout: .fields) }
-    /// The same for a tree that is sorted by the names themselves.
+    /// The type of a secondary tree that maps names to values, sorted by the names themselves.
     static var orderedIndex: DataType { DataType(number: 0, layout: .orderedPairs) }
 
     /// The type with a number; nil if there is none.

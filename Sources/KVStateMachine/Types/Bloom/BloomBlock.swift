@@ -21,14 +21,14 @@ enum BloomBlock {
         return unsafe withUnsafeBytes(of: &name) { unsafe body(ElementKey(inOrder: ByteView($0))) }
     }
 
-    /// The place of a block, and its bytes unless it is missing.
+    /// Returns the index of a block, and its bytes unless the block is not stored.
     @inline(__always)
     static func find(_ number: Int, in elements: Elements) -> (place: Int, bytes: ByteView?) {
         let (place, found): (Int, Element?) = withKey(number, elements.search)
         return (place, found.flatMap { $0.value.count == byteCount ? $0.value : nil })
     }
 
-    /// The places of the blocks that hold some bytes.
+    /// Returns the indexes of the stored blocks that overlap a range of the filter's bytes.
     static func places(of range: Range<Int>, in elements: Elements) -> Range<Int> {
         let first: Int = find(number(holding: range.lowerBound), in: elements).place
         let end: Int = find(number(holding: range.upperBound + byteCount - 1), in: elements).place

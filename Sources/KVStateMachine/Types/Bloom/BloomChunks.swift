@@ -2,7 +2,9 @@
 
 internal import SwiftRaftRDB
 
-/// Copies a filter in parts. The iterator 1 goes with the header, and any other is 1 more than the offset at which its chunk ends.
+/// `BF.SCANDUMP` and `BF.LOADCHUNK`, which copy a filter in chunks.
+///
+/// The header has the iterator 1. The iterator of any other chunk is its end offset plus 1.
 enum BloomChunks: CommandFamily {
     static let all: [CommandSpec] = [
         .read(

@@ -37,7 +37,7 @@ struct BloomFilter {
     }
 
     let elements: Elements
-    /// Read in place, because decoding it would take longer than a lookup.
+    /// The encoded header. It is read in place, because decoding it would take longer than a lookup.
     private let headerBytes: ByteView
 
     /// - Throws: For a ``Placeholder``.
@@ -94,14 +94,14 @@ struct BloomFilter {
         return (false, current)
     }
 
-    /// Reaches, during a probe, for the blocks that adding an item uses.
+    /// Probes the blocks that adding an item will use.
     func probeAddition(of item: Item, lookups: inout Int) {
         let (isFound, last): (Bool, Layer) = search(item, &lookups)
         for hash in 0..<last.hashCount where !isFound {
             lookups += 1
             _ = BloomBlock.find(last.bit(hash, of: item).block, in: elements)
         }
-        // A new layer is appended.
+        // Probe the end too, where the blocks of a new layer would be appended.
         elements.require(elements.count - 1)
     }
 

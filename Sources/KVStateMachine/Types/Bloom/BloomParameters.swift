@@ -3,7 +3,7 @@
 internal import SwiftRaftNumerics
 internal import SwiftRaftRDB
 
-/// What a client chooses for a new filter. The defaults and ranges are those of Redis 8.
+/// The parameters of a new filter. The defaults and ranges are those of Redis 8.
 struct BloomParameters {
     private var errorRate: Double = 0.01
     private var capacity: Int64 = 100

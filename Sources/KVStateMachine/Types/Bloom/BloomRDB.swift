@@ -15,11 +15,11 @@ private final class FilterEncoder: CollectionEncoder {
     private let key: RDBKey?
     private let byteCount: Int
     private var position: ElementPosition = ElementPosition()
-    /// The layers that are not complete.
+    /// The layers that have not been written completely.
     private var layers: ArraySlice<BloomHeader.Layer> = []
     /// The bytes of all layers that have been written, and where the current layer ends.
     private var (offset, layerEnd): (Int, Int) = (0, 0)
-    /// A block that waits for the zeros before it.
+    /// The next stored block, which is held back until the zeros before it have been written.
     private var block: (start: Int, bytes: [UInt8])?
 
     init(_ key: RDBKey?, byteCount: Int) { (self.key, self.byteCount) = (key, byteCount) }
@@ -32,7 +32,7 @@ private final class FilterEncoder: CollectionEncoder {
     func take(_ element: Element, to output: inout RDBOutput) {
         defer { position.move(past: element) }
         guard position.index > 0 else {
-            // Only a placeholder is no header.
+            // The first element is always a valid header, unless it is a placeholder.
             guard let header = BloomHeader(element.value.bytes), header.problem == nil else {
                 return
             }
@@ -83,7 +83,7 @@ private final class FilterRestorer: CollectionRestorer {
 
     init(_ allocator: SlabAllocator) { tree = PackedTree(.bloom, in: allocator) }
 
-    /// The header comes last, and goes before the first block.
+    /// False, because the header is restored last and is inserted before the first block.
     var allowsEviction: Bool { false }
 
     func add(_ element: RDBElement, at _: Int64) throws(KVError) {

@@ -93,7 +93,7 @@ enum BloomReads: CommandFamily {
         let capacity: UInt64 = header.layers.reduce(0) { $0 + $1.capacity }
         let rows: [(field: StaticString, label: String, value: KVReply)] = [
             ("CAPACITY", "Capacity", .integer(Int64(capacity))),
-            // What Redis would need for it.
+            // Report the memory that Redis would use for this filter.
             ("SIZE", "Size", .integer(Int64(32 + 64 * header.layers.count + header.byteCount))),
             ("FILTERS", "Number of filters", .integer(Int64(header.layers.count))),
             ("ITEMS", "Number of items inserted", .integer(Int64(header.itemCount))),

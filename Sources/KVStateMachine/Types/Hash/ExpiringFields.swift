@@ -80,7 +80,7 @@ struct ExpiringFields {
 // MARK: - Changes
 
 extension ExpiringFields {
-    /// Reaches, during a probe, for what a change of a field's deadline uses.
+    /// Probes the elements that a change of a field's deadline will use.
     func probe(_ name: ByteView, expiringAt new: Int64?) {
         // Once an element is removed, a search for it ends at the next one.
         func probe(_ key: ByteView) {
@@ -94,8 +94,8 @@ extension ExpiringFields {
 
     /// Adds a field that is not in the tree.
     /// - Parameters:
-    ///   - name: Must not lie in the tree, like the value.
-    ///   - deadline: Positive.
+    ///   - name: The name and the value must not point into the tree.
+    ///   - deadline: Must be positive.
     static func add(_ name: ByteView, _ value: ByteView, deadline: Int64, to tree: PackedTree) {
         withDeadlineKey(deadline, name) { key in
             tree.put(key, value)
@@ -104,7 +104,7 @@ extension ExpiringFields {
     }
 
     /// Removes a field that has this deadline.
-    /// - Parameter name: May lie in the tree.
+    /// - Parameter name: May point into the tree.
     static func remove(_ name: ByteView, deadline: Int64, from tree: PackedTree) {
         withDeadlineKey(deadline, name) { key in
             tree.remove(key)

@@ -29,7 +29,7 @@ enum FieldPurge {
         keyspace.countExpiredFields(count)
     }
 
-    /// Reaches for the fields that will be purged at a time. Purging comes before an entry's commands, and cannot pause.
+    /// Probes the fields that will be purged at `time`. The purge runs before an entry's commands, and cannot pause.
     static func probe(_ keyspace: borrowing Keyspace, at time: Int64) {
         keyspace.shards.expiringHashes.heap.visit(dueAt: time, limit: KVStore.purgeBound) { entry in
             entry.tree?.probePurge(at: time)
@@ -61,7 +61,7 @@ extension Shards {
 }
 
 extension PackedTree {
-    /// Reaches for the due fields of a hash, and for what removing them touches.
+    /// Probes the due fields of a hash, and the elements that their removal will touch.
     fileprivate func probePurge(at time: Int64) {
         guard let fields = elements.expiringFields else { return }
         if elements.isSmallHash { elements.require(0..<count) }

@@ -171,6 +171,6 @@ struct FieldUpdate: LongWork {
 }
 
 extension FieldRequest.Operation {
-    /// Whether the reply has the value of each field.
+    /// Whether the reply contains the value of each field.
     var returnsValues: Bool { self == .getAndExpire || self == .getAndDelete }
 }

@@ -132,7 +132,8 @@ extension Keyspace {
             let editor: HashEditor = HashEditor(tree, now: now, keepsInsertionOrder: keepsOrder)
             let wasSmall: Bool = tree.isSmallHash
             let result: Result = try body(editor)
-            // A key with nothing but due fields would be purged between two slices, but not within one.
+            // A key that has only due fields would be purged between two slices, but not within one. Clear it now, so
+            // that the result does not depend on the slicing.
             if tree.secondary != nil { editor.clearIfAllDue() }
             hasOutgrownLimits = wasSmall && !tree.isSmallHash
             return result
@@ -141,7 +142,7 @@ extension Keyspace {
         return result
     }
 
-    /// The same for a key that is known to be a hash, or not to exist.
+    /// Like ``changeHash(_:cause:_:)``, for a key that is known to be a hash or not to exist.
     mutating func changeKnownHash<Result>(
         _ key: Key, cause: WriteCause = .command, _ body: (HashEditor) -> Result
     ) -> Result {

@@ -22,7 +22,7 @@ struct HashField {
     }
 }
 
-/// The fields that a hash has at one time, to be read. Fields that are due are hidden, whether they are purged or not.
+/// A read-only view of a hash's fields at one time. Fields that are due are hidden, whether they are purged or not.
 ///
 /// The fields with a TTL come first, in the order of (deadline, name). The others follow: see ``SmallHash`` for their order.
 struct HashFields {
@@ -107,7 +107,7 @@ extension Entry {
 }
 
 extension Keyspace {
-    /// The fields of a hash, to be read; none if the key does not exist.
+    /// Returns a read-only view of a hash's fields, which is empty if the key does not exist.
     @inline(__always)
     func fields(of key: Key) throws(KVError) -> HashFields {
         HashFields(try elements(of: key, .hash), at: now)

@@ -39,13 +39,14 @@ enum HashScan {
 
 /// The reply to one `HSCAN` of a hash that is small or has field TTLs.
 private struct HashScanPage {
-    /// The value of a field with a TTL takes another search, which is left until the value is needed.
+    /// A field that may be in the reply. For a field with a TTL, `value` is nil, and is looked up only when it is
+    /// needed.
     private typealias Candidate = (hash: UInt32, name: ByteView, deadline: Int64, value: ByteView?)
 
     private let options: ScanOptions
     private var found: [KVAnswer] = []
     private var nextCursor: UInt64 = 0
-    /// The comparisons that the pattern has taken.
+    /// The number of comparisons spent on matching the pattern.
     private(set) var work: Int = 0
     /// The bytes of the names that were looked up.
     private(set) var nameBytes: Int = 0
@@ -65,7 +66,7 @@ private struct HashScanPage {
 
     /// Adds the next fields in the order of their hashes. So a cursor stays valid when fields gain or lose a TTL.
     mutating func addByHash(_ fields: HashFields, at now: Int64) {
-        // A cursor is one more than a hash, because 0 is the start and the end.
+        // A cursor is a hash plus one, because the cursor 0 means the start or the end of the scan.
         guard let start = UInt32(exactly: max(1, options.cursor) - 1) else { return }
         var left: Int = options.count
         var previous: UInt32?

@@ -54,7 +54,7 @@ extension LoadPlan {
         }
     }
 
-    /// The same for a command with a `FIELDS` clause, which prepares its later slices itself.
+    /// The plan for a command with a `FIELDS` clause, which prepares its later slices itself.
     static func fieldsClause(hasValues: Bool = false) -> LoadPlan {
         .collection(.hash) { plan, rest in
             while !rest.isEmpty, !rest.take("FIELDS") { _ = rest.next() }

@@ -129,7 +129,7 @@ enum HashCommands: CommandFamily {
         }.withTips(.varies).withCostlyLookups,
     ]
 
-    /// For a command whose answer has an element for each argument behind the key.
+    /// The check for a command whose reply has one element for each argument after the key.
     static let answersSome: Check = { call in .elements(max(1, call.count - 1)) }
 
     private static let checkFields: Check = { call throws(KVError) in
@@ -138,7 +138,7 @@ enum HashCommands: CommandFamily {
         return .small
     }
 
-    /// Checks what follows key and field by taking it.
+    /// Returns a check that skips the key and the field, and calls `take` to parse the remaining arguments.
     private static func afterField(
         _ take: @escaping @Sendable (inout CommandCall) throws(KVError) -> Void
     ) -> Check {
@@ -233,7 +233,7 @@ extension HashCommands {
 }
 
 extension Keyspace {
-    /// Takes the members out that a call names behind its key.
+    /// Removes the members that follow the key in the call, and replies with the number removed.
     mutating func removeElements(
         _ call: inout CommandCall, _ type: DataType
     ) throws(KVError) -> KVReply {

@@ -6,7 +6,7 @@
 /// which order a hash has: a hash is sorted once when it outgrows the limits, and a linear search works in any order.
 enum SmallHash {
     static let maximumFields: Int = 512
-    /// The size of that many elements with a name and a value of 64 bytes each.
+    /// The size of `maximumFields` elements with a name and a value of 64 bytes each.
     static let maximumBytes: Int = maximumFields * (2 + Element.hashBytes + 64 + 64)
 
     @inline(__always)

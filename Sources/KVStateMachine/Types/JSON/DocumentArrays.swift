@@ -164,7 +164,7 @@ enum DocumentArrays: CommandFamily {
 }
 
 extension Match {
-    /// The position of the element that is nearest to one which may be negative or out of range; 0 in an empty array.
+    /// Resolves an array index, which may be negative, and clamps it to the array. The result is 0 for an empty array.
     fileprivate func nearest(to position: Int) -> Int {
         max(0, position < 0 ? node.count + position : min(position, node.count - 1))
     }
@@ -180,7 +180,7 @@ extension CommandCall {
         return try ValueFormat(&self, textName: "STRINGS")
     }
 
-    /// Takes a position in an array. One that is beyond any array is reduced, so that sums cannot overflow.
+    /// Takes an array index, and clamps it to ±2⁴⁰ so that sums cannot overflow. No array is that long.
     fileprivate mutating func arrayPosition() throws(KVError) -> Int {
         Int(max(-1 << 40, min(try integer(), 1 << 40)))
     }

@@ -24,7 +24,7 @@ private final class DocumentEncoder: CollectionEncoder {
 
     func take(_ element: Element, to output: inout RDBOutput) {
         position.move(past: element)
-        // Only a placeholder is not a node, and the writer has no limit to exceed.
+        // Every element is a valid node, except a placeholder. The writer has no limit, so it cannot throw.
         if let node = Node(record: ByteSpan(element.bytes)) {
             try? writer.add(node, label: node.label)
         }
@@ -41,7 +41,7 @@ private final class DocumentRestorer: CollectionRestorer {
 
     init(_ allocator: SlabAllocator) { tree = PackedTree(.json, in: allocator) }
 
-    /// The builder holds nodes that no tree has yet.
+    /// False, because the builder holds nodes that belong to no tree yet.
     var allowsEviction: Bool { false }
 
     func add(_ element: RDBElement, at _: Int64) throws(KVError) {

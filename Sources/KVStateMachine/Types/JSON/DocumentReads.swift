@@ -2,7 +2,7 @@
 
 internal import SwiftRaftDocuments
 
-/// The reads for values of any type, and for objects.
+/// The JSON reads that apply to values of any type or to objects.
 enum DocumentReads: CommandFamily {
     static let all: [CommandSpec] = [
         .documentRead(

@@ -119,7 +119,7 @@ extension KVReply {
         }
     }
 
-    /// A number with a canonical text. An integer of RESP has a sign and 64 bits.
+    /// Creates the reply for a number's canonical text. An integer outside RESP's signed 64 bits becomes a big number.
     fileprivate init(_ kind: Node.Kind, text: [UInt8]) {
         let string: String = String(decoding: text, as: UTF8.self)
         let reply: KVReply? =

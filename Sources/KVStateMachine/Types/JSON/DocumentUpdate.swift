@@ -2,7 +2,7 @@
 
 internal import SwiftRaftDocuments
 
-/// What a write wants to do with one key.
+/// The part of a JSON write that applies to one key.
 struct DocumentRequest {
     enum Change {
         case nothing
@@ -40,7 +40,8 @@ final class DocumentUpdate: LongWork {
         case continuing
     }
 
-    /// A step of a write stands for the change of an element, which takes as long as reading several nodes.
+    /// Meters the work. One step of a write stands for changing an element, which takes as long as reading several
+    /// nodes.
     private let meter: WorkMeter = WorkMeter(scale: 8)
     private let planner: Planner
     private var stage: Stage

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftDocuments
 
-/// The writes for values of any type.
+/// The JSON writes that apply to values of any type.
 enum DocumentWrites: CommandFamily {
     static let all: [CommandSpec] = [
         .documentWrite(

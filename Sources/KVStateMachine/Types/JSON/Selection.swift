@@ -2,7 +2,7 @@
 
 internal import SwiftRaftDocuments
 
-/// A read that has taken its arguments. It does its work when it is called.
+/// A read whose arguments have been parsed. Calling it starts the work.
 typealias DocumentQuery = () throws -> Sliced<KVReply>
 
 extension KVAnswer {

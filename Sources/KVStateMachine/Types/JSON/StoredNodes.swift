@@ -26,7 +26,7 @@ extension ByteSpan {
 }
 
 extension Keyspace {
-    /// The elements of a key's document, to be read; nil if the key does not exist.
+    /// Returns a read-only view of the elements of a key's document; nil if the key does not exist.
     func document(_ key: Key) throws(KVError) -> Elements? {
         let elements: Elements = try elements(of: key, .json)
         return elements.isEmpty ? nil : elements
@@ -63,7 +63,7 @@ enum DocumentBuilder {
 extension TreeBuilder {
     fileprivate mutating func append(_ record: ByteSpan, _ meter: WorkMeter) {
         meter.charge(bytes: record.count)
-        // Only a page that could not be read lacks a record.
+        // A record is empty only if its page could not be read.
         if !record.isEmpty { append(record.view) }
     }
 }

@@ -5,7 +5,7 @@ internal import SwiftRaftDocuments
 /// The arguments of `JSON.GET`, and the texts that it and `JSON.MGET` reply with.
 struct TextRequest {
     private var layout: TextWriter.Layout = TextWriter.Layout()
-    /// Each is parsed when its turn comes, because there may be many.
+    /// The distinct paths. Each is parsed only when it is evaluated, because there may be many.
     private var paths: [[UInt8]] = []
     /// Whether several paths were given, even if they are the same. The reply is then an object with a member for each.
     private var isMap: Bool = false

@@ -87,7 +87,7 @@ extension PackedTree {
 }
 
 extension CommandSpec {
-    /// The notifications of `LMOVE` and its relatives.
+    /// Adds the keyspace notifications of `LMOVE`, `RPOPLPUSH` and their blocking variants.
     var notifyingListMove: CommandSpec {
         notifying("rpop", laterKeys: "lpush")
             .notifying(variants: [.at(.first): ["lpop"], .pushed(at: .last): ["rpush"]])

@@ -7,17 +7,17 @@ struct ListSearch {
     private let most: UInt64
     private let looksPerStep: Int
     private let semantics: Semantics
-    /// What has not been looked at.
+    /// The indexes that have not been searched yet.
     private var unseen: Range<Int>
-    /// How many more matches are to be left out.
+    /// The number of matches that are still to be skipped.
     var skipped: UInt64 = 0
     /// The indexes of the matches, in the order in which they were found.
     private(set) var places: [Int] = []
 
     /// - Parameters:
-    ///   - places: Where to look.
-    ///   - end: Where to begin.
-    ///   - most: After how many matches to stop.
+    ///   - places: The indexes to search.
+    ///   - end: The end at which the search starts.
+    ///   - most: The number of matches after which the search stops.
     init(
         for value: ByteView, in places: Range<Int>, from end: ListEnd, most: UInt64,
         looksPerStep: Int = 16, _ semantics: Semantics
@@ -26,7 +26,7 @@ struct ListSearch {
         (self.looksPerStep, self.semantics) = (looksPerStep, semantics)
     }
 
-    /// Reaches for the elements of the next slice.
+    /// Probes the elements that the next slice will read.
     /// - Returns: Whether the search may end in that slice.
     @discardableResult
     func probe(_ elements: Elements, _ steps: Int) -> Bool {
@@ -34,7 +34,7 @@ struct ListSearch {
         let next: Range<Int> =
             end == .first
             ? unseen.prefix(steps * looksPerStep) : unseen.suffix(steps * looksPerStep)
-        // An insertion goes behind the previous element.
+        // Include the previous element, because `LINSERT` may append to its page.
         elements.require(max(0, next.lowerBound - 1)..<next.upperBound)
         return next == unseen || most - UInt64(places.count) <= next.count
     }
@@ -78,7 +78,7 @@ struct ListSearch {
     }
 }
 
-/// `LREM`: finds the elements, and then takes the last out first, so that those before stay where they are.
+/// `LREM`: finds the matches, and then removes them from the highest index down, so that the other indexes stay valid.
 struct RemovedValues: LongWork {
     private let key: [UInt8]
     private let isFromEnd: Bool

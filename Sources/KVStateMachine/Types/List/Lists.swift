@@ -183,7 +183,7 @@ enum ListCommands: CommandFamily {
         .loading(.listEnd(nil)),
     ]
 
-    /// Two places behind a key: how many elements that are at most is known if both are counted from the same end.
+    /// Checks the `start stop` indexes after a key. They bound the size of the reply if both count from the same end.
     static let checkRange: Check = { call throws(KVError) in
         _ = call.next()
         let (start, stop) = (try call.integer(), try call.integer())
@@ -251,7 +251,7 @@ extension ListCommands {
         }
     }
 
-    /// `LMOVE`, `RPOPLPUSH`, and the same for whoever waits
+    /// `LMOVE`, `RPOPLPUSH` and their blocking variants.
     static func move(
         from source: Key, _ sourceEnd: ListEnd, to target: Key, _ targetEnd: ListEnd,
         by command: CommandID,
@@ -284,16 +284,16 @@ extension ListCommands {
     }
 }
 
-// MARK: - Places
+// MARK: - Indexes
 
 extension Elements {
-    /// The place that a client means: counted from 0, or from −1 for the last.
+    /// Resolves a client's index, where −1 is the last element. Returns nil if the index is out of range.
     func place(_ index: Int64) -> Int? {
         let place = index < 0 ? index &+ Int64(count) : index
         return place >= 0 && place < count ? Int(place) : nil
     }
 
-    /// The places from one through another as a client means them, as far as there are any.
+    /// Resolves a client's inclusive range of indexes, and clamps it to the existing elements.
     func places(from start: Int64, through stop: Int64) -> Range<Int> {
         let count = Int64(self.count)
         let first = max(0, start < 0 ? start &+ count : start)
@@ -303,10 +303,10 @@ extension Elements {
 }
 
 extension PackedTree {
-    /// Where the element at an end is; there is one.
+    /// Returns the index of the first or last element. The collection must not be empty.
     func place(ofElementAt end: ListEnd) -> Int { end == .first ? 0 : count - 1 }
 
-    /// Where an element is added to have it at an end.
+    /// Returns the index at which a push to this end inserts its element.
     fileprivate func place(at end: ListEnd) -> Int { end == .first ? 0 : count }
 
     /// Adds a value at the end of a list.
@@ -325,7 +325,7 @@ extension PackedTree {
 /// `LPOS key element [RANK rank] [COUNT count] [MAXLEN length]`
 private struct PositionOptions {
     private var rank: Int64 = 1
-    /// nil for one by itself; 0 for all.
+    /// The `COUNT` option, where 0 means all matches; nil for a single match that is not wrapped in an array.
     private var count: Int64?
     /// How many elements to look at; 0 for all.
     private var length: Int64 = 0

@@ -81,15 +81,15 @@ enum SetOperationCommands: CommandFamily {
 }
 
 extension CommandCall {
-    /// Takes all arguments that are left, which are keys.
+    /// Takes all remaining arguments as keys.
     mutating func keys() -> [Key] {
         var keys: [Key] = []
         while !isEmpty { keys.append(key()) }
         return keys
     }
 
-    /// Takes a number, and as many keys.
-    /// - Parameter error: Is thrown if there are fewer.
+    /// Takes `numkeys` and that many keys.
+    /// - Parameter error: The error to throw if there are fewer keys.
     mutating func countedKeys(
         orElse error: KVError = KVError("ERR Number of keys can't be greater than number of args")
     ) throws(KVError) -> [Key] {
@@ -104,7 +104,7 @@ extension CommandCall {
         return keys
     }
 
-    /// Takes `LIMIT count`, if it is there; 0 is none.
+    /// Takes an optional `LIMIT count`. Returns 0 if there is no limit.
     mutating func countLimit() throws(KVError) -> Int {
         var last: Int?
         while !isEmpty {
@@ -128,7 +128,8 @@ extension SetOperationCommands {
         var inputs: [Combination.Input] = []
         var seen: Set<[UInt8]> = []
         for (place, key) in keys.enumerated() {
-            // One that is named again adds nothing, and would take time; but of the first one it may be taken away.
+            // A repeated key does not change the result, so skip it to save time. The first key is not recorded as
+            // seen, because a difference must still subtract it if it is named again.
             if keys.count > 8, place > 0, !seen.insert(key.bytes.bytes).inserted { continue }
             inputs.append(Combination.Input(elements: try keyspace.elements(of: key, .set)))
         }

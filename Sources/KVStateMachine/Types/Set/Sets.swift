@@ -103,7 +103,7 @@ enum SetCommands: CommandFamily {
 }
 
 extension CommandCall {
-    /// Takes how many elements are to be popped, if that is said.
+    /// Takes the optional count argument of a pop.
     mutating func popCount() throws(KVError) -> Int? {
         guard !isEmpty else { return nil }
         let text = next()
@@ -170,10 +170,10 @@ extension SetCommands {
     }
 }
 
-/// `SPOP key count`: finds its members, and then takes them out.
+/// `SPOP key count`: first picks the members, and then removes them.
 private struct PoppedMembers: LongWork {
     private let key: [UInt8]
-    /// The set as it is, until all are found.
+    /// The unchanged set; nil once all members have been picked.
     private var elements: Elements?
     private var places: RandomPlaces
     private var members: [[UInt8]] = []
@@ -203,7 +203,7 @@ private struct PoppedMembers: LongWork {
         while let elements {
             guard steps > 0 else { return nil }
             guard let place = places.next() else {
-                // What else has a part in the nodes would have them copied.
+                // Drop this reference first. Otherwise the nodes are shared, and the removal would copy them.
                 self.elements = nil
                 break
             }

@@ -2,10 +2,10 @@
 
 internal import Raft
 
-// Commands that wait until there is something to take. In the log they don't wait: the gateway that the client talks to
-// does, and proposes them when there may be something.
+// Blocking pops. The logged command itself never blocks. The client's gateway does the waiting, and proposes the
+// command when an element may be available.
 enum BlockingPop {
-    /// - Parameter take: Takes something out of a collection that is not empty, and says what.
+    /// - Parameter take: Pops from a non-empty collection, and returns the reply items that follow the key.
     static func entry(
         _ number: UInt16, _ name: StaticString, _ flags: CommandFlags, _ group: CommandSpec.Group,
         _ type: DataType, since: StaticString, _ summary: StaticString,
@@ -25,7 +25,7 @@ enum BlockingPop {
         ) { keyspace, call throws(KVError) in
             while true {
                 let key = call.key()
-                // What comes last is the timeout.
+                // The last argument is the timeout, not a key.
                 guard !call.isEmpty else { return .noArray }
                 let taken: [KVReply] = try keyspace.change(key, type) { tree throws(KVError) in
                     tree.isEmpty ? [] : take(tree)
@@ -37,7 +37,7 @@ enum BlockingPop {
 }
 
 extension ByteView {
-    /// The milliseconds, rounded up, that so many seconds are; 0 stands for any time.
+    /// Parses a timeout in seconds, and returns it in milliseconds, rounded up. Zero means no timeout.
     func timeout() throws(KVError) -> Int64 {
         guard let seconds = double else {
             throw KVError("ERR timeout is not a float or out of range")

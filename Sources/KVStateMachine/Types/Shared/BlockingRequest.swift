@@ -7,20 +7,20 @@ package struct BlockingRequest {
     package enum Subject: Hashable, Sendable {
         /// An element of a list or a sorted set.
         case element
-        /// An entry of a stream behind an id.
+        /// A stream entry with a greater id.
         case entry(after: EntryID)
-        /// An entry of a stream that a group was not given yet.
+        /// A stream entry that has not been delivered to a group yet.
         /// With `claimingAfter`, also a pending entry of the group that has been idle for so many milliseconds.
         case delivery(to: [UInt8], claimingAfter: Int64? = nil)
     }
 
-    /// Under which keys.
+    /// The keys that the client waits on, each with what it waits for.
     package let keys: [(name: [UInt8], subject: Subject)]
-    /// Of which type they have to be.
+    /// The type that the keys must have.
     package let type: DataType
-    /// For how many milliseconds; 0: for ever.
+    /// The timeout in milliseconds; 0 means no timeout.
     package var timeout: Int64
-    /// How much of what there is the client may take from others.
+    /// How many elements the client may consume, which other blocked clients then cannot get. It is 0 for `XREAD`.
     package let share: Int
     /// The consumer of an `XREADGROUP`.
     package var consumer: [UInt8]?
@@ -29,8 +29,8 @@ package struct BlockingRequest {
 }
 
 extension BlockingRequest {
-    /// - Parameter arguments: As they would stand in the log.
-    /// - Returns: nil if the command is answered at once whatever there is.
+    /// - Parameter arguments: The command's arguments, encoded as in the log.
+    /// - Returns: nil if the command never blocks with these arguments.
     package init?(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) throws(KVError) {
         var call = CommandCall(command, unsafe ByteView(arguments), now: 0)
         guard command.spec.group != .stream else {
@@ -47,7 +47,7 @@ extension BlockingRequest {
             self.init(keys: keys, type: type, timeout: timeout, share: 1)
             return
         }
-        // Of two keys, the second is where the element goes.
+        // For a move such as `BLMOVE`, wait only on the first key. The second is the destination.
         let count = positions.last < 0 ? call.count + 1 + positions.last : 1
         while keys.count < count { keys.append((call.next().bytes, .element)) }
         while call.count > 1 { _ = call.next() }
@@ -57,7 +57,8 @@ extension BlockingRequest {
 }
 
 extension BlockingRequest.Subject {
-    /// What a key has for a client that waits for this: its type, and the number of elements. The type is nil for no key.
+    /// Returns the type of a key, and how many of its elements match this subject. The type is nil if the key is
+    /// missing.
     ///
     /// From now on, ``News`` reports the changes of all keys.
     package func find(under key: [UInt8], in database: UInt8, of store: borrowing KVStore) -> (

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The union, intersection or difference of sets or sorted sets, and how far it has come.
+/// The resumable computation of a union, intersection or difference of sets or sorted sets.
 ///
-/// The work is in proportion to the sum of the inputs, never to their product.
+/// The work is proportional to the sum of the input sizes, never to their product.
 struct Combination {
     enum Operation: Sendable { case intersection, union, difference }
 
-    /// What becomes of the scores that a member has in several inputs.
+    /// How the scores of a member that is in several inputs are combined.
     enum Aggregate {
         case sum, least, greatest
         /// The sum of the weights.
@@ -20,11 +20,11 @@ struct Combination {
             }
         }
 
-        /// What is no number, as the sum of both infinities, counts as 0.
+        /// Maps NaN, such as the sum of both infinities, to 0.
         fileprivate static func number(_ score: Double) -> Double { score.isNaN ? 0 : score }
     }
 
-    /// A sorted set, or a set whose members all have the score 1, and the factor for its scores.
+    /// One input and its weight. The members of a plain set all have the score 1.
     struct Input {
         let elements: Elements
         var weight = 1.0
@@ -57,11 +57,11 @@ struct Combination {
         case subtract
     }
 
-    /// The most members that all inputs may have together: one key may be named very often.
+    /// The maximum number of members in all inputs together. A command can name the same key many times.
     static let mostMembers = 1 << 24
 
     let result: PackedTree
-    /// The work ends early when the result has so many members.
+    /// The work ends early when the result has this many members.
     var limit = Int.max
 
     private let operation: Operation
@@ -69,9 +69,11 @@ struct Combination {
     private let semantics: Semantics
     private let method: Method
     private let inputs: [Input]
-    /// How many lookups a change of the result counts as. The steps of reads are cheap for scripts, so it takes more of them.
+    /// How many lookups one change of the result is charged as.
+    ///
+    /// It is higher for a read, because scripts are charged less for the steps of reads.
     private let changeWeight: Int
-    // The member in hand: its input, its index there, the next input to look it up in, and its score so far.
+    // The current member: its input, its index in that input, the next input to look it up in, and its score so far.
     private var source = 0
     private var place = 0
     private var probe = 1
@@ -79,7 +81,7 @@ struct Combination {
     private let pinned: PinnedValues
     /// See ``Elements/firstSliceSteps(for:)``.
     private let firstSteps: Int?
-    /// True in a copy that only tells a probe what the original will use.
+    /// True in a copy that runs during a probe, only to find the data that the original will need.
     private var isTrial: Bool = false
 
     /// - Throws: If the inputs are so large that other clients would wait for too long.
@@ -141,7 +143,7 @@ struct Combination {
         result.elements.require(0..<result.count, from: .first, steps: steps)
     }
 
-    /// - Returns: Whether all is done.
+    /// - Returns: Whether the result is complete.
     mutating func proceed(_ steps: inout Int) -> Bool {
         while source < (method == .filter ? 1 : inputs.count) {
             let input = inputs[source]
@@ -191,7 +193,7 @@ struct Combination {
         } else if result.type == .set {
             result.put(name)
         } else {
-            // The first input has each member once.
+            // The first input has no duplicates, so its members cannot be in the result yet.
             let old = source == 0 ? nil : result.elements.score(of: name)
             result.setScore(
                 of: name, from: old, to: old.map { aggregate.combine($0, score) } ?? score)

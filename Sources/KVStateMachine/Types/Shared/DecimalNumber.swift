@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A decimal number with 17 places behind the point: 0.1 and 0.2 make 0.3.
+/// A decimal number with 17 fractional digits, so that 0.1 + 0.2 is exactly 0.3.
 ///
-/// Redis adds such numbers as the processor's longest floating-point type and prints 17 places. That type differs from
-/// one processor to another; decimal digits do not.
+/// Redis adds such numbers as `long double` and prints 17 fractional digits. That type differs between processors,
+/// while decimal arithmetic gives the same result everywhere.
 struct DecimalNumber: Comparable {
     private var isNegative = false
-    /// The digits of the number times 10¹⁷, the lowest first; no zeros at the end.
+    /// The digits of the number times 10¹⁷, least significant first, without leading zeros.
     private var digits: [UInt8] = []
 
     private static let places = 17
@@ -15,7 +15,7 @@ struct DecimalNumber: Comparable {
     /// Zero.
     init() {}
 
-    /// Reads a number as C does, but in decimal digits only: `-1.5e3`.
+    /// Parses a number in C syntax, such as `-1.5e3`. Only decimal digits are accepted.
     init?(_ text: ByteView) {
         guard text.count <= 2 * Self.mostDigits else { return nil }
         var at = 0
@@ -57,7 +57,7 @@ struct DecimalNumber: Comparable {
         guard digits.count <= Self.mostDigits else { return nil }
     }
 
-    /// - Parameter shift: How many zeros to add to the digits, or to cut off if negative.
+    /// - Parameter shift: The number of zeros to append or, if negative, the number of digits to round away.
     private mutating func set(_ read: [UInt8], shiftedBy shift: Int) {
         let kept = read.drop { $0 == 0 }
         guard !kept.isEmpty, kept.count + shift >= 0 else { return }
@@ -65,7 +65,7 @@ struct DecimalNumber: Comparable {
             digits = Array(repeating: 0, count: min(shift, Self.mostDigits + 1)) + kept.reversed()
         } else {
             digits = kept.dropLast(-shift).reversed()
-            // Half of the last place is rounded up.
+            // Round half up.
             if kept[kept.endIndex + shift] >= 5 { digits = Self.sum(digits, [1]) }
         }
         trim()
@@ -128,7 +128,7 @@ struct DecimalNumber: Comparable {
         return result
     }
 
-    /// The number as people write it: without an exponent, and without zeros that say nothing.
+    /// The number in plain decimal notation, without an exponent or redundant zeros.
     var text: [UInt8] {
         let padded = digits + Array(repeating: 0, count: max(0, Self.places + 1 - digits.count))
         var text = padded[Self.places...].reversed().map { $0 + 0x30 }
@@ -171,21 +171,21 @@ extension CommandCall {
     mutating func double(orElse error: KVError = .notAFloat) throws(KVError) -> Double {
         let text: ByteView = next()
         guard let number = text.double else { throw error }
-        // A number that is too small for 64 bits is not zero.
+        // Reject a nonzero number that underflows to zero as a `Double`.
         if number == 0, semantics.has(.redis8Replies), text.hasNonzeroMantissa { throw error }
         return number
     }
 }
 
 extension ByteView {
-    /// The floating-point number that the bytes are, infinity included.
+    /// The bytes parsed as a floating-point number, which may be infinite; nil if they are invalid.
     var double: Double? {
         if let number = shortDecimal { return number }
         // These are the usual bounds of a range of scores.
         if matches("-INF") { return -.infinity }
         if matches("+INF") { return .infinity }
         guard count <= 400, let number = Double(text), !number.isNaN else { return nil }
-        // What is too large for 64 bits is no infinity.
+        // Reject a finite number that overflows to infinity as a `Double`.
         return number.isInfinite && !text.lowercased().contains("inf") ? nil : number
     }
 
@@ -199,10 +199,10 @@ extension ByteView {
         return mantissa.contains { $0 > UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
     }
 
-    /// ``double`` for most scores: a few digits, perhaps with a minus and a point.
+    /// The fast path of ``double`` for most scores: a few digits, with an optional minus sign and decimal point.
     ///
-    /// Digits and power of ten are exact, so their quotient is rounded once, as it has to be (Clinger, "How to read floating
-    /// point numbers accurately", 1990).
+    /// The digits and the power of ten are both exact as a `Double`. So their quotient is rounded only once, which
+    /// gives the correct result (Clinger, "How to read floating point numbers accurately", 1990).
     private var shortDecimal: Double? {
         guard count > 0, count < 16 else { return nil }
         let first = self[0] == UInt8(ascii: "-") ? 1 : 0

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// `LMPOP` and `ZMPOP`, and the same commands that block.
+/// `LMPOP` and `ZMPOP`, and their blocking variants.
 enum MultiplePop {
     static func entry(
         _ number: UInt16, _ name: StaticString, _ group: CommandSpec.Group, _ type: DataType,

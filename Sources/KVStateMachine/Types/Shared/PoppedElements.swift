@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Very many elements that are taken out of a collection at one end: first all are read, then all go.
+/// Pops many elements from one end of a collection, in slices. It first reads all of them, and then removes them.
 struct PoppedElements: LongWork {
-    /// Adds what is told of an element.
+    /// Appends the reply items for one element.
     typealias Tell = (Element, inout [KVReply]) -> Void
 
     private let key: [UInt8]
     private let type: DataType
     private let end: ListEnd
-    /// The collection as it is, until all are read.
+    /// The unchanged collection; nil once all popped elements have been read.
     private var elements: Elements?
     private var unread: Range<Int>
     private var places: Range<Int>
@@ -17,8 +17,8 @@ struct PoppedElements: LongWork {
     private let finish: ([KVReply]?) -> KVReply
 
     /// - Parameters:
-    ///   - count: How many; fewer if there are fewer.
-    ///   - finish: Makes the answer of what is told of all.
+    ///   - count: The maximum number of elements to pop.
+    ///   - finish: Builds the reply from the items of all popped elements.
     init(
         _ count: Int, of elements: Elements, at end: ListEnd, of key: Key,
         _ tell: @escaping Tell, finish: @escaping ([KVReply]?) -> KVReply
@@ -54,7 +54,7 @@ struct PoppedElements: LongWork {
             unread = unread.removing(part, at: end)
             guard unread.isEmpty else { return nil }
         }
-        // What else has a part in the nodes would have them copied.
+        // Drop this reference first. Otherwise the nodes are shared, and the removal would copy them.
         elements = nil
         guard
             places.isEmpty
@@ -67,13 +67,13 @@ struct PoppedElements: LongWork {
 }
 
 extension Elements {
-    /// Whether a sorted set loses so many members, and keeps so few, that indexing the rest again is much less work.
+    /// Returns true if a sorted set loses so many members, and keeps so few, that rebuilding its index is much cheaper.
     func keepsFew(without places: Range<Int>, _ semantics: Semantics) -> Bool {
         places.count >= 8192 && (1...1024).contains(count - places.count) && type.layout == .scores
             && semantics.has(.scriptSettings) && byteCount - byteCount(of: places) <= 2 << 20
     }
 
-    /// The places of so many elements at an end, or of all if there are fewer.
+    /// Returns the indexes of up to `wanted` elements at one end.
     fileprivate func places(_ wanted: Int, at end: ListEnd) -> Range<Int> {
         let size = count
         let taken = min(wanted, size)
@@ -82,15 +82,15 @@ extension Elements {
 }
 
 extension PoppedElements {
-    /// As many elements as are taken out of a collection in one go.
+    /// The maximum number of elements that are popped without slicing.
     private static var poppedAtOnce: Int { 256 }
     private static var bytesPoppedAtOnce: Int { 64 << 10 }
 
-    /// Takes elements out of a list or a sorted set at one end.
+    /// Pops elements from one end of a list or a sorted set.
     /// - Parameters:
-    ///   - count: How many; fewer if there are fewer.
-    ///   - tell: Adds what is told of an element.
-    ///   - finish: Makes the answer of what is told of all; of nil if there is no such key.
+    ///   - count: The maximum number of elements to pop.
+    ///   - tell: Appends the reply items for one element.
+    ///   - finish: Builds the reply from the items of all popped elements. It gets nil if the key does not exist.
     static func pop(
         _ count: Int, at end: ListEnd, of key: Key, _ type: DataType, in keyspace: inout Keyspace,
         _ tell: @escaping PoppedElements.Tell = { $1.append(.bytes($0.name.bytes)) },
@@ -137,11 +137,11 @@ extension PoppedElements {
         }
     }
 
-    /// Removes some elements of a collection that is there, the last first.
+    /// Removes one slice of a range of elements from an existing collection, starting at the end of the range.
     /// - Parameters:
-    ///   - places: Which; then which are left.
-    ///   - steps: How many at most; then how many of that are left over.
-    /// - Returns: Whether none is left.
+    ///   - places: The indexes to remove. On return, the indexes that remain to be removed.
+    ///   - steps: The work budget, which this call reduces.
+    /// - Returns: Whether the whole range has been removed.
     static func removeElements(
         of key: [UInt8], _ type: DataType, _ places: inout Range<Int>, _ steps: inout Int,
         in keyspace: inout Keyspace
@@ -153,7 +153,7 @@ extension PoppedElements {
                 steps -= 1 + tree.count + semantics.steps(forBytes: tree.byteCount)
                 return 0..<0
             }
-            // All of them at once is no work, nor is it where none has to be found by its name.
+            // Removing all elements is cheap. So is removing a range from a list, which has no index by name to update.
             let isQuick = places.count == tree.count || type.layout == .sequence
             let (part, byteSteps) =
                 isQuick

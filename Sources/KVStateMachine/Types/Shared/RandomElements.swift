@@ -2,13 +2,13 @@
 
 internal import Raft
 
-/// How many random elements a command is to give.
+/// The count and options of `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER`.
 struct RandomOptions {
-    /// nil for one by itself; negative if an element may come more than once.
+    /// The count argument; nil for a single element that is not wrapped in an array. A negative count allows repeats.
     private(set) var count: Int?
     private(set) var hasValues = false
 
-    /// However many are asked for: others wait meanwhile.
+    /// The limit for a negative count, because other clients wait while the reply is built.
     private static let mostRepeated = 1 << 20
 
     static func check(_ call: inout CommandCall) throws(KVError) -> CommandSpec.AnswerSize {
@@ -17,7 +17,7 @@ struct RandomOptions {
         return .elements(Int((options.count ?? 1).magnitude))
     }
 
-    /// Takes what follows the key.
+    /// Parses the arguments after the key.
     init(_ call: inout CommandCall) throws(KVError) {
         guard !call.isEmpty else { return }
         let number = try call.signedCount()
@@ -94,7 +94,10 @@ enum RandomElements {
 }
 
 extension Keyspace {
-    /// What random choices are made by: in the log a function of it, beside it another one each time.
+    /// Returns the generator for a command's random choices.
+    ///
+    /// For a logged command, the seed depends only on replicated state, so all members choose alike. A read outside the
+    /// log gets a different seed each time.
     func generator(for call: CommandCall, _ key: Key) -> SplitMix64 {
         let lookups = unsafe lookups.count
         var seed =
@@ -113,7 +116,7 @@ extension SplitMix64 {
     mutating func place(below count: Int) -> Int { Int(next(below: UInt64(count))) }
 }
 
-/// Random places below a bound, each at most once unless they may repeat: Floyd's algorithm.
+/// Generates random indexes below a bound. Without `mayRepeat`, they are distinct (Floyd's sampling algorithm).
 struct RandomPlaces: IteratorProtocol {
     private var left: Int
     private let bound: Int
@@ -121,7 +124,7 @@ struct RandomPlaces: IteratorProtocol {
     private var random: SplitMix64
     private var isTaken: Set<Int> = []
 
-    /// - Parameter count: How many; not more than there are, unless they may repeat.
+    /// - Parameter count: The number of indexes. It must not exceed `bound`, unless indexes may repeat.
     init(_ count: Int, below bound: Int, mayRepeat: Bool = false, _ random: SplitMix64) {
         left = count
         self.bound = bound
@@ -129,7 +132,7 @@ struct RandomPlaces: IteratorProtocol {
         self.random = random
     }
 
-    /// The next places, without taking them.
+    /// Returns the next indexes without consuming them.
     func upcoming(_ count: Int) -> [Int] {
         var random: SplitMix64 = random
         var added: Set<Int> = []

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Members of sorted sets that are places on earth.
+// Geospatial commands. A geospatial index is a sorted set whose scores encode coordinates.
 enum GeoCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
@@ -198,7 +198,7 @@ enum GeoCommands: CommandFamily {
 }
 
 extension GeoCommands {
-    /// Reaches, during a probe, for what `GEOSEARCHSTORE` looks up before its first slice.
+    /// Probes the elements that `GEOSEARCHSTORE` looks up before its first slice.
     static func probeArea(ofSearch call: CommandCall, in keyspace: borrowing Keyspace) {
         var rest: CommandCall = call
         rest.position = 0
@@ -216,7 +216,7 @@ extension KVReply {
     }
 }
 
-/// The members of a sorted set that are in an area, as far as they were found.
+/// A resumable search for the members of a sorted set that are in an area.
 private struct PlacesFound {
     struct Place {
         let name: ByteView
@@ -236,17 +236,17 @@ private struct PlacesFound {
     }
 
     let search: GeoSearch
-    /// Has the names of the places, if the store has value files.
+    /// Holds copies of the names of the matches if the store has value files, because the set's pages may be evicted.
     let arena: ScratchArena?
     private let centre: GeoPoint?
     private let members: Elements
-    /// Where there may be more, the last first.
+    /// The index ranges that are still to be searched. The next range is the last one in the array.
     private var left: [Range<Int>] = []
     private var found = MergeSort<Place>()
     private let isOrdered: Bool
     private let semantics: Semantics
 
-    /// What it takes to find out how far one is, in steps.
+    /// The steps that are charged for computing one member's distance.
     private var stepsEach: Int { 80 + search.edgeCount / 8 }
     /// The steps for finding the centre of a polygon, until they are charged.
     private var setupSteps: Int = 0
@@ -255,7 +255,8 @@ private struct PlacesFound {
         _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics,
         in keyspace: borrowing Keyspace
     ) throws(KVError) {
-        // The first of some are the nearest, if nothing else was said. What is stored is ordered by its scores anyway.
+        // `COUNT` without `ANY` returns the nearest matches, so it implies sorting. Without `COUNT`, a stored result
+        // needs no sorting, because the destination is ordered by score anyway.
         isOrdered =
             search.limit == nil
             ? search.isDescending != nil && !isStored
@@ -309,7 +310,7 @@ private struct PlacesFound {
         guard find(&steps) else { return false }
         guard isOrdered else { return true }
         let (isDescending, semantics) = (search.isDescending ?? false, semantics)
-        // Earlier versions sorted for free.
+        // Earlier machine versions do not charge steps for sorting.
         var left = semantics.lacks(.boundedWork) ? .max : steps
         defer { if semantics.has(.boundedWork) { steps = left } }
         return found.proceed(&left) { a, b, steps in
@@ -344,7 +345,7 @@ private struct PlacesFound {
         return true
     }
 
-    /// What was found, in the order that was asked for.
+    /// The matches, in the requested order.
     var result: ArraySlice<Place> { found.items.prefix(search.limit ?? .max) }
 }
 

@@ -2,18 +2,18 @@
 
 internal import SwiftRaftNumerics
 
-/// A place on earth in degrees, as the score of a sorted set's member keeps it.
+/// A longitude and latitude in degrees, which is stored as the score of a sorted set's member.
 ///
-/// The score has 26 bits of the latitude and 26 of the longitude by turns, the longitude's first: members with near scores are
-/// near each other. What is computed is the same on every machine.
+/// The score interleaves 26 bits of the longitude with 26 bits of the latitude, the longitude's bit first. So members
+/// with close scores are close to each other. All computations give the same result on every machine.
 struct GeoPoint {
     let longitude: Double
     let latitude: Double
 
     static let longitudes = -180.0...180.0
-    /// Those of the map that everybody has, which leaves the poles out.
+    /// The latitudes of the Web Mercator projection, which excludes the poles.
     static let latitudes = -85.05112878...85.05112878
-    /// Of each of the two, in a score.
+    /// The number of bits of each coordinate in a score.
     static let bits = 26
     /// In metres.
     static let earthRadius = 6372797.560856
@@ -27,7 +27,7 @@ struct GeoPoint {
         self.latitude = latitude
     }
 
-    /// The middle of what a score stands for.
+    /// Creates the centre of the cell that a score encodes.
     init(score: Double) {
         let bits = UInt64(exactly: score.rounded(.towardZero)) ?? 0
         latitude = Self.middle(of: Self.everySecond(bits), in: Self.latitudes)
@@ -41,17 +41,17 @@ struct GeoPoint {
                 Self.part(longitude, of: Self.longitudes, bits: Self.bits)))
     }
 
-    /// Its name as a geohash of eleven letters, as other programs know them.
+    /// The standard geohash string of eleven characters, as `GEOHASH` returns it.
     var name: [UInt8] {
         let letters = Array("0123456789bcdefghjkmnpqrstuvwxyz".utf8)
         let hash = Self.cell(
             Self.part(latitude, of: -90...90, bits: Self.bits),
             Self.part(longitude, of: Self.longitudes, bits: Self.bits))
-        // There are bits for ten of them.
+        // The 52 bits fill only ten characters, so the eleventh is always "0".
         return (1...10).map { letters[Int(hash >> UInt64(52 - 5 * $0) & 31)] } + [letters[0]]
     }
 
-    /// The way along the surface, in metres.
+    /// Returns the great-circle distance in metres.
     func distance(to other: GeoPoint) -> Double {
         let across = Maths.sin(Self.radians(other.longitude - longitude) / 2)
         let up = Maths.sin(Self.radians(other.latitude - latitude) / 2)
@@ -75,7 +75,7 @@ struct GeoPoint {
         return 2 * Self.earthRadius * (sine + sine * squared * (1.0 / 6 + squared * 3 / 40))
     }
 
-    /// The way to a meridian, without leaving the latitude by much, in metres.
+    /// Returns the great-circle distance in metres to the point with the same latitude and the longitude `other`.
     func distance(along other: Double) -> Double {
         let across = Maths.sin(Self.radians(other - longitude) / 2)
         return 2 * Self.earthRadius * Maths.asin(abs(Maths.cos(Self.radians(latitude)) * across))
@@ -83,7 +83,7 @@ struct GeoPoint {
 
     static func radians(_ degrees: Double) -> Double { degrees * (.pi / 180) }
 
-    /// In which of 2ᵇⁱᵗˢ equal parts of a range a number is.
+    /// Divides a range into 2ᵇⁱᵗˢ equal parts, and returns the index of the part that contains `number`.
     static func part(_ number: Double, of range: ClosedRange<Double>, bits: Int) -> UInt64 {
         let share = (number - range.lowerBound) / (range.upperBound - range.lowerBound)
         return UInt64(share * Double(1 << bits))
@@ -96,12 +96,12 @@ struct GeoPoint {
         return min(max((first + end) / 2, range.lowerBound), range.upperBound)
     }
 
-    /// A number that has the bits of two others by turns.
+    /// Interleaves the bits of two numbers. The longitude gets the higher bit of each pair.
     static func cell(_ latitude: UInt64, _ longitude: UInt64) -> UInt64 {
         spread(latitude) | spread(longitude) << 1
     }
 
-    /// Puts a zero before each of 32 bits.
+    /// Spreads the low 32 bits over the even bit positions.
     private static func spread(_ bits: UInt64) -> UInt64 {
         var bits = bits & 0xFFFF_FFFF
         for (shift, mask) in steps.reversed() { bits = (bits | bits << shift) & mask }
@@ -121,7 +121,7 @@ struct GeoPoint {
         (8, 0x00FF_00FF_00FF_00FF), (16, 0x0000_FFFF_0000_FFFF),
     ]
 
-    /// A number with some places behind the point.
+    /// Formats a number with `places` fractional digits.
     static func text(_ number: Double, places: Int) -> String {
         let unit = (0..<places).reduce(1) { unit, _ in unit * 10 }
         guard let scaled = Int64(exactly: (number * Double(unit)).rounded(.toNearestOrEven)) else {

@@ -7,7 +7,7 @@ struct GeoPolygon {
     /// At least three.
     let vertices: [GeoPoint]
 
-    /// One member is tested against all edges without a pause.
+    /// The limit exists because a member is tested against all edges without a pause.
     private static let mostVertices: Int = 4096
 
     /// Takes `vertex-count longitude latitude …`.

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftNumerics
 
-/// What `GEOSEARCH` and its sisters look for, and how they answer.
+/// The area and the reply options of `GEOSEARCH`, `GEOSEARCHSTORE` and the `GEORADIUS` commands.
 struct GeoSearch {
     enum Centre {
         case member([UInt8])
@@ -10,32 +10,32 @@ struct GeoSearch {
         case middle(of: GeoPolygon)
     }
 
-    /// In metres.
+    /// The shape of the area. Lengths are in metres.
     enum Area {
         case circle(radius: Double)
         case box(width: Double, height: Double)
         case polygon(GeoPolygon)
     }
 
-    /// What a command takes for granted.
+    /// The command's syntax, which decides the positional arguments and the allowed options.
     enum Form { case search, store, radius, radiusByMember }
 
     let centre: Centre
     private let area: Area
     private let roundsAsRedis: Bool
-    /// How many metres the client's unit has.
+    /// The length of the client's unit in metres.
     let unit: Double
     private(set) var isDescending: Bool?
     private(set) var limit: Int?
-    /// Whether any will do if there are more.
+    /// True for `ANY`: the search stops at the first `limit` matches, which need not be the nearest.
     private(set) var takesAny = false
     private(set) var hasDistances = false
     private(set) var hasScores = false
     private(set) var hasPlaces = false
-    /// Whether distances become the scores of what is stored.
+    /// True for `STOREDIST`: the stored scores are the distances.
     private(set) var storesDistances = false
 
-    /// Takes what follows the keys.
+    /// Parses the arguments after the keys.
     init(_ call: inout CommandCall, _ form: Form) throws(KVError) {
         var centre: Centre?
         var area: (area: Area, unit: Double)?
@@ -113,7 +113,7 @@ struct GeoSearch {
         if case .polygon(let polygon) = area { polygon.vertices.count } else { 0 }
     }
 
-    /// How far it is to a place of the area, in metres; nil if that is outside.
+    /// Returns the distance in metres from the centre to a point; nil if the point is outside the area.
     func distance(from centre: GeoPoint, to place: GeoPoint) -> Double? {
         let distance = roundsAsRedis ? centre.redisDistance(to: place) : centre.distance(to: place)
         switch area {
@@ -126,7 +126,7 @@ struct GeoSearch {
         }
     }
 
-    /// Scores among which are those of all places in the area, in order.
+    /// Returns ascending score ranges that cover all points in the area. They may also cover points outside it.
     func scores(around centre: GeoPoint) -> [Range<UInt64>] {
         let reach: (across: Double, up: Double)
         switch area {
@@ -136,11 +136,11 @@ struct GeoSearch {
             return Self.cells(
                 polygon.latitudes, polygon.longitudes.lowerBound, polygon.longitudes.upperBound)
         }
-        // A little more than it takes, as what is computed is rounded.
+        // Add a small margin for rounding errors.
         let up = reach.up / GeoPoint.earthRadius * 180 / .pi * 1.000_001 + 1e-9
         let lowest = max(GeoPoint.latitudes.lowerBound, centre.latitude - up)
         let highest = min(GeoPoint.latitudes.upperBound, centre.latitude + up)
-        // Where meridians are nearest, a distance is the most degrees.
+        // A distance spans the most degrees of longitude at the latitude that is closest to a pole.
         let nearest = Maths.cos(GeoPoint.radians(min(90, abs(centre.latitude) + up)))
         let sine = Maths.sin(min(.pi, reach.across / GeoPoint.earthRadius) / 2)
         let isAround = sine >= nearest || reach.across >= GeoPoint.earthRadius
@@ -149,7 +149,7 @@ struct GeoSearch {
         return Self.cells(lowest...highest, centre.longitude - across, centre.longitude + across)
     }
 
-    /// Few cells that cover a part of the map, however large it is.
+    /// Returns the score ranges of a few geohash cells that cover a bounding box. A larger box gets larger cells.
     private static func cells(
         _ latitudes: ClosedRange<Double>, _ west: Double, _ east: Double
     ) -> [Range<UInt64>] {
@@ -170,7 +170,7 @@ struct GeoSearch {
         let shift = UInt64(2 * (GeoPoint.bits - bits))
         var ranges: [Range<UInt64>] = []
         for row in row(latitudes.lowerBound)...row(latitudes.upperBound) {
-            // The map goes on where it ends, but no column comes twice.
+            // Longitudes wrap around at ±180°, but each column is added only once.
             for column in first...min(last, first + count - 1) {
                 let around = (column % count + count) % count
                 let cell = GeoPoint.cell(UInt64(row), UInt64(around))
@@ -178,7 +178,7 @@ struct GeoSearch {
             }
         }
         ranges.sort { $0.lowerBound < $1.lowerBound }
-        // The map's last meridian and parallel are behind all cells.
+        // Points exactly on the maximum longitude or latitude have scores above those of all cells.
         return ranges + [1 << 52..<1 << 54]
     }
 }
@@ -206,7 +206,7 @@ extension CommandCall {
         return (.box(width: width * unit, height: height * unit), unit)
     }
 
-    /// Takes a unit; how many metres it has.
+    /// Takes a unit, and returns its length in metres.
     mutating func geoUnit() throws(KVError) -> Double {
         if take("M") { return 1 }
         if take("KM") { return 1000 }

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Computes one run of a sorted set's index from the set. It reads the set once, and keeps only that run's members.
 ///
-/// Those members cannot change while the run is unreadable, so any version of the set will do.
+/// The run's members cannot change while the run is unreadable, so any version of the set gives the same result.
 final class IndexRunBuilder {
     /// The hash of the first name in the next run.
     var lastWord: UInt64 = .max

@@ -50,7 +50,7 @@ struct ScoreIndex {
             }
             next = end
             cache.evictWhileRestoring()
-            // The other half is for `order`.
+            // The other half of the memory budget is for `order`.
             if copies.count >= sortBytes / 2 || next == count { spillCopies() }
         }
     }

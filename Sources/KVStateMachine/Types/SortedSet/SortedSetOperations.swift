@@ -163,7 +163,7 @@ private struct ScoreOptions {
 }
 
 extension CommandCall {
-    /// Takes a number, and as many keys.
+    /// Takes `numkeys` and that many keys.
     fileprivate mutating func inputKeys() throws(KVError) -> [Key] {
         let number = try integer()
         guard number > 0 else {

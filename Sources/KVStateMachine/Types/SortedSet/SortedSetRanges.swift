@@ -133,9 +133,9 @@ enum SortedSetRangeCommands: CommandFamily {
     }
 }
 
-/// Which members of a sorted set a command is about.
+/// A range of a sorted set's members, by rank, by score or by name.
 struct MemberRange {
-    /// What the bounds are.
+    /// Whether the bounds are ranks (`place`), scores or names.
     enum Kind: Sendable { case place, score, name }
 
     struct Order: Sendable {
@@ -148,7 +148,7 @@ struct MemberRange {
         }
     }
 
-    /// What may follow the bounds.
+    /// The options that a command accepts after the bounds.
     struct Options: OptionSet, Sendable {
         let rawValue: UInt8
 
@@ -164,7 +164,7 @@ struct MemberRange {
     private let lower: ByteView
     private let upper: ByteView
 
-    /// Takes two bounds and what follows them.
+    /// Parses two bounds and the options that follow them.
     init(
         _ call: inout CommandCall, _ order: Order, _ options: Options
     ) throws(KVError) {
@@ -202,7 +202,7 @@ struct MemberRange {
             throw KVError(
                 "ERR syntax error, WITHSCORES not supported in combination with BYLEX")
         }
-        // Who goes down begins with the greater one.
+        // A reversed range of scores or names gives its upper bound first.
         let isSwapped = self.order.isReversed && self.order.kind != .place
         (lower, upper) = isSwapped ? (second, first) : (first, second)
         switch self.order.kind {
@@ -231,7 +231,7 @@ struct MemberRange {
         return .elements(Int(min(max(0, stop - start), .max - 1)) + 1)
     }
 
-    /// The members' places, counted from the least.
+    /// Returns the indexes of the members in the range, counted from the lowest score.
     func places(in elements: Elements) -> Range<Int> {
         let places: Range<Int>
         switch order.kind {
@@ -271,7 +271,7 @@ struct MemberRange {
         return first..<first + count
     }
 
-    /// `1.5`, `(1.5` for what is beyond it, `-inf`, `+inf`
+    /// Parses a score bound: `1.5`, the exclusive `(1.5`, `-inf` or `+inf`.
     /// - Parameter isLenient: Whether to accept, as C's `strtod` does, an empty number, leading spaces and overflow.
     private static func score(_ text: ByteView, isLenient: Bool = true) -> (
         value: Double, isExclusive: Bool
@@ -284,14 +284,14 @@ struct MemberRange {
         return value.flatMap { $0.isNaN ? nil : ($0, isExclusive) }
     }
 
-    /// The place of the first member that is beyond a bound.
+    /// Returns the index at which a score range starts or, for an upper bound, the index after its last member.
     private static func place(_ text: ByteView, isUpper: Bool, in elements: Elements) -> Int {
         guard let bound = score(text) else { return 0 }
         let score = ElementKey.ordered(bound.value) + (bound.isExclusive == isUpper ? 0 : 1)
         return elements.search(ElementKey(score: score, .empty)).place
     }
 
-    /// `[name`, `(name` for what is beyond it, `-` for the least, `+` for the greatest
+    /// Returns true for a valid lexicographical bound: `[name`, the exclusive `(name`, `-` or `+`.
     private static func isName(_ text: ByteView) -> Bool {
         guard text.count > 0 else { return false }
         let isEnd = text[0] == UInt8(ascii: "-") || text[0] == UInt8(ascii: "+")
@@ -304,7 +304,8 @@ struct MemberRange {
     ) -> Int {
         if text[0] == UInt8(ascii: "-") || elements.isEmpty { return 0 }
         if text[0] == UInt8(ascii: "+") { return elements.count }
-        // Names are in order where scores are equal. Where they are not, they may be all the same.
+        // Names are sorted only among equal scores. The binary search compares names alone, so it also works if the
+        // scores differ but the names happen to be in order.
         let name = text[1..<text.count]
         let isBehind = (text[0] == UInt8(ascii: "(")) != isUpper
         var range = 0..<elements.count

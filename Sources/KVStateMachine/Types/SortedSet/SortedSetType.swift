@@ -109,7 +109,7 @@ extension LoadPlan {
 }
 
 extension CollectionPlan {
-    /// Reaches for a member, and for the place of its new score.
+    /// Probes a member, and the position that its new score will give it.
     fileprivate func probeMember(_ name: ByteView, to score: Double?, adding: Bool = false) {
         let misses: Int = cache.probe.missCount
         elements.probeMember(name) { old in
@@ -118,7 +118,7 @@ extension CollectionPlan {
         }
     }
 
-    /// Reaches for members that are about to be removed, and for their scores in the index.
+    /// Probes members that are about to be removed, and their entries in the score index.
     fileprivate func probeRemoval(_ indexes: Range<Int>) {
         let (misses, isLong): (Int, Bool) = (
             cache.probe.missCount, indexes.count > Self.lookupsPerSlice

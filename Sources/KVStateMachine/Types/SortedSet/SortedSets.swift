@@ -146,11 +146,11 @@ extension CommandCall {
     }
 }
 
-/// What `ZADD` does with members that are there already, and with others.
+/// The options of `ZADD` and `GEOADD`, which decide how new and existing members are treated.
 struct AddOptions {
-    /// Whether members are added that are not there.
+    /// Whether new members are added. False for `XX`.
     private(set) var adds = true
-    /// Whether those that are there get other scores.
+    /// Whether the scores of existing members are updated. False for `NX`.
     private(set) var updates = true
     private var onlyGreater = false
     private var onlyLess = false
@@ -159,7 +159,7 @@ struct AddOptions {
 
     init() {}
 
-    /// Takes what follows the key.
+    /// Parses the options of `ZADD` that follow the key.
     init(_ call: inout CommandCall) {
         while true {
             if call.take("NX") {
@@ -180,7 +180,7 @@ struct AddOptions {
         }
     }
 
-    /// Takes what `GEOADD` may have before its places.
+    /// Parses the options of `GEOADD` that precede the coordinates.
     init(ofPlaces call: inout CommandCall) throws(KVError) {
         while true {
             if call.take("NX") {
@@ -196,7 +196,7 @@ struct AddOptions {
         }
     }
 
-    /// The same, if they make sense together and with the members that follow.
+    /// Returns these options, or throws if they conflict with each other or with the number of remaining arguments.
     func validated(_ call: CommandCall) throws(KVError) -> AddOptions {
         let count = call.count
         guard count > 0, count.isMultiple(of: 2) else { throw .syntax }
@@ -213,15 +213,15 @@ struct AddOptions {
         return self
     }
 
-    /// Whether it depends on its score what becomes of a member that is there.
+    /// True if `NX`, `GT` or `LT` may refuse the update of an existing member.
     var isConditional: Bool { !updates || onlyGreater || onlyLess }
 
-    /// Whether a member that has a score gets another one.
+    /// Returns true if an existing member's score changes from `old` to `new`.
     func replaces(_ old: Double, by new: Double) -> Bool {
         updates && old != new && !(onlyGreater && new < old) && !(onlyLess && new > old)
     }
 
-    /// What is answered for so many members.
+    /// Returns the count for the reply, which includes changed members only with `CH`.
     func count(added: Int64, changed: Int64) -> Int64 { countsChanged ? added + changed : added }
 }
 
@@ -233,7 +233,7 @@ extension SortedSetCommands {
         let key = call.key()
         let options = try AddOptions(&call).validated(call)
         if options.increments { keyspace.news.hint.variant = .incremented }
-        // Nothing changes if one of the scores is none.
+        // Validate all scores first, so that an invalid one changes nothing.
         var rest = call
         while !rest.isEmpty {
             _ = try rest.double()
@@ -263,7 +263,7 @@ extension SortedSetCommands {
 }
 
 extension PackedTree {
-    /// What has become of a member.
+    /// The outcome of adding one member.
     enum Addition { case added, changed, same, refused }
 
     func add(
@@ -290,7 +290,7 @@ extension Elements {
         score(of: member).map { .double($0) } ?? .null
     }
 
-    /// Whether some elements are not too much for an answer.
+    /// Returns true if the elements in a range of indexes fit within the reply size limit.
     func fitsAnswer(_ places: Range<Int>) -> Bool {
         let room = KVStore.maximumReplyBytes - KVReply.overhead * places.count
         return byteCount <= room || byteCount(of: places) <= room

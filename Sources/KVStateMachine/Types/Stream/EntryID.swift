@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an entry of a stream is known by, and has its place by: a time, and a number among those of that time.
+/// The id of a stream entry: a time in milliseconds and a sequence number. Entries are sorted by their ids.
 package struct EntryID: Hashable, Sendable {
     let milliseconds: UInt64
     let sequence: UInt64
@@ -13,8 +13,8 @@ package struct EntryID: Hashable, Sendable {
         self.sequence = sequence
     }
 
-    /// Reads an id as clients write it.
-    /// - Parameter sequence: The number, if there is only a time.
+    /// Parses an id of the form `milliseconds[-sequence]`.
+    /// - Parameter sequence: The sequence number to use if the text has none.
     init?(_ text: ByteView, sequence: UInt64 = 0) {
         guard text.count <= Self.longestText else { return nil }
         let dash = (0..<text.count).first { text[$0] == UInt8(ascii: "-") }
@@ -27,10 +27,10 @@ package struct EntryID: Hashable, Sendable {
         self.init(milliseconds, sequence)
     }
 
-    /// As in Redis, zeros before the numbers included.
+    /// The maximum length of an id's text, including leading zeros, as in Redis.
     static let longestText = 127
 
-    /// Reads one of the two numbers.
+    /// Parses the milliseconds or the sequence number of an id.
     static func number(_ text: ByteView) -> UInt64? {
         guard text.count > 0 else { return nil }
         var value: UInt64 = 0
@@ -45,7 +45,7 @@ package struct EntryID: Hashable, Sendable {
         return value
     }
 
-    /// The id as clients get it.
+    /// The id in the form `milliseconds-sequence`.
     var text: [UInt8] {
         var text: InlineArray<41, UInt8> = InlineArray(repeating: UInt8(ascii: "-"))
         var start: Int = text.count
@@ -67,13 +67,13 @@ package struct EntryID: Hashable, Sendable {
         return bytes
     }
 
-    /// The least id behind this one; nil behind the greatest.
+    /// The next higher id; nil if this is the greatest possible id.
     var next: EntryID? {
         if sequence < .max { return EntryID(milliseconds, sequence + 1) }
         return milliseconds < .max ? EntryID(milliseconds + 1, 0) : nil
     }
 
-    /// The greatest id before this one; nil before the least.
+    /// The next lower id; nil if this is 0-0.
     var previous: EntryID? {
         if sequence > 0 { return EntryID(milliseconds, sequence - 1) }
         return milliseconds > 0 ? EntryID(milliseconds - 1, .max) : nil
@@ -93,14 +93,14 @@ extension CommandCall {
         return id
     }
 
-    /// Takes all that is left: ids of entries.
+    /// Takes all remaining arguments as entry ids.
     mutating func entryIDs() throws(KVError) -> [EntryID] {
         var ids: [EntryID] = []
         while !isEmpty { ids.append(try entryID()) }
         return ids
     }
 
-    /// Takes a bound of a range of entries: `5-1`, `(5-1` for what is beyond it, `-` for the least id, `+` for the greatest.
+    /// Takes a bound of a range of entries: `5-1`, the exclusive `(5-1`, `-` for the lowest id or `+` for the highest.
     mutating func entryBound(isUpper: Bool) throws(KVError) -> EntryID {
         let text = next()
         if text.matches("-") { return .zero }
@@ -118,7 +118,7 @@ extension CommandCall {
 }
 
 extension KVError {
-    /// An argument that is no id of an entry.
+    /// The error for an argument that is not a valid entry id.
     static let invalidEntryID = KVError(
         "ERR Invalid stream ID specified as stream command argument")
 }

@@ -12,7 +12,7 @@ extension CommandSpec {
 }
 
 extension Keyspace {
-    /// Continues to change a stream, and reports it if that creates a consumer.
+    /// Changes a stream in a later slice of a command, and records for notifications whether that created a consumer.
     mutating func changeGroups<Result>(of key: [UInt8], _ body: (PackedTree) -> Result) -> Result {
         var hasNewConsumer: Bool = false
         let result: Result = changeAgain(key, .stream) { tree in

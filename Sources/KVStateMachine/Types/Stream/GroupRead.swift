@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How many more stream entries fit the reply of a command that delivers them.
+/// The remaining space in the reply of a command that delivers stream entries.
 struct EntryRoom {
     private var bytes: Int
     /// False if only the bytes of the entries count, and not the items of the reply.
     private let countsItems: Bool
-    /// What each item of the reply counts as. Transactions and scripts drop a reply that has too many.
+    /// The bytes that are counted for each item of the reply. Transactions and scripts drop a reply with too many
+    /// items.
     private let itemBytes: Int
     /// The items of an entry besides its fields and values.
     private let fixedItems: Int
@@ -14,7 +15,7 @@ struct EntryRoom {
     init(for call: CommandCall, _ semantics: Semantics, hasClaimFields: Bool = false) {
         fixedItems = hasClaimFields ? 5 : 3
         countsItems = semantics.has(.boundedWork)
-        // A little is left for the keys of the streams.
+        // Reserve some space for the keys of the streams.
         bytes = KVStore.maximumReplyBytes - (countsItems ? 1 << 20 : KVStore.maximumValueBytes)
         let inScript: Int = semantics.has(.scriptSettings) ? KVReply.overhead : 256
         itemBytes = call.turn > 0 ? inScript : call.isInTransaction ? KVReply.overhead : 0
@@ -23,8 +24,8 @@ struct EntryRoom {
     /// Whether no further entry fits, however short.
     var isUsedUp: Bool { bytes <= 0 }
 
-    /// Takes the room for an entry; the first one always fits.
-    /// - Parameter entry: nil for one of which only the id is left.
+    /// Reserves space for an entry. The first entry always fits.
+    /// - Parameter entry: nil for a deleted entry, of which the reply has only the id.
     /// - Returns: Whether it fits. If not, no later one does.
     mutating func take(_ entry: Element?) -> Bool {
         guard !isUsedUp else { return false }
@@ -38,7 +39,7 @@ struct EntryRoom {
 }
 
 extension Element {
-    /// How many fields and values an entry has.
+    /// The number of fields plus the number of values in a stream entry.
     fileprivate var wordCount: Int {
         var (count, offset) = (0, 0)
         while offset < value.count {
@@ -48,7 +49,7 @@ extension Element {
     }
 }
 
-/// `XREADGROUP`, whose streams and groups are there.
+/// Executes `XREADGROUP` in slices. The caller has checked that all streams and groups exist.
 ///
 /// New entries are delivered until the reply is full; the rest stays in the stream for the next call. A consumer's pending
 /// entries are measured first and refused if they do not fit, because a shorter list would look complete.
@@ -60,19 +61,19 @@ struct GroupRead: LongWork {
     private let count: Int
     private let isPending: Bool
     private let semantics: Semantics
-    /// What is still to be read; the last comes first. Without an id: what the group was not given yet.
+    /// The streams that are still to be read; the next one is last. A nil id stands for `>`, the undelivered entries.
     private var streams: [Stream] = []
-    /// The same for the pending entries that are still to be measured.
+    /// The streams whose pending entries are still to be measured; the next one is last.
     private var unmeasured: [(key: [UInt8], id: EntryID)] = []
-    /// How many were measured in the last of these.
+    /// The number of pending entries measured so far in the last stream of `unmeasured`.
     private var measuredCount = 0
     private var found: [KVReply] = []
-    /// What is found in the stream that is being read.
+    /// The replies for the entries read so far from the current stream.
     private var entries: [KVReply] = []
     private var room: EntryRoom
     /// The argument of `CLAIM`.
     private let minimumIdle: Int64?
-    /// What is left to claim in the stream that is being read.
+    /// The state of the `CLAIM` option for the current stream; nil if nothing is left to claim.
     private var claim: IdleEntryClaim?
 
     init(_ request: StreamRequest, for call: CommandCall, _ semantics: Semantics) {
@@ -107,8 +108,8 @@ struct GroupRead: LongWork {
         }
     }
 
-    /// Reaches for the next entries of one stream.
-    /// - Returns: The fewest steps that they take.
+    /// Probes the next entries of one stream.
+    /// - Returns: A lower bound for the steps that reading them takes.
     private func probe(
         _ stream: Stream, skipping skipped: Int, _ claim: IdleEntryClaim?, _ steps: Int,
         in keyspace: borrowing Keyspace
@@ -184,7 +185,7 @@ struct GroupRead: LongWork {
         1 + semantics.steps(forBytes: 4 * (key.count + group.count + consumer.count))
     }
 
-    /// Takes the room for some more of the consumer's pending entries, at least one.
+    /// Reserves reply space for the next pending entries of the consumer, at least one.
     /// - Returns: Whether they fit.
     private mutating func measure(_ elements: Elements, after id: EntryID, _ steps: inout Int)
         -> Bool

@@ -54,7 +54,7 @@ struct GroupReferences {
         return true
     }
 
-    /// Reaches for what the next slice of the survey uses.
+    /// Probes the elements that the next slice of the survey will use.
     /// - Returns: The references as they will be after that survey.
     func probeSurvey(_ elements: Elements, _ steps: Int) -> GroupReferences {
         var (trial, left): (GroupReferences, Int) = (self, steps)
@@ -62,7 +62,7 @@ struct GroupReferences {
         return trial
     }
 
-    /// Reaches for the records of the entries that the next slice may delete.
+    /// Probes the delivery records of the entries that the next slice may delete.
     func probe(_ ids: some Sequence<EntryID>, _ stream: StreamProbe, _ steps: Int) {
         var (left, first): (Int, Int) = (4 * steps, next)
         for id in ids where left > 0 {

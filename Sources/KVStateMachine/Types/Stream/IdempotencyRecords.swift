@@ -3,11 +3,11 @@
 // A record maps a producer's token (the idempotent ID of `XADD … IDMP`) to the entry that was added for it. A record expires by
 // the time in its entry's id. Expired records are ignored at once, and removed by later idempotent writes to the stream.
 
-/// How long a stream remembers tokens, and how many it has seen.
+/// A stream's limits for remembering tokens, and its counters of idempotent additions.
 struct IdempotencySettings: Equatable {
     /// In seconds.
     var duration: Int64 = 100
-    /// The most records of one producer.
+    /// The maximum number of records for one producer.
     var maximumSize: Int64 = 100
     var added: Int64 = 0
     var duplicates: Int64 = 0
@@ -15,7 +15,7 @@ struct IdempotencySettings: Equatable {
     static let durations: ClosedRange<Int64> = 1...86400
     static let sizes: ClosedRange<Int64> = 1...10000
 
-    /// Records of entries with an earlier time in their id have expired.
+    /// Returns the lowest time in an entry's id for which the entry's record has not expired.
     func oldestMilliseconds(at now: Int64) -> UInt64 {
         UInt64(clamping: now &- duration &* 1000 &+ 1)
     }
@@ -104,7 +104,7 @@ extension PackedTree {
         removeRecord(StreamSubelement.token.name(producer, text: oldest), of: producer)
     }
 
-    /// Removes up to two producers whose records have all expired: one more than a write can add.
+    /// Removes up to two producers whose records have all expired. A write adds at most one, so they cannot accumulate.
     /// - Complexity: O(log n).
     func removeExpiredProducers(at now: Int64) {
         let oldest: UInt64 = elements.idempotency.oldestMilliseconds(at: now)

@@ -106,7 +106,7 @@ struct IdempotencyOption {
         }
     }
 
-    /// - Parameter fields: A call that has the entry's fields and values left.
+    /// - Parameter fields: A call whose remaining arguments are the entry's fields and values.
     func token(for fields: CommandCall, in keyspace: borrowing Keyspace) -> ProducerToken {
         let result = ProducerToken(
             producer: producer.bytes, token: token?.bytes ?? Self.digest(of: fields))
@@ -141,10 +141,10 @@ struct ProducerToken {
     let producer: [UInt8]
     let token: [UInt8]
 
-    /// What maintaining the records is charged, in elements.
+    /// The charge for maintaining the records, in elements.
     fileprivate static let cost: Int = 1000
 
-    /// Each name is stored twice, and is hashed and compared on its way.
+    /// The bytes to charge. Each name is stored twice, and is also hashed and compared.
     fileprivate var handledBytes: Int { 8 * (producer.count + token.count) }
 
     func recordedID(in elements: Elements, at now: Int64) -> EntryID? {

@@ -5,14 +5,17 @@
 /// All entries are selected before any is transferred. A transferred entry moves within the idle index, and could otherwise be
 /// found a second time.
 struct IdleEntryClaim {
-    /// nil to claim all entries, also those that a group with a later time has delivered.
+    /// The minimum idle time; nil to claim all entries.
+    ///
+    /// With nil, it also claims entries with a delivery time in the future. They can arrive in a slot move from a Raft
+    /// group whose cluster time is ahead.
     private let minimumIdle: Int64?
     private let count: Int
     /// The number of pending entries that this command has added to a new idle index.
     private var indexed: Int = 0
     private var selected: [EntryID] = []
     private var isSelected: Bool = false
-    /// One for each entry that has been transferred.
+    /// One reply for each entry that has been transferred.
     private(set) var replies: [KVReply] = []
 
     init(minimumIdle: Int64?, count: Int) {
@@ -20,7 +23,7 @@ struct IdleEntryClaim {
         self.count = count
     }
 
-    /// Reaches for what the next slice will use.
+    /// Probes the elements that the next slice will use.
     func probe(
         for consumer: UInt64, of group: UInt64, _ elements: Elements, _ stream: StreamProbe,
         _ steps: Int

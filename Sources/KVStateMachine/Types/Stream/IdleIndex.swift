@@ -5,7 +5,7 @@
 
 extension Elements {
     func hasIdleIndex(_ group: UInt64) -> Bool {
-        // Most streams have no subelement at all, which takes no search to see.
+        // Most streams have no subelements. They would directly follow the head, so checking index 1 avoids a search.
         count > 1 && element(at: 1).name[0] == StreamElement.stream.rawValue
             && find(StreamSubelement.idleIndex.name(group)) != nil
     }
@@ -21,9 +21,9 @@ extension Elements {
                 : StreamSubelement.idleEntry.name(group + 1))
     }
 
-    /// How many pending entries of a group have been idle for long enough, and when the next one will have been.
+    /// Returns how many pending entries of a group are idle enough to be claimed, and when the next one will be.
     ///
-    /// Without an index, all pending entries count: the read that this causes builds the index.
+    /// Without an index, all pending entries count as claimable. That triggers a read, which builds the index.
     func claimableEntries(of group: UInt64, idleFor minimumIdle: Int64, at now: Int64)
         -> (count: Int, nextTime: Int64?)
     {
@@ -55,7 +55,7 @@ extension PackedTree {
         return false
     }
 
-    /// Follows a change of a pending entry, if its group has an index.
+    /// Updates the idle index after a pending entry has changed, if the group has an index.
     /// - Parameters:
     ///   - old: The previous delivery time; nil if the entry was not pending.
     ///   - new: nil if the entry is no longer pending.

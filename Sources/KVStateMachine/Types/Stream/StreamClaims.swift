@@ -64,14 +64,14 @@ extension StreamClaimCommands {
     }
 }
 
-/// What `XCLAIM` and `XAUTOCLAIM` are given.
+/// The arguments of `XCLAIM` and `XAUTOCLAIM`.
 private struct ClaimRequest {
     let key: ByteView
     let group: ByteView
     let consumer: ByteView
-    /// For how many milliseconds an entry must have been with somebody.
+    /// The minimum idle time of an entry to be claimed, in milliseconds.
     let idle: Int64
-    /// Which entries; or from which one on.
+    /// For `XCLAIM`, the ids to claim. For `XAUTOCLAIM`, the single id at which the scan starts.
     private(set) var ids: [EntryID] = []
     private(set) var count = 100
     private(set) var time: Int64?
@@ -141,14 +141,14 @@ private struct ClaimRequest {
     }
 }
 
-/// How entries come from one consumer to another.
+/// Transfers pending entries to a consumer, for `XCLAIM` and `XAUTOCLAIM`.
 private struct Claim {
     let key: [UInt8]
     let group: UInt64
     private let consumer: [UInt8]
     private let idle: Int64
     private let now: Int64
-    /// When they will have been given to it.
+    /// The delivery time that claimed entries get.
     private let time: Int64
     private let deliveries: Int64?
     private let isForced: Bool
@@ -156,12 +156,12 @@ private struct Claim {
     let semantics: Semantics
     /// The consumer's number, once it has been given an entry.
     private var number: UInt64?
-    /// For how many bytes there is room in the answer. `XAUTOCLAIM` stops then, and its cursor tells where.
+    /// The remaining bytes of reply space. When they run out, `XAUTOCLAIM` stops and returns a cursor to continue from.
     private(set) var room = KVStore.maximumReplyBytes - KVStore.maximumValueBytes
 
     enum Outcome {
         case taken(KVReply)
-        /// There is no such entry any more, and nobody has it now.
+        /// The entry was deleted from the stream, and has now been removed from the pending entries too.
         case gone
         case left
     }
@@ -180,13 +180,13 @@ private struct Claim {
         onlyIDs = request.onlyIDs
     }
 
-    /// Whether an entry that exists is taken over.
+    /// Returns true if an existing entry is claimed, given its delivery record, which is nil if it is not pending.
     func takes(_ old: Delivery?) -> Bool {
         guard let old else { return isForced }
         return idle <= 0 || old.isReleased || now - old.time >= idle
     }
 
-    /// Reaches for what taking some entries will use.
+    /// Probes the elements that claiming these entries will use.
     func probe(_ ids: some Sequence<EntryID>, _ stream: StreamProbe) {
         stream.ends(of: group)
         stream.entries(ids, of: group, owner: stream.number(ofConsumer: consumer, of: group))
@@ -236,7 +236,7 @@ private struct ClaimedEntries: LongWork {
     private var claim: Claim
     private let ids: [EntryID]
     private let group: [UInt8]
-    /// The id that the group is to have passed, until that is done.
+    /// The argument of `LASTID`; nil once it has been applied to the group.
     private var lastID: EntryID?
     private var room: EntryRoom
     private var measuredCount: Int
@@ -296,7 +296,7 @@ private struct ClaimedEntries: LongWork {
         return true
     }
 
-    /// Carries out `LASTID`, once.
+    /// Applies `LASTID` to the group's last delivered id. Later calls do nothing.
     mutating func moveGroup(in keyspace: inout Keyspace) {
         guard let last = lastID.take(), last > .zero else { return }
         keyspace.changeGroups(of: claim.key) { tree in
@@ -313,7 +313,7 @@ private struct ClaimedEntries: LongWork {
 /// `XAUTOCLAIM`
 private struct ClaimedRange: LongWork {
     private var claim: Claim
-    /// From where on to look; nil if that was all.
+    /// The id at which the scan continues; nil if no pending entries are left.
     private var next: EntryID?
     private var count: Int
     private var attempts: Int
@@ -355,7 +355,7 @@ private struct ClaimedRange: LongWork {
         return .array([.bytes((next ?? .zero).text), .array(taken), .array(gone)])
     }
 
-    /// The next entry that somebody has.
+    /// Returns the id of the first pending entry at or after `next`.
     private func firstDelivery(in elements: Elements) -> EntryID? {
         guard let next else { return nil }
         let places = elements.deliveries(of: claim.group, from: next)

@@ -108,7 +108,7 @@ private struct DeletedEntries: LongWork {
     private let ids: [EntryID]
     private let group: UInt64?
     private var references: GroupReferences
-    /// One for each id that is done.
+    /// One reply for each id that has been processed.
     private var replies: [KVReply] = []
     /// True if the current id has been acknowledged, and the work has paused since.
     private var isAcknowledged: Bool = false

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Who reads a stream together with others: a consumer of a group.
+/// Identifies a consumer by its name and the name of its group.
 struct StreamMember {
     let consumer: ByteView
     let group: ByteView
@@ -11,8 +11,9 @@ struct StreamMember {
     }
 }
 
-/// What says how many entries a group has passed, as far as that can be said: entries are counted when they are added,
-/// and none that was deleted may stand in between.
+/// Computes the `entries-read` counter and the lag of a consumer group.
+///
+/// A stream counts entries as they are added. So these values can be derived only if no deleted entry lies in between.
 struct StreamProgress {
     private let head: StreamHead
     private let count: Int
@@ -29,13 +30,13 @@ struct StreamProgress {
         first = entries.isEmpty ? .zero : elements.element(at: entries.lowerBound).entryID
     }
 
-    /// Whether an entry was deleted from an id on.
+    /// Returns true if an entry with this id or a greater one may have been deleted.
     private func hasGap(from id: EntryID) -> Bool {
         count > 0 && head.lastDeleted > .zero && id <= head.lastDeleted
             && (hasFixes || first <= head.lastDeleted)
     }
 
-    /// How many entries there were up to an id.
+    /// Returns how many entries were ever added up to and including `id`; nil if that cannot be determined.
     private func added(through id: EntryID) -> Int64? {
         if head.added == 0 { return 0 }
         if count == 0, id <= head.last { return head.added }
@@ -46,7 +47,7 @@ struct StreamProgress {
         return head.added - Int64(count) + (id == first ? 1 : 0)
     }
 
-    /// Has a group pass an entry.
+    /// Advances a group's last delivered id to `id`, and updates its `entries-read` counter.
     func pass(_ id: EntryID, _ group: inout StreamGroup) {
         let isNext =
             !hasFixes ? !hasGap(from: id) : group.last >= first && !hasGap(from: group.last)
@@ -58,7 +59,7 @@ struct StreamProgress {
         }
     }
 
-    /// How many entries a group has not been given yet.
+    /// Returns how many entries have not been delivered to a group yet; nil if that cannot be determined.
     func lag(of group: StreamGroup) -> Int64? {
         if head.added == 0 { return 0 }
         // An empty stream has no lag; a group that is behind the first entry has all of them left to read.
@@ -71,13 +72,13 @@ struct StreamProgress {
 }
 
 extension PackedTree {
-    /// Entries that were given to a consumer, as it gets them.
+    /// The replies for the entries that were delivered to a consumer, and the id of the last one.
     typealias Delivered = (replies: [KVReply], last: EntryID?)
 
-    /// Gives a consumer the next entries that its group was not given yet.
+    /// Delivers to a consumer the next entries that its group has not read yet.
     /// - Parameters:
-    ///   - isPending: Whether it is remembered who has them.
-    ///   - admits: Whether one more entry is given.
+    ///   - isPending: Whether the entries become pending. False for `NOACK`.
+    ///   - admits: Called for each entry. Delivery stops when it returns false.
     func deliver(
         to member: StreamMember, most: Int, isPending: Bool, at now: Int64, _ semantics: Semantics,
         admits: (Element?) -> Bool
@@ -110,8 +111,8 @@ extension PackedTree {
         return (replies, ids.last)
     }
 
-    /// Gives a consumer again what it has not acknowledged; of entries that are gone, the ids.
-    /// - Parameter admits: Whether one more entry is given; it gets nil for one that is gone.
+    /// Delivers a consumer's pending entries again. For a deleted entry, the reply has only the id.
+    /// - Parameter admits: Called for each entry, with nil for a deleted one. Delivery stops when it returns false.
     func deliverAgain(
         to member: StreamMember, after id: EntryID, most: Int, at now: Int64,
         _ semantics: Semantics,
@@ -144,10 +145,10 @@ extension PackedTree {
         return (replies, replies.isEmpty ? nil : ids[replies.count - 1])
     }
 
-    /// Notes that a consumer was given entries.
+    /// Records entries as pending for a consumer.
     /// - Parameter ids: In ascending order.
     private func setDeliveries(of ids: [EntryID], to group: UInt64, _ delivery: Delivery) {
-        // Usually they come behind all that is pending. Then two searches do for all of them.
+        // Usually the ids are greater than those of all pending entries. Then two searches find the positions for all.
         guard ids.count > 1, case let later = elements.deliveries(of: group, from: ids[0]),
             later.isEmpty
         else {
@@ -177,9 +178,10 @@ extension PackedTree {
         }
     }
 
-    /// Removes the first of a consumer's pending entries.
+    /// Removes up to `most` of a consumer's pending entries, lowest id first.
     ///
-    /// Neighbouring deliveries are found by walking and removed as one range: to search for each would take ten times as long.
+    /// Adjacent deliveries are found by a scan and removed as one range. A search for each would take ten times as
+    /// long.
     /// - Returns: How many were removed.
     func removeDeliveries(to consumer: UInt64, of group: UInt64, most: Int) -> Int {
         let pending = elements.pending(of: consumer, in: group).prefix(most)

@@ -2,7 +2,9 @@
 
 internal import Raft
 
-/// What the elements of a stream are. Their names begin with one of these, and they stand in the order of their names.
+/// The kinds of elements in a stream's tree.
+///
+/// Each element's name begins with the byte of its kind, and the elements are sorted by name.
 ///
 /// | | the rest of the name | the value |
 /// | --- | --- | --- |
@@ -12,14 +14,14 @@ internal import Raft
 /// | name | the numbers of group and consumer | the consumer's name |
 /// | delivery | the group's number, the entry's id | ``Delivery`` |
 /// | pending | the numbers of group and consumer, the entry's id | |
-/// | entry | its id | fields and values, each behind its length |
+/// | entry | its id | fields and values, each prefixed with its length |
 ///
-/// So entries come last, where new ones are added, and how many there are follows from where the first one is. Numbers
-/// in names have eight bytes, the highest first. ``StreamSubelement`` lists the kinds that were added later.
+/// So entries come last, where new ones are appended, and the index of the first entry gives their number. Numbers in
+/// names are eight big-endian bytes. ``StreamSubelement`` lists the kinds that were added later.
 enum StreamElement: UInt8 {
     case stream, group, consumer, name, delivery, pending, entry
 
-    /// The name of such an element.
+    /// Builds the name of an element of this kind.
     func name(_ numbers: UInt64..., id: EntryID? = nil, text: ByteView = .empty) -> [UInt8] {
         var writer = ByteWriter(capacity: 17 + 8 * numbers.count + text.count)
         unsafe writer.write(upTo: 17 + 8 * numbers.count) { free in
@@ -55,29 +57,29 @@ enum StreamElement: UInt8 {
 }
 
 extension Int64 {
-    /// What a counter shows next. Clients may set those of streams, up to the last number that there is.
+    /// This value plus one, saturating at `Int64.max`. Clients can set a stream's counters to that maximum.
     var oneMore: Int64 { self == .max ? self : self + 1 }
 }
 
-/// A group of consumers, of which each entry comes to one.
+/// A consumer group. Each entry is delivered to one of its consumers.
 struct StreamGroup {
     let number: UInt64
-    /// The last entry that it was given.
+    /// The id of the last entry that was delivered to the group.
     var last: EntryID
-    /// How many entries of the stream it has passed; nil if that is not known.
+    /// The `entries-read` counter: how many of the stream's entries the group has read; nil if that is not known.
     var read: Int64?
 }
 
 struct StreamConsumer {
     let number: UInt64
-    /// When it was last heard of.
+    /// The time of the consumer's last interaction (`seen-time`).
     var seen: Int64
     /// When an entry last became pending for it; nil if none ever did. Stored only if it differs from ``seen``, which it never
     /// does before machine version 11.
     var active: Int64?
 }
 
-/// An entry that a consumer was given and has not acknowledged.
+/// The record of a pending entry, which was delivered to a consumer and has not been acknowledged.
 struct Delivery {
     var consumer: UInt64
     var time: Int64
@@ -92,7 +94,7 @@ struct Delivery {
     /// The delivery time that clients see.
     var reportedTime: Int64 { isReleased ? 0 : time }
 
-    /// The value of its element.
+    /// The encoded record, which is the value of its element.
     var bytes: [UInt8] {
         var writer = ByteWriter(capacity: 24)
         writer.write(consumer)
@@ -103,21 +105,21 @@ struct Delivery {
 }
 
 extension ByteView {
-    /// One of the numbers that a value consists of.
+    /// Returns the 64-bit number at index `place` of an element's value.
     func number(_ place: Int) -> UInt64 { load(UInt64.self, at: 8 * place) }
     func signed(_ place: Int) -> Int64 { load(Int64.self, at: 8 * place) }
     func id(_ place: Int) -> EntryID { EntryID(number(place), number(place + 1)) }
 }
 
 extension Element {
-    /// The id that the name of an entry ends with, and of what is about one.
+    /// The entry id at the end of the name of an entry, or of an element that refers to one.
     var entryID: EntryID {
         EntryID(
             name.load(UInt64.self, at: name.count - 16).byteSwapped,
             name.load(UInt64.self, at: name.count - 8).byteSwapped)
     }
 
-    /// An entry as clients get it: its id, and its fields with their values.
+    /// The reply for a stream entry: its id, and its fields with their values.
     var entry: KVAnswer {
         var words: [KVAnswer] = []
         var offset = 0
@@ -147,7 +149,7 @@ extension Element {
         Delivery(consumer: value.number(0), time: value.signed(1), count: value.signed(2))
     }
 
-    /// Whether it is one that streams have: its lengths are right.
+    /// True if the element is of a known stream kind, and its name and value have the right lengths.
     var isSoundInStream: Bool {
         guard name.count > 0, let kind = StreamElement(rawValue: name[0]) else { return false }
         return switch kind {
@@ -164,7 +166,7 @@ extension Element {
     }
 }
 
-// MARK: - Looking
+// MARK: - Lookups
 
 extension Elements {
     fileprivate func search(_ name: [UInt8]) -> (place: Int, found: Element?) {
@@ -173,10 +175,10 @@ extension Elements {
 
     func find(_ name: [UInt8]) -> Element? { search(name).found }
 
-    /// Where the first element is whose name is not less.
+    /// Returns the index of the first element whose name is not less than `name`.
     func place(of name: [UInt8]) -> Int { search(name).place }
 
-    /// The places of elements from a name to another one, that not included.
+    /// Returns the indexes of the elements whose names are at least `first` and less than `end`.
     func places(from first: [UInt8], to end: [UInt8]) -> Range<Int> {
         let start = place(of: first)
         return start..<max(start, place(of: end))
@@ -186,14 +188,14 @@ extension Elements {
         StreamElement.withKey(ofEntry: id) { search($0).place }
     }
 
-    /// The places of entries.
+    /// Returns the indexes of the entries in an inclusive range of ids.
     func entries(from first: EntryID = .zero, through last: EntryID = .greatest) -> Range<Int> {
         let start = place(ofEntry: first)
         let end = last.next.map { place(ofEntry: $0) }
         return start..<max(start, end ?? count)
     }
 
-    /// The places of entries behind one.
+    /// Returns the indexes of the entries with an id greater than `id`.
     func entries(after id: EntryID) -> Range<Int> {
         id.next.map { entries(from: $0) } ?? count..<count
     }
@@ -223,7 +225,7 @@ extension Elements {
         find(StreamElement.name.name(group, number))?.value ?? .empty
     }
 
-    /// The places of what a group was given and nobody has acknowledged.
+    /// Returns the indexes of a group's delivery records, which form its pending entries list.
     func deliveries(
         of group: UInt64, from first: EntryID = .zero, through last: EntryID = .greatest
     ) -> Range<Int> {
@@ -237,7 +239,7 @@ extension Elements {
         find(StreamElement.delivery.name(group, id: id))?.delivery
     }
 
-    /// The places of what one consumer was given, which say no more than which entries.
+    /// Returns the indexes of one consumer's pending entries. These elements hold only the entry ids.
     func pending(
         of consumer: UInt64, in group: UInt64, from first: EntryID = .zero,
         through last: EntryID = .greatest
@@ -249,10 +251,10 @@ extension Elements {
     }
 }
 
-// MARK: - Changing
+// MARK: - Changes
 
 extension PackedTree {
-    /// Gives an element of a stream a value of numbers.
+    /// Sets the value of a stream element to a sequence of little-endian 64-bit numbers.
     func put(_ name: [UInt8], _ numbers: UInt64...) {
         unsafe withUnsafeTemporaryAllocation(of: UInt64.self, capacity: numbers.count) { value in
             for index in numbers.indices { unsafe value[index] = numbers[index].littleEndian }
@@ -272,8 +274,8 @@ extension PackedTree {
         unsafe name.withUnsafeBytes { unsafe _ = remove(ByteView($0)) }
     }
 
-    /// Adds an entry behind all others.
-    /// - Parameter words: Its fields and their values, each behind its length.
+    /// Appends an entry to the stream, and updates the stream's head.
+    /// - Parameter words: The entry's fields and values, each prefixed with its length.
     func append(_ id: EntryID, _ words: [UInt8], after head: StreamHead? = nil) {
         var head: StreamHead = head ?? elements.stream
         head.last = id
@@ -281,7 +283,7 @@ extension PackedTree {
         setStream(head)
         StreamElement.withKey(ofEntry: id) { key in
             words.withView { value in
-                // The order of the tree must not depend on the head being right about the last id.
+                // The tree must stay sorted even if the last id in the head is wrong, so compare with the last element.
                 guard elements.element(at: count - 1).name < key.name else {
                     put(key.name, value)
                     return
@@ -309,7 +311,7 @@ extension PackedTree {
             group.last.sequence, UInt64(bitPattern: group.read ?? -1))
     }
 
-    /// Removes a group with all that is about it.
+    /// Removes a group with its consumers, pending entries and idle index.
     /// - Complexity: O(log n).
     func removeGroup(_ name: ByteView, _ number: UInt64) {
         for kind in [StreamElement.pending, .delivery, .name, .consumer] {
@@ -320,9 +322,9 @@ extension PackedTree {
         removeIdleIndex(of: number)
     }
 
-    /// Has heard of a consumer, which is there from now on.
+    /// Updates a consumer's seen time, and creates the consumer if it does not exist.
     /// - Parameter isActive: Whether an entry becomes pending for it.
-    /// - Returns: Its number.
+    /// - Returns: The consumer's number.
     @discardableResult
     func noteConsumer(_ name: ByteView, of group: UInt64, at now: Int64, isActive: Bool = true)
         -> UInt64
@@ -354,7 +356,7 @@ extension PackedTree {
         remove(StreamElement.name.name(group, number))
     }
 
-    /// Notes that a consumer was given an entry, and that nobody else of the group has it.
+    /// Records an entry as pending for a consumer, and removes it from its previous owner in the group.
     func setDelivery(of id: EntryID, to group: UInt64, _ delivery: Delivery) {
         let old = elements.delivery(of: id, to: group)
         if old?.consumer != delivery.consumer {
@@ -372,8 +374,8 @@ extension PackedTree {
             of: id, to: group, Delivery(consumer: Delivery.noConsumer, time: time, count: count))
     }
 
-    /// Notes that nobody of a group has an entry.
-    /// - Returns: Whether somebody had it.
+    /// Removes an entry from a group's pending entries.
+    /// - Returns: Whether the entry was pending.
     func removeDelivery(of id: EntryID, to group: UInt64) -> Bool {
         let (place, found) = elements.search(StreamElement.delivery.name(group, id: id))
         guard let delivery = found?.delivery else { return false }

@@ -27,7 +27,7 @@ final class StreamEncoder: CollectionEncoder {
     private let byteCount: Int
     private var survey: StreamSurvey
     private var type: RDBType = .streamListpacks
-    /// The next section is the last.
+    /// The sections that remain to be written, as a stack: the next section is the last element.
     private var sections: [Section] = []
     private var nodes: StreamNodeCounter = StreamNodeCounter()
     private var node: RDBStreamNodeBuilder?
@@ -77,7 +77,7 @@ final class StreamEncoder: CollectionEncoder {
         advance(&output)
     }
 
-    /// Has sections written in this order, before all that were scheduled earlier.
+    /// Schedules sections to be written in this order, before all that were scheduled earlier.
     private func schedule(_ next: Section...) {
         sections += next.reversed()
     }

@@ -127,7 +127,7 @@ enum StreamGroupCommands: CommandFamily {
 
 private struct GroupChange {
     enum Action {
-        /// Without an id: behind all entries that there are.
+        /// A nil id stands for `$`, the last id of the stream.
         case create(after: EntryID?, makesStream: Bool)
         case move(to: EntryID?)
         case remove
@@ -259,7 +259,7 @@ private struct RemovedConsumer: LongWork {
     private let group: UInt64
     private let name: [UInt8]
     private let number: UInt64
-    /// How many entries it had.
+    /// The number of the consumer's pending entries that have been removed so far.
     private var count: Int64 = 0
 
     init(_ key: ByteView, _ group: UInt64, _ name: ByteView, _ number: UInt64) {
@@ -298,7 +298,7 @@ private struct RemovedConsumer: LongWork {
 // MARK: - XPENDING
 
 extension StreamGroupCommands {
-    /// How much a group was given, from where to where, and who has how much of it.
+    /// Returns the summary form of `XPENDING`: the total count, the id range, and the count per consumer.
     fileprivate static func summary(
         of elements: Elements, _ group: UInt64, _ semantics: Semantics,
         in keyspace: borrowing Keyspace

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is known of a stream besides its entries.
+/// The metadata of a stream.
 struct StreamHead {
-    /// The greatest id that it ever had.
+    /// The greatest id that the stream has ever had (`last-generated-id`).
     var last = EntryID.zero
-    /// The greatest of those that were deleted by their ids.
+    /// The greatest id that was deleted explicitly, not by trimming (`max-deleted-entry-id`).
     var lastDeleted = EntryID.zero
-    /// How many entries it was ever given.
+    /// The number of entries that were ever added (`entries-added`).
     var added: Int64 = 0
-    /// How many numbers its groups and consumers were given; none is given twice.
+    /// The last number that ``PackedTree/takeNumber()`` has assigned, such as to a group or consumer. None is reused.
     var numbers: UInt64 = 0
 }
 

@@ -3,7 +3,7 @@
 /// `XINFO`
 struct StreamQuestion {
     private enum Subject {
-        /// With so many of everything, if not only in outline.
+        /// `XINFO STREAM`. `full` is the maximum length of each list for `FULL`, and nil without that option.
         case stream(full: Int?)
         case groups
         case consumers(of: ByteView)
@@ -97,7 +97,7 @@ struct StreamQuestion {
     private static func outline(of elements: Elements, _ progress: StreamProgress) -> [KVReply] {
         let head = elements.stream
         let count = elements.entries().count
-        // Redis has a tree of pieces with up to 100 entries.
+        // Approximate the radix tree of Redis, whose nodes hold up to 100 entries each.
         let pieces = Int64((count + 99) / 100)
         return [
             .word("length"), .integer(Int64(count)),
@@ -145,7 +145,7 @@ private struct StreamReport {
     private let semantics: Semantics
     /// How many entries each list has at most.
     private let most: Int
-    /// Where earlier machine versions cut every list short.
+    /// The length at which earlier machine versions truncate every list.
     private let cap: Int
     /// See ``ClockSetting/lead``.
     private let lead: Int64
@@ -230,7 +230,7 @@ private struct StreamReport {
             .reply(.array(fields + [clientTime(its.reportedTime), .integer(its.count)])))
     }
 
-    /// The values 0 and -1 stand for no time.
+    /// Converts a cluster time to the time that clients see. The values 0 and -1 mean no time, and stay unchanged.
     private func clientTime(_ time: Int64) -> KVReply {
         .integer(time > 0 ? max(0, time.shifted(by: -lead)) : time)
     }

@@ -23,7 +23,7 @@ extension LoadPlan {
     }
 }
 
-/// Reaches, during a probe, for the runs of a large stream that a write will use: see ``CollectionPlan``.
+/// Probes the runs of a large stream that a write will use: see ``CollectionPlan``.
 private struct StreamPlan {
     private let call: CommandCall
     private let key: ByteView
@@ -38,7 +38,9 @@ private struct StreamPlan {
 
     private var isCertain: Bool { stream.isCertain }
 
-    /// Has the first slice prepared like the others, because only the command knows all that it will use.
+    /// Marks the probe as partial, so that the first slice is prepared like the later ones.
+    ///
+    /// Only the running command knows all the elements that it will use.
     private func leaveRestToSlices() { cache.probe.isPartial = true }
 
     func probeTrimming(_ rest: inout CommandCall) {
@@ -68,7 +70,7 @@ private struct StreamPlan {
             guard rest.next().matches("COUNT"), !rest.isEmpty else { continue }
             count = Int(min(max(1, (try? rest.integer()) ?? 1), 1 << 20))
         }
-        // It looks at ten times as many as it may claim.
+        // `XAUTOCLAIM` scans up to ten times as many pending entries as it may claim.
         probePending(
             elements.deliveries(of: group.number, from: start).prefix(10 * count + 1), of: group)
     }
@@ -108,7 +110,7 @@ private struct StreamPlan {
         if trimming.isRough {
             end = entries.lowerBound + min(end - entries.lowerBound, trimming.limit)
         }
-        // Rough trimming stops up to 100 entries early.
+        // Approximate trimming (`~`) stops up to 100 entries early.
         let start: Int = looksAtEntries ? entries.lowerBound : end - (trimming.isRough ? 100 : 1)
         let places: Range<Int> = min(max(entries.lowerBound, start), end)..<end + 1
         if looksAtEntries { elements.requireEnds(of: places) } else { elements.require(places) }
@@ -132,7 +134,7 @@ private struct StreamPlan {
         }
     }
 
-    /// Reaches for elements whose names end with the id of a pending entry, and for those entries.
+    /// Probes elements whose names end with the id of a pending entry, and those entries themselves.
     private func probePending(_ places: Range<Int>, of group: StreamGroup) {
         leaveRestToSlices()
         stream.entries(
@@ -141,7 +143,7 @@ private struct StreamPlan {
 }
 
 extension CommandCall {
-    /// The next argument, which is not taken.
+    /// Returns the next argument without consuming it.
     fileprivate func peek() -> ByteView {
         var copy: CommandCall = self
         return copy.next()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reaches, during a probe, for what changes of a large stream's groups and entries will look up.
+/// Probes the elements that changes of a large stream's groups and entries will look up.
 struct StreamProbe {
     private let elements: Elements
     private let initialMisses: Int
@@ -8,7 +8,7 @@ struct StreamProbe {
     /// Groups, consumers and pending entries are loaded as a whole while they are fewer elements than this.
     private static var maximumWholeCount: Int { 32 << 10 }
 
-    /// Reaches for the head, and for the end, where new entries go.
+    /// Probes the stream's head, and its end, where new entries are appended.
     init(_ elements: Elements) {
         self.elements = elements
         initialMisses = elements.root?.allocator.cache?.probe.missCount ?? 0
@@ -16,10 +16,10 @@ struct StreamProbe {
         elements.require(elements.count - 1)
     }
 
-    /// Whether all lookups in this stream have had their true results.
+    /// True if no lookup has met a cold run since this probe was created, so that all results are real.
     var isCertain: Bool { elements.root?.allocator.cache?.probe.missCount ?? 0 == initialMisses }
 
-    /// Reaches for the groups and consumers.
+    /// Probes the groups and consumers.
     func groups() {
         let first: Int = elements.entries().lowerBound
         guard isCertain else { return }
@@ -29,7 +29,7 @@ struct StreamProbe {
         if isCertain { elements.require(places.prefix(Self.maximumWholeCount)) }
     }
 
-    /// Reaches for both ends of a group's pending entries, in each of their orders.
+    /// Probes both ends of a group's pending entries in each of their orders: by id, by consumer and by idle time.
     func ends(of group: UInt64) {
         _ = elements.deliveries(of: group)
         _ = elements.places(
@@ -37,13 +37,13 @@ struct StreamProbe {
         if elements.hasIdleIndex(group) { _ = elements.idleEntries(of: group) }
     }
 
-    /// The number of a consumer. One that does not exist yet comes after all others.
+    /// Returns the number of a consumer. A consumer that does not exist yet gets a number that sorts after all others.
     func number(ofConsumer name: [UInt8], of group: UInt64) -> UInt64 {
         unsafe name.withUnsafeBytes { unsafe elements.consumer(ByteView($0), of: group) }?.number
             ?? .max - 1
     }
 
-    /// Reaches for the records of a pending entry.
+    /// Probes the records of a pending entry.
     /// - Parameter owner: The consumer that will get the entry, if any.
     func delivery(of id: EntryID, to group: UInt64, owner: UInt64? = nil) {
         if let owner { _ = elements.find(StreamElement.pending.name(group, owner, id: id)) }
@@ -52,7 +52,7 @@ struct StreamProbe {
         _ = elements.find(PackedTree.idleName(of: id, in: group, at: delivery.time))
     }
 
-    /// Reaches for entries, and for their records in a group.
+    /// Probes entries, and their records in a group.
     func entries(_ ids: some Sequence<EntryID>, of group: UInt64, owner: UInt64? = nil) {
         for id in ids {
             _ = elements.entry(id)
@@ -60,7 +60,7 @@ struct StreamProbe {
         }
     }
 
-    /// The ids with which the names of some elements end; none until these are in memory.
+    /// Returns the entry ids at the end of the names of some elements. The result is empty until they are in memory.
     func ids(at places: Range<Int>) -> [EntryID] {
         if isCertain { elements.require(places) }
         guard isCertain else { return [] }
@@ -72,8 +72,8 @@ struct StreamProbe {
         return ids
     }
 
-    /// Reaches for where new deliveries to a consumer go.
-    /// - Returns: The places of the entries that the group has not read; none if they are not known yet.
+    /// Probes the positions at which new deliveries to a consumer will be inserted.
+    /// - Returns: The indexes of the entries that the group has not read; empty if they are not known yet.
     func undelivered(to consumer: UInt64, of group: StreamGroup) -> Range<Int> {
         let places: Range<Int> = elements.entries(after: group.last)
         _ = elements.deliveries(of: group.number, from: group.last)

@@ -62,30 +62,30 @@ enum StreamReadCommands: CommandFamily {
 }
 
 extension KVError {
-    /// A command is about a group that there is not.
+    /// The error for a command that names a key or a group that does not exist.
     static func noGroup(_ group: ByteView, of key: ByteView, _ more: String = "") -> KVError {
         KVError("NOGROUP No such key '\(key.text)' or consumer group '\(group.text)'\(more)")
     }
 }
 
-/// What `XREAD` and `XREADGROUP` are given.
+/// The arguments of `XREAD` and `XREADGROUP`.
 struct StreamRequest {
-    /// From where on entries of a stream are wanted.
+    /// Where the read of a stream starts.
     enum Start {
-        /// Those behind an id; for a consumer, of those that it has.
+        /// The entries after an id. For `XREADGROUP`, only the consumer's pending entries.
         case entries(after: EntryID)
-        /// `$`: those to come.
+        /// `$`: only entries that are added from now on.
         case coming
         /// `+`: the last entry.
         case last
-        /// `>`: those that the group was not given yet.
+        /// `>`: the entries that have not been delivered to the group yet.
         case undelivered
     }
 
     private(set) var group = ByteView.empty
     private(set) var consumer = ByteView.empty
     private(set) var count: Int?
-    /// How many milliseconds the client waits; 0: for ever; nil: not at all.
+    /// The argument of `BLOCK` in milliseconds, where 0 means no timeout; nil if the command does not block.
     private(set) var timeout: Int64?
     private(set) var isPending = true
     /// The argument of `CLAIM`: pending entries that have been idle for so many milliseconds are delivered again.
@@ -93,7 +93,7 @@ struct StreamRequest {
     let hasGroup: Bool
     private(set) var streams: [(key: ByteView, start: Start)] = []
 
-    /// The most streams of one command: each is looked at before any is read.
+    /// The maximum number of streams in one command. It is limited because all are looked up before any is read.
     static let mostStreams = 1024
 
     init(_ call: inout CommandCall) throws(KVError) {

@@ -46,7 +46,7 @@ private struct ReleasedEntries: LongWork {
     private var isForced: Bool = false
     private var released: Int64 = 0
 
-    /// - Parameter call: Has the arguments after the group left.
+    /// - Parameter call: A call whose remaining arguments are those after the group.
     init(_ key: ByteView, _ group: UInt64, _ call: inout CommandCall) throws(KVError) {
         (self.key, self.group) = (key.bytes, group)
         if call.take("SILENT") {

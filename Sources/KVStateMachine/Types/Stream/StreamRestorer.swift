@@ -5,7 +5,9 @@ internal import SwiftRaftRDB
 /// Builds a stream from the parts of a payload, and checks what the decoder cannot: duplicates, and the owners of pending entries.
 final class StreamRestorer {
     let tree: PackedTree
-    /// The current group's pending entries whose owner has not come yet. A tree, unlike a dictionary, never pauses to grow.
+    /// The current group's pending entries whose owner has not been read yet.
+    ///
+    /// This is a tree because a dictionary would stall the event loop when it grows.
     private let unowned: PackedTree
     private(set) var hasGroups: Bool = false
     private var group: UInt64 = 0
@@ -138,7 +140,7 @@ final class StreamRestorer {
         var value: [UInt8] = []
         value.reserveCapacity(byteCount)
         for field in fields {
-            // An element of a list is one string after its length.
+            // A list element is one length-prefixed string, so its encoding can be reused here.
             field.withView { field in
                 ElementKey(inOrder: field).withElement(.list) {
                     unsafe value.append(contentsOf: $0.buffer)

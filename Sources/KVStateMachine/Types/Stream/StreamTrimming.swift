@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What `XADD` and `XTRIM` are given besides the key and the entry.
+/// The options of `XADD` and `XTRIM`.
 struct StreamOptions {
     private(set) var trimming: Trimming?
     private(set) var createsStream = true
@@ -13,7 +13,7 @@ struct StreamOptions {
     init(_ call: inout CommandCall, ofAddition isAddition: Bool) throws(KVError) {
         var limit: Int64?
         while !call.isEmpty {
-            // The usual id ends the options, and need not be compared with each of them.
+            // Fast path: the usual id `*` ends the options, and need not be compared with each option name.
             var rest: CommandCall = call
             if isAddition, rest.next().matches("*") { break }
             let isLength = call.take("MAXLEN")
@@ -66,7 +66,7 @@ struct StreamOptions {
     }
 }
 
-/// Which entries a stream is to lose, always the first: `MAXLEN | MINID [= | ~] threshold [LIMIT count]`
+/// Which of a stream's oldest entries to remove: `MAXLEN | MINID [= | ~] threshold [LIMIT count]`
 struct Trimming {
     enum Threshold {
         case length(Int)
@@ -74,9 +74,9 @@ struct Trimming {
     }
 
     let threshold: Threshold
-    /// Whether some of them may stay: then they go in groups.
+    /// True for `~`: entries are removed only in whole batches, so some beyond the threshold may stay.
     let isRough: Bool
-    /// How many may go at most, if it is rough.
+    /// The maximum number of entries that approximate trimming removes.
     var limit = 10_000
 
     init(_ call: inout CommandCall, isLength: Bool) throws(KVError) {
@@ -92,14 +92,14 @@ struct Trimming {
         threshold = .length(Int(length))
     }
 
-    /// How many entries Redis keeps in one piece, which it removes as a whole.
+    /// Estimates how many entries Redis keeps in one node, which approximate trimming removes as a whole.
     static func groupSize(_ count: Int, _ bytes: Int) -> Int {
         max(1, min(100, 4096 * count / max(1, bytes)))
     }
 }
 
 extension PackedTree {
-    /// - Returns: How many entries have gone.
+    /// - Returns: The number of removed entries.
     /// - Complexity: O(log n).
     func trim(_ trimming: Trimming) -> Int {
         let entries = elements.entries()

@@ -33,7 +33,7 @@ extension CommandSpec.Group {
 }
 
 extension StreamRestorer: CollectionRestorer {
-    /// The pending entries of a group come in no useful order.
+    /// Eviction stops at the first group, because a group's pending entries arrive in no useful order.
     var allowsEviction: Bool { !hasGroups }
 
     func add(_ element: RDBElement, at _: Int64) throws(KVError) {

@@ -11,7 +11,7 @@ extension BlockingRequest {
             let subject: Subject
             switch stream.start {
             case .entries(let id):
-                // What a consumer has already is there, or not.
+                // A read of a consumer's pending entries never blocks.
                 guard !request.hasGroup else { return nil }
                 subject = .entry(after: id)
             case .coming: subject = .entry(after: .greatest)
@@ -61,13 +61,15 @@ extension BlockingRequest {
 }
 
 extension BlockingRequest.Subject {
-    /// An entry is there for all clients.
+    /// Returns `Int.max` if the stream has an entry after `id`, and otherwise 0.
+    ///
+    /// `XREAD` consumes nothing, so one entry can serve any number of clients.
     static func entries(after id: EntryID, in entry: Entry) -> Int {
         entry.type != .stream || entry.elements.entries(after: id).isEmpty ? 0 : .max
     }
 
     static func deliveries(to name: [UInt8], in entry: Entry?) -> (type: DataType?, count: Int) {
-        // Without the group, all clients have to be told so.
+        // If the group is missing, wake all clients so that they get the error.
         guard let (elements, group) = group(name, in: entry) else { return (.stream, .max) }
         return (.stream, elements.entries(after: group.last).count)
     }
@@ -98,7 +100,7 @@ extension BlockingRequest.Subject {
         guard let (elements, group) = Self.group(name, in: entry),
             consumer.withView({ elements.consumer($0, of: group.number) })?.seen ?? .min <= time
         else { return nil }
-        // No entry can have the id 0-0.
+        // No entry can have the id 0-0, so this `XCLAIM` claims nothing.
         let options: [[UInt8]] = ["0", "0-0", "JUSTID"].map { Array($0.utf8) }
         return try? KVCommand(
             [Array("XCLAIM".utf8), key, name, consumer] + options, database: database)

@@ -143,7 +143,7 @@ struct StreamAddition {
 }
 
 extension StreamCommands {
-    /// - Parameter call: Has the arguments after the key left.
+    /// - Parameter call: A call whose remaining arguments are those after the key.
     fileprivate static func addEntry(
         to key: Key, _ call: inout CommandCall, in keyspace: inout Keyspace
     ) throws(KVError)
@@ -157,7 +157,8 @@ extension StreamCommands {
         var variant: EventVariant = .standard
         let reply: KVReply = try keyspace.change(key, .stream) { tree throws(KVError) in
             guard options.createsStream || !tree.isEmpty else { return .null }
-            // Redis sends its replicas the id that it has chosen. It has added that entry, so the entry is no duplicate.
+            // Check for a duplicate only with `*`. Redis sends its replicas the id that it has chosen, and an entry
+            // with such an id has been added at the source, so it is no duplicate.
             if case .any = wanted,
                 let known = token?.recordedID(in: tree.elements, at: call.clientTime)
             {
@@ -187,11 +188,11 @@ extension StreamCommands {
 
 // MARK: - Arguments
 
-/// The id that a new entry is to have.
+/// The id argument of `XADD`.
 private enum NewEntryID {
-    /// `*`: the time, or the next one behind the last.
+    /// `*`: the current time, or the successor of the last id if that is greater.
     case any
-    /// `5-*`
+    /// `5-*`: the given time with the next free sequence number.
     case first(of: UInt64)
     case exactly(EntryID)
 
@@ -223,7 +224,7 @@ private enum NewEntryID {
         let id =
             switch self {
             case .any: max(next, EntryID(UInt64(clamping: now), 0))
-            // Behind the greatest number of a time comes another time.
+            // If the sequence number is exhausted, `next` has a later time, which the check below rejects.
             case .first(let time): time == last.milliseconds ? next : EntryID(time, 0)
             case .exactly(let id): id
             }
@@ -237,13 +238,13 @@ private enum NewEntryID {
 }
 
 extension CommandCall {
-    /// Checks all that is left: fields and values of an entry.
+    /// Checks that the remaining arguments are field-value pairs that fit in one entry.
     fileprivate mutating func checkWords() throws(KVError) {
         guard !isEmpty else { throw .wrongArity(command) }
         var bytes = 0
         while !isEmpty {
             let (field, value) = try pair()
-            // With their lengths.
+            // Each of the two length prefixes takes up to 5 bytes.
             bytes += field.count + value.count + 10
         }
         guard bytes <= KVStore.maximumValueBytes else {
@@ -251,7 +252,7 @@ extension CommandCall {
         }
     }
 
-    /// Takes all that is left, each behind its length as elements have it.
+    /// Takes all remaining arguments, and encodes each with a length prefix as in an element.
     fileprivate mutating func words() -> [UInt8] {
         // A length takes one byte more than in the call if the word has at least 255 bytes, and otherwise fewer.
         let left: Int = arguments.count - position
@@ -334,10 +335,10 @@ private struct StreamState {
     }
 }
 
-// MARK: - Entries that go
+// MARK: - Deleting entries
 
 extension PackedTree {
-    /// - Returns: How many there were.
+    /// - Returns: The number of entries that existed and were deleted.
     func delete(_ ids: [EntryID]) -> Int {
         var (head, deleted) = (elements.stream, 0)
         for id in ids where elements.entry(id) != nil {

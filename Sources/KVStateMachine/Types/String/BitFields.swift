@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Numbers of any width, anywhere in a string.
+// `BITFIELD` and `BITFIELD_RO`: integers of any width at any bit offset of a string.
 enum BitFieldCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
@@ -25,7 +25,7 @@ enum BitFieldCommands: CommandFamily {
             keyspace.lookups.pass(16 * operations.count)
             // Every operation looks the key up again.
             keyspace.charge(bytes: key.bytes.count * operations.count)
-            // Even what changes nothing in the end has bits to stand in.
+            // Grow the string to cover all writes first, even those that end up changing nothing.
             if let end = operations.filter(\.writes).map(\.end).max(),
                 end > position?.entry.valueLength ?? 0
             {
@@ -99,7 +99,7 @@ extension CommandCall {
 }
 
 extension BitFieldCommands {
-    /// Does one operation where the value lies.
+    /// Executes one operation on the stored string, in place.
     fileprivate static func carryOut(_ field: BitField, on key: Key, in keyspace: inout Keyspace)
         -> KVReply
     {
@@ -161,13 +161,13 @@ private struct BitField {
 
     var writes: Bool { if case .get = action { false } else { true } }
 
-    /// The first byte that has some of its bits.
+    /// The offset of the first byte that holds bits of this field.
     var start: Int { offset / 8 }
 
-    /// How long a value is that has all of its bits.
+    /// The minimum length of a string that holds all bits of this field.
     var end: Int { (offset + width + 7) / 8 }
 
-    /// The bytes of a string that have its bits; zeros behind the end.
+    /// Returns the bytes of a string that hold this field, padded with zeros beyond the end of the string.
     func bytes(of entry: Entry?) -> [UInt8] {
         let length = entry?.valueLength ?? 0
         let known = min(start, length)..<min(end, length)
@@ -175,7 +175,7 @@ private struct BitField {
         return bytes + Array(repeating: 0, count: end - start - bytes.count)
     }
 
-    /// Where its bits are in those bytes.
+    /// The field's bit positions within the result of ``bytes(of:)``.
     private var bits: Range<Int> { offset % 8..<offset % 8 + width }
 
     private var numbers: ClosedRange<Int128> {

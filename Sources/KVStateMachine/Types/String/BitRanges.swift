@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// What is about many bits of strings at once.
+// Commands that process many bits at once: `BITCOUNT`, `BITPOS` and `BITOP`.
 enum BitRangeCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .read(
@@ -39,7 +39,7 @@ enum BitRangeCommands: CommandFamily {
             if let place = entry.value.firstBit(isSet, in: bits) {
                 return .reply(.integer(Int64(place)))
             }
-            // Behind a value that nobody has said the end of, all is zero.
+            // Without an explicit end, the string counts as padded with zeros on the right.
             let isBehind = !isSet && range.end == nil && !bits.isEmpty
             return .reply(.integer(isBehind ? Int64(bits.upperBound) : -1))
         }.inCategory(.bitmap).loading(.wholeKeys),
@@ -88,13 +88,13 @@ extension CommandCall {
     }
 }
 
-/// `[start [end [BYTE | BIT]]]`, counted from −1 for the last.
+/// `[start [end [BYTE | BIT]]]`. A negative index counts from the end, where −1 is the last byte or bit.
 private struct BitRange {
     private var start: Int64 = 0
     private(set) var end: Int64?
     private var countsBits = false
 
-    /// - Parameter isClosed: Whether a start alone means nothing.
+    /// - Parameter isClosed: Whether a start without an end is a syntax error.
     init(_ call: inout CommandCall, isClosed: Bool = false) throws(KVError) {
         guard !call.isEmpty else { return }
         start = try call.integer()
@@ -107,10 +107,10 @@ private struct BitRange {
         guard countsBits || call.isEmpty || call.take("BYTE"), call.isEmpty else { throw .syntax }
     }
 
-    /// Whether both ends are counted from the last, and the second comes first.
+    /// True if both indexes are negative and the start is after the end.
     var isReversed: Bool { start < 0 && end.map { $0 < 0 && start > $0 } ?? false }
 
-    /// The bits that are meant, as far as there are any.
+    /// Returns the range in bits, clamped to a string of `count` bytes.
     func bits(ofBytes count: Int) -> Range<Int> {
         let all = Int64(countsBits ? 8 * count : count)
         func place(_ given: Int64) -> Int64 { max(0, given < 0 ? given &+ all : given) }
@@ -129,13 +129,13 @@ extension ByteView {
         for place in stride(from: 0, to: bytes.count, by: 8) {
             count += bytes.paddedWord(at: place).nonzeroBitCount
         }
-        // Without those before the first and behind the last.
+        // Subtract the bits of the first and last byte that are outside the range.
         let before = bytes[0] & ~(0xFF >> UInt8(bits.lowerBound % 8))
         let behind = bytes[bytes.count - 1] & (0xFF >> UInt8((bits.upperBound - 1) % 8 + 1))
         return count - before.nonzeroBitCount - behind.nonzeroBitCount
     }
 
-    /// The place of the first bit that is set, or that is not.
+    /// Returns the position of the first bit in the range that is 1 if `isSet`, or 0 otherwise.
     fileprivate func firstBit(_ isSet: Bool, in bits: Range<Int>) -> Int? {
         var place = bits.lowerBound
         while place < bits.upperBound {
@@ -157,7 +157,7 @@ extension ByteView {
     }
 }
 
-/// `BITOP`: takes one value after the other.
+/// `BITOP`: combines the source values into the result, one at a time.
 private struct CombinedBits: LongWork {
     enum Operation: String {
         case and, or, xor, not
@@ -204,7 +204,7 @@ private struct CombinedBits: LongWork {
     private var taken = 0
     private var byteCount = 0
     private var result: [UInt8] = []
-    /// The length of the shortest value so far: behind it, the result of `AND` is zero already.
+    /// The length of the shortest value so far. Beyond it, the result of `AND` is already zero.
     private var shortest = 0
     /// For `ONE`, the bits that were set in more than one value so far.
     private var repeated: [UInt8] = []
@@ -231,7 +231,7 @@ private struct CombinedBits: LongWork {
                 combine(entry?.value ?? .empty)
             }
             guard byteCount <= KVStore.maximumBitOperationBytes else { return .error(.tooManyBits) }
-            // Fresh memory takes longer than what is done in it.
+            // The charge per byte is high because touching new memory takes longer than the operation itself.
             let bytes = keyspace.semantics.lacks(.boundedWork) ? result.count : byteCount - before
             steps -= 1 + 16 * bytes / CommandCall.bytesPerStep
             taken += 1
@@ -256,7 +256,7 @@ private struct CombinedBits: LongWork {
             if operation == .not { for place in result.indices { result[place] = ~result[place] } }
             return
         }
-        // What is missing of the shorter one is zero.
+        // The shorter value counts as padded with zeros.
         if result.count < value.count {
             result += Array(repeating: 0, count: value.count - result.count)
         }

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Bits of a string are counted from the highest one of the first byte.
+// Bit 0 of a string is the most significant bit of its first byte.
 enum BitCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(

@@ -40,7 +40,7 @@ private struct BoundedIncrement {
     /// False before machine version 14, which replies with `inf` for a number beyond the range of `Double`.
     private let refusesInfinity: Bool
 
-    /// Takes what follows the key. Each option may be given once.
+    /// Parses the arguments after the key. Each option may be given once.
     init(_ call: inout CommandCall) throws(KVError) {
         refusesInfinity = call.semantics.has(.boundaryFixes)
         var (hasAmount, persists) = (false, false)

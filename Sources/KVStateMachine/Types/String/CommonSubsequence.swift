@@ -103,7 +103,7 @@ private final class CommonSubsequence {
     /// The lengths of the prefixes that the walk back through the table has not visited.
     private var (row, column): (Int, Int)
 
-    /// The most words of the table and the masks together: 32 MiB.
+    /// The maximum number of words in the table and the masks together, which is 32 MiB.
     private static let mostWords: Int = 1 << 22
     /// The number of words, or of moves through the table, that count as one step.
     private static let wordsPerStep: Int = 16

@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// An estimate of how many different elements were added, in the bytes that Redis keeps it in.
+/// A HyperLogLog, which estimates the number of distinct elements. It is stored in the same format as in Redis.
 ///
-/// Each of 16,384 registers stands for a part of all elements, and holds the longest run of zeros that a hash of one of them
-/// has ended in, and one more.
+/// An element's hash selects one of 16,384 registers. Each register holds the largest number of trailing zeros, plus
+/// one, that it has seen in the remaining bits of a hash.
 struct HyperLogLog {
     private var registers = [UInt8](repeating: 0, count: count)
 
     private static let count = 1 << indexBits
     private static let indexBits = 14
-    /// The most zeros that what is left of a hash may end in.
+    /// The maximum number of trailing zeros in the hash bits that remain after the register index.
     private static let mostZeros = 64 - indexBits
     private static let headerBytes = 16
     private static let denseBytes = headerBytes + count * 6 / 8
-    /// The longest that registers are kept as runs.
+    /// The size limit in bytes of the sparse (run-length) encoding.
     private static let sparseBytes = 3000
     private static let magic = Array("HYLL".utf8)
 
-    /// One that has seen nothing.
+    /// Creates an empty HyperLogLog.
     init() {}
 
-    /// Reads what a key has.
+    /// Decodes the value of a key.
     init(of entry: Entry) throws(KVError) {
         guard entry.isString else { throw .wrongType }
         let value = entry.value
@@ -33,7 +33,7 @@ struct HyperLogLog {
         if value[4] == 0 { readDense(coded) } else { try readSparse(coded) }
     }
 
-    /// Register by register, from the lowest bits up.
+    /// Decodes the dense encoding: 6 bits for each register, least significant bits first.
     private mutating func readDense(_ coded: ByteView) {
         for index in 0..<Self.count / 4 {
             let four = coded.paddedWord(at: 3 * index)
@@ -64,10 +64,11 @@ struct HyperLogLog {
         guard register == Self.count else { throw damaged }
     }
 
-    /// As a key keeps it.
+    /// The encoded value, as it is stored in a key.
     var bytes: [UInt8] {
         let sparse = sparseCode
-        // The last eight bytes are where Redis remembers its estimate; their highest bit says that it does not.
+        // The last eight bytes of the header are Redis' cached cardinality. Their highest bit marks the cache as
+        // invalid.
         var header = Self.magic + Array(repeating: 0, count: 12)
         header[4] = sparse == nil ? 0 : 1
         header[15] = 0x80
@@ -88,7 +89,7 @@ struct HyperLogLog {
         return code
     }
 
-    /// The registers as runs; nil if that is too long, or if one holds more than a run can say.
+    /// The sparse encoding; nil if it would be too long, or if a register exceeds 32, which it cannot represent.
     private var sparseCode: [UInt8]? {
         var code: [UInt8] = []
         var at = 0
@@ -110,7 +111,7 @@ struct HyperLogLog {
         return code
     }
 
-    /// - Returns: Whether that has changed anything.
+    /// - Returns: Whether a register has changed.
     mutating func add(_ element: ByteView) -> Bool {
         let hash = Self.hash(of: element)
         let index = Int(hash % UInt64(Self.count))
@@ -129,7 +130,7 @@ struct HyperLogLog {
 
     private static func hash(of bytes: ByteView) -> UInt64 { bytes.murmurHash(seed: 0xADC8_3B19) }
 
-    /// How many different elements it has seen, within 0.8 % as a rule (Ertl, arXiv:1702.01284).
+    /// The estimated number of distinct elements, with a standard error of 0.8 % (Ertl, arXiv:1702.01284).
     var estimate: Int64 {
         var counts = [Int](repeating: 0, count: 64)
         for register in registers { counts[Int(register)] += 1 }
@@ -138,7 +139,7 @@ struct HyperLogLog {
         for zeros in (1...Self.mostZeros).reversed() { sum = (sum + Double(counts[zeros])) * 0.5 }
         sum += all * Self.sigma(Double(counts[0]) / all)
         let estimate = (0.721347520444481703680 * all * all / sum).rounded()
-        // Registers that nobody's elements have filled may stand for infinitely many.
+        // A client can store arbitrary registers, whose estimate may be infinite.
         return estimate < 0x1p63 ? Int64(estimate) : .max
     }
 

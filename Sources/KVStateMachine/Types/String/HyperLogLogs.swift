@@ -54,16 +54,16 @@ extension Keyspace {
     }
 }
 
-/// What the HyperLogLogs of some keys have seen together.
+/// The union of the HyperLogLogs of several keys, computed in slices.
 private struct MergedLogs {
     private let keys: [[UInt8]]
     private let semantics: Semantics
     private var taken = 0
-    /// The keys that are merged already: one that is named again adds nothing.
+    /// The keys that have been merged. A repeated key adds nothing, so it is skipped.
     private var merged: Set<[UInt8]> = []
     private(set) var log = HyperLogLog()
 
-    /// What one takes, in steps.
+    /// The steps that are charged for merging one HyperLogLog.
     private static let stepsEach = 1024
 
     init(_ keys: [Key], _ semantics: Semantics) {
@@ -77,7 +77,7 @@ private struct MergedLogs {
         }
     }
 
-    /// - Returns: Whether all are in it.
+    /// - Returns: Whether all keys have been merged.
     mutating func proceed(_ steps: inout Int, in keyspace: borrowing Keyspace) throws(KVError)
         -> Bool
     {
@@ -147,7 +147,7 @@ private struct SeenElements: LongWork {
             }
         }
         guard elements.isEmpty else { return nil }
-        // It was read whole, and may be written whole.
+        // Charge for decoding all registers, and for possibly encoding them again.
         steps -= 192
         guard isChanged else { return .integer(0) }
         unsafe key.withUnsafeBytes {

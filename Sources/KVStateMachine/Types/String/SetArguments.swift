@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The conditions and extras of `SET`.
+/// The options of `SET`.
 struct SetArguments {
     /// What must hold for a `SET` to happen.
     enum Condition {
         case always, ifAbsent, ifPresent
     }
 
-    /// What becomes of the key's deadline.
+    /// Whether the key's TTL is removed, kept or set.
     enum Expiry {
         case none, keep, at(Int64)
     }
 
     var condition = Condition.always
-    /// Whether the old value is the answer.
+    /// True for `GET`: the reply is the old value.
     var returnsOldValue = false
     var expiry = Expiry.none
 }
@@ -27,10 +27,10 @@ extension SetArguments {
         return try SetArguments(&call, comparison: &comparison).returnsOldValue ? .values : .small
     }
 
-    /// Takes what follows key and value.
+    /// Parses the options after the key and the value.
     ///
-    /// As Redis: options in any order and case, the same one any number of times, but none together
-    /// with one it contradicts; a time is looked at only when all options are known to be right.
+    /// As in Redis, options may be in any order and letter case, and may be repeated. Conflicting options are a syntax
+    /// error. The expiry time is parsed only after all options have been found valid.
     /// - Parameter comparison: Gets the condition on the value. It is separate so that a plain `SET` has less to copy.
     init(_ call: inout CommandCall, comparison: inout ValueCondition?) throws(KVError) {
         self.init()
@@ -72,7 +72,7 @@ extension SetArguments.Expiry {
             self = .none
             while call.semantics.has(.redis8Options), call.take("PERSIST") {}
         } else if let unit = call.takeUnit(), !call.isEmpty {
-            // The option may be repeated, and the last time counts.
+            // The option may be repeated, and its last value counts.
             while call.semantics.has(.redis8Options), call.has(3) {
                 _ = call.next()
                 guard call.takeUnit() == unit else { throw .syntax }

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// What else can be done with strings.
+// Further string commands: `GETRANGE`, `SUBSTR`, `SETRANGE`, `GETEX`, `MSETNX` and `INCRBYFLOAT`.
 enum StringPartCommands: CommandFamily {
     static let all: [CommandSpec] = [
         getRange(160, "getrange", since: "2.4.0"),
@@ -107,7 +107,7 @@ extension CommandCall {
 }
 
 extension ByteView {
-    /// The bytes from one through another as a client means them, counted from −1 for the last, as far as there are any.
+    /// Resolves a client's inclusive byte range, where −1 is the last byte, and clamps it to the string.
     fileprivate func range(from start: Int64, through stop: Int64) -> Range<Int> {
         let count = Int64(self.count)
         if start < 0, stop < 0, start > stop { return 0..<0 }
@@ -136,8 +136,10 @@ extension StringPartCommands {
 }
 
 extension Keyspace {
-    /// Overwrites a part of a key's string, which grows with zeros as far as that takes; it may be as long as that.
-    /// - Complexity: O(bytes), or O(n) for a string with n bytes that grows, or that somebody needs as it is.
+    /// Overwrites a part of a key's string, after padding the string with zeros if it is too short.
+    ///
+    /// The caller must check that the new length is within the limit.
+    /// - Complexity: O(bytes), or O(n) for a string of n bytes that grows or whose old contents are still in use.
     mutating func overwrite(_ key: Key, from offset: Int, with bytes: ByteView) {
         let position = find(key)
         let missing = offset + bytes.count - (position?.entry.valueLength ?? 0)

@@ -251,10 +251,10 @@ extension Keyspace {
 }
 
 extension CommandCall {
-    /// Takes the number that is to be subtracted, as the one to add.
+    /// Takes the decrement argument, and returns its negation.
     fileprivate mutating func opposite() throws(KVError) -> Int64 {
         let number = try integer()
-        // The least number has none.
+        // `Int64.min` cannot be negated.
         guard number != .min else { throw KVError("ERR decrement would overflow") }
         return -number
     }

@@ -127,7 +127,7 @@ struct XXH3 {
     private static let mix1: UInt64 = 0x1656_6791_9E37_79F9
     private static let mix2: UInt64 = 0x9FB2_1C65_1E98_DF25
 
-    /// The specification's 192 bytes.
+    /// The default secret of the specification, which has 192 bytes.
     private static let defaultSecret: [UInt64] =
         ([
             0xB8FE_6C39_23A4_4BBE, 0x7C01_812C_F721_AD1C, 0xDED4_6DE9_8390_97DB,
