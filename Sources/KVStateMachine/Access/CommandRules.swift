@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which commands somebody may have carried out: rules such as `+@read` and `-get`, of which the later ones count.
+/// The ACL rules for commands, such as `+@read` and `-get`. A later rule overrides an earlier one.
 ///
-/// A rule is kept as it was said, also if it is about a command that this program doesn't know: others may run a newer one.
+/// A rule is stored as written, even if this release does not know its command. Other members may run a newer release.
 struct CommandRules: Sendable {
-    /// Whether they begin with `+@all`.
+    /// True if the rules begin with `+@all`.
     private(set) var beginWithAll = false
-    /// In small letters.
+    /// The rules in lowercase, in order.
     private(set) var rules: [String] = []
-    /// What follows from them, by the places of ``CommandUnits``.
+    /// Whether the rules allow each command or subcommand, indexed like ``CommandUnits``.
     private var allowed = [Bool](repeating: false, count: CommandUnits.all.count)
-    /// Only with these first arguments.
+    /// The commands that are allowed only with a specific first argument, as in `+select|0`.
     private var arguments: [(place: Int, argument: String)] = []
 
-    /// Whether there is nothing that they forbid.
+    /// True if the rules forbid no command.
     var allowEverything: Bool { beginWithAll && allowed.allSatisfy(\.self) }
 
     /// - Parameter arguments: Without the command's name.
@@ -37,7 +37,7 @@ struct CommandRules: Sendable {
         return result
     }
 
-    /// Adds a rule, which makes earlier ones about the same needless.
+    /// Appends a rule, and removes the earlier rules for the same subject, which it overrides.
     mutating func add(_ rule: String) {
         let subject = rule.dropFirst()
         if subject == "@all" {
@@ -51,7 +51,7 @@ struct CommandRules: Sendable {
         follow(rule)
     }
 
-    /// - Returns: Whether it has made a difference.
+    /// - Returns: False if the rule is known to have changed nothing.
     @discardableResult private mutating func follow(_ rule: String) -> Bool {
         let isAllowed = rule.hasPrefix("+")
         let subject = String(rule.dropFirst())
@@ -92,10 +92,10 @@ struct CommandRules: Sendable {
         if !arguments.isEmpty { arguments.removeAll { $0.place == place } }
     }
 
-    /// All that it takes to make them, in order.
+    /// The rules that recreate this value, in order.
     var words: [String] { [beginWithAll ? "+@all" : "-@all"] + rules }
 
-    /// The same for people: without what makes no difference.
+    /// The rules for display, without those that have no effect.
     var text: String {
         var rules = CommandRules()
         rules.add(words[0])

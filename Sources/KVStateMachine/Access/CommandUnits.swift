@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What rules may tell apart: every command, and behind it each that it is many by.
+/// The units that ACL rules can name: each command, followed by its subcommands.
 enum CommandUnits {
     struct Unit: Sendable {
         /// `get`, or `client|id`.
         let name: String
         let categories: CommandCategories
-        /// Whether clients may know of it.
+        /// True if the unit is visible to clients.
         let isListed: Bool
         /// See ``CommandSpec/Subcommand/feature``.
         var feature: StoreFeature = .strings
@@ -25,7 +25,7 @@ enum CommandUnits {
     /// In the order of ``CommandSpec/all``.
     static let all = byCommand.flatMap(\.self)
 
-    /// Where the units of each command are, by the command's place.
+    /// The range of each command's units in `all`, indexed by the command's `place`.
     private static let ofCommand: [Range<Int>] = {
         var end = 0
         return byCommand.map { units in
@@ -37,10 +37,10 @@ enum CommandUnits {
     private static let placeOfName = Dictionary(
         uniqueKeysWithValues: all.indices.filter { all[$0].isListed }.map { (all[$0].name, $0) })
 
-    /// - Parameter name: In small letters.
+    /// - Parameter name: In lowercase.
     static func place(of name: String) -> Int? { placeOfName[name] }
 
-    /// The units that a rule about one of them is about: a command's are all that it is many by.
+    /// The units that a rule for the unit at `place` covers. A rule for a command also covers its subcommands.
     static func places(under place: Int) -> Range<Int> {
         all[place].name.contains("|")
             ? place..<place + 1 : ofCommand.first { $0.lowerBound == place } ?? place..<place + 1
@@ -50,7 +50,7 @@ enum CommandUnits {
         all[ofCommand[Int(command.place)].lowerBound].name
     }
 
-    /// What a command is, by its first argument if it is many.
+    /// The index of a call's unit: the subcommand that its first argument names, or else the command itself.
     static func place(
         of command: CommandID, _ arguments: [ByteView], _ semantics: Semantics = .current
     ) -> Int {
@@ -65,7 +65,7 @@ enum CommandUnits {
 }
 
 extension CommandCategories {
-    /// The commands that belong to it, and what they are many by.
+    /// The names of the commands and subcommands in these categories.
     package var commandNames: [String] {
         CommandUnits.all.filter { $0.isListed && !$0.categories.isDisjoint(with: self) }
             .map(\.name)

@@ -2,9 +2,9 @@
 
 internal import CSwiftRaftChecksum
 
-/// The SHA-256 of a password, which is all that is kept of it.
+/// The SHA-256 of a password. The password itself is never stored.
 package struct PasswordHash: Equatable, Sendable {
-    /// 64 hexadecimal digits, small ones.
+    /// 64 lowercase hexadecimal digits.
     package let digits: [UInt8]
 
     private static let isAccelerated = cchecksum_has_sha256()
@@ -38,7 +38,7 @@ package struct PasswordHash: Equatable, Sendable {
         value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10
     }
 
-    /// Takes as long however much of it is the same: time tells nobody how much of a guess was right.
+    /// Compares in constant time, so that timing does not reveal how much of a guess was right.
     package static func == (a: PasswordHash, b: PasswordHash) -> Bool {
         zip(a.digits, b.digits).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
     }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What somebody may do with a key.
+/// The ACL permissions for a key.
 package struct KeyAccess: OptionSet, Sendable {
     package let rawValue: UInt8
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Learn something of its value.
+    /// Permission to read the key's value.
     static let read = KeyAccess(rawValue: 1)
-    /// Change it.
+    /// Permission to change the key.
     static let write = KeyAccess(rawValue: 2)
     static let all: KeyAccess = [.read, .write]
 }
 
-/// Commands together with the keys and the channels that they may be about.
+/// An ACL selector: a set of commands, with the keys and the channels that they may use.
 package struct Selector: Sendable {
     private struct KeyPattern {
         let pattern: [UInt8]
@@ -34,7 +34,7 @@ package struct Selector: Sendable {
     /// Whether it forbids nothing.
     var allowsEverything: Bool { hasAllKeys && hasAllChannels && commands.allowEverything }
 
-    /// Takes a rule over.
+    /// Applies one ACL rule to the selector.
     mutating func add(_ rule: [UInt8]) throws(RuleError) {
         let text = String(decoding: rule, as: UTF8.self).lowercased()
         switch text {
@@ -87,7 +87,7 @@ package struct Selector: Sendable {
         } else {
             keys.append(KeyPattern(pattern: Array(pattern), access: access))
         }
-        // Written down it is the rule for all keys, and has to be it here, too.
+        // This pattern is serialized as `~*`, which is read back as `allkeys`. So it must mean the same here.
         if keys.contains(where: { $0.pattern == [UInt8(ascii: "*")] && $0.access == .all }) {
             hasAllKeys = true
             keys = []
@@ -100,7 +100,7 @@ package struct Selector: Sendable {
         if !channels.contains(where: { $0[...] == pattern }) { channels.append(Array(pattern)) }
     }
 
-    /// Whether a key may be used so. One that is not read nor changed only has to be known by name.
+    /// True if the selector grants `access` to the key. With an empty `access`, the key only has to match a pattern.
     func allows(_ key: ByteView, _ access: KeyAccess) -> Bool {
         hasAllKeys
             || keys.contains {
@@ -108,11 +108,12 @@ package struct Selector: Sendable {
             }
     }
 
-    /// Whether all keys with a prefix may be used so.
+    /// True if the selector grants `access` to every key with this prefix.
     func allows(allWith prefix: [UInt8], _ access: KeyAccess) -> Bool {
         hasAllKeys
             || keys.contains { key in
-                // Whatever else a pattern says is taken to leave some of them out.
+                // Only a literal prefix followed by `*` counts. Any other pattern is assumed to exclude some of the
+                // keys.
                 guard key.access.isSuperset(of: access), key.pattern.last == UInt8(ascii: "*")
                 else {
                     return false
@@ -122,7 +123,7 @@ package struct Selector: Sendable {
             }
     }
 
-    /// - Parameter isPattern: Whether it describes channels: then a rule has to say the same.
+    /// - Parameter isPattern: True if `channel` is a pattern, which must then equal a rule's pattern literally.
     func allows(channel: ByteView, isPattern: Bool) -> Bool {
         hasAllChannels
             || channels.contains { pattern in
@@ -139,24 +140,24 @@ package struct Selector: Sendable {
         }
     }
 
-    /// The rules that make its keys.
+    /// The selector's key rules.
     package var keyRules: [String] { hasAllKeys ? ["~*"] : keys.map(\.text) }
 
-    /// The rules that make its channels.
+    /// The selector's channel rules.
     package var channelRules: [String] {
         hasAllChannels ? ["&*"] : channels.map { "&" + String(decoding: $0, as: UTF8.self) }
     }
 
-    /// The rules that make its commands.
+    /// The selector's command rules.
     package var commandRules: String { commands.text }
 
-    /// All of it, as people read it.
+    /// The whole selector, as `ACL LIST` shows it.
     var text: String {
         (keyRules + (hasAllChannels ? [] : ["resetchannels"]) + channelRules + [commandRules])
             .joined(separator: " ")
     }
 
-    /// The rules that make it from an empty one, each without a space.
+    /// The rules that recreate the selector from an empty one. None of them contains a space.
     var words: [[UInt8]] {
         let keys = self.keys.map { key in
             let mark = key.access == .all ? "~" : key.access == .read ? "%R~" : "%W~"

@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why somebody may not have a command carried out.
+/// The reason why the ACL rules deny a command.
 package enum Refusal: Codable, Equatable, Sendable {
-    /// Not at all: its name, such as `get` or `client|list`.
+    /// The command itself is denied. The value is its name, such as `get` or `client|list`.
     case command(String)
     case key([UInt8])
     case channel([UInt8])
-    /// An option that reads keys whose names nobody knows yet.
+    /// An option is denied because it reads keys whose names are not known in advance.
     case option(String)
 }
 
 extension User {
-    /// Why the user may not have a command carried out; nil if he may.
+    /// Checks a command against the user's rules. Returns the reason for denying it, or nil if it is allowed.
     /// - Parameters:
-    ///   - count: How many words it has, the name included.
-    ///   - argument: Gives the word at an index from 1 on.
+    ///   - count: The number of words, including the name.
+    ///   - argument: Returns the word at an index from 1 on.
     package func refusal(
         of command: CommandID, count: Int, argument: (Int) -> UnsafeRawBufferPointer
     ) -> Refusal? {
         refusal(of: command, (1..<max(1, count)).map { unsafe ByteView(argument($0)) })
     }
 
-    /// - Parameter arguments: Without its name.
+    /// - Parameter arguments: The words without the command's name.
     func refusal(of command: CommandID, _ arguments: [ByteView], _ semantics: Semantics = .current)
         -> Refusal?
     {
@@ -35,13 +35,13 @@ extension User {
                 let found = selector.refusal(of: keys, arguments)
                     ?? selector.refusal(ofChannelsOf: command, arguments)
             else { return refusal(ofOptionsOf: command, unit, keys, arguments) }
-            // What no selector allows is more telling than what the first does not.
+            // Report the denial at the latest argument. It is more informative than that of the first selector.
             if found.place > worst.place { worst = found }
         }
         return worst.refusal
     }
 
-    /// The same for a command that stands in words of its own, its name first.
+    /// Checks a command that is given as an array of words, with its name first.
     package func refusal(of command: CommandID, _ words: [[UInt8]]) -> Refusal? {
         refusal(of: command, words, .current)
     }
@@ -60,7 +60,9 @@ extension User {
         }
     }
 
-    /// `SORT` reads keys that it finds by elements: only for those who may read all.
+    /// Checks the `BY` and `GET` options of `SORT`.
+    ///
+    /// They read keys whose names depend on the elements, so they need permission to read all keys.
     private func refusal(
         ofOptionsOf command: CommandID, _ unit: Int, _ keys: [(place: Int, access: KeyAccess)],
         _ arguments: [ByteView]
@@ -80,7 +82,7 @@ extension User {
         return nil
     }
 
-    /// Whether the user may go on getting messages of a channel, or of those that a pattern describes.
+    /// True if the user may still receive the messages of a channel or a pattern.
     package func mayHear(_ channel: [UInt8], isPattern: Bool) -> Bool {
         unsafe channel.withUnsafeBytes { bytes in
             let channel = unsafe ByteView(bytes)
@@ -88,7 +90,7 @@ extension User {
         }
     }
 
-    /// Whether the user may go on being told of all keys with a prefix.
+    /// True if the user may still watch all keys with this prefix.
     package func mayFollow(_ prefix: [UInt8]) -> Bool {
         let words = [Array("KV.WATCH".utf8), Array("PREFIX".utf8), prefix]
         return CommandID(named: words[0]).map { refusal(of: $0, words) == nil } ?? false
@@ -120,7 +122,7 @@ extension Selector {
             channels = arguments.indices
             isPattern = true
         case "kv.watch":
-            // The last one counts.
+            // If `PREFIX` is repeated, the last one applies.
             let word = Array(stride(from: 0, to: arguments.count - 1, by: 2))
                 .last { arguments[$0].matches("PREFIX") }
             let prefix = word.map { arguments[$0 + 1].bytes } ?? []
@@ -136,8 +138,10 @@ extension Selector {
 }
 
 extension CommandID {
-    /// Whether whoever has said who he is may use it. Some only carry others, which are looked at by themselves, or
-    /// say how fresh reads are to be.
+    /// For each command, whether every authenticated user may run it.
+    ///
+    /// Besides the commands that need no authentication, these are `KV.IDEM`, whose inner command is checked
+    /// separately, and `READONLY` and `READWRITE`, which only set the freshness of reads.
     private static let placesForAll: [Bool] = all.map { command in
         let spec = command.spec
         if spec.flags.contains(.noAuth) { return true }

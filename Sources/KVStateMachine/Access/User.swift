@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Somebody who may have commands carried out, and which: what `ACL SETUSER` has made of a name.
+/// An ACL user, as `ACL SETUSER` defines it.
 ///
-/// Never changed, but replaced: whoever holds one sees that there is another.
+/// A user is immutable. A change creates a new object, so a holder can detect the change by identity.
 package final class User: Sendable {
     package let name: [UInt8]
-    /// The entry of the log that has made the name known: somebody else may have had it before.
+    /// The index of the log entry that created the user. It distinguishes the user from an earlier one with the same
+    /// name.
     package let origin: UInt64
     package let rules: UserRules
-    /// Whether no command of his has to be looked at.
+    /// True if the user is unrestricted, so that its commands need no checks.
     package let mayDoEverything: Bool
-    /// Bytes that he takes, written down.
+    /// The size of the encoded user in bytes.
     let byteCount: Int
     let digest: UInt64
 
-    /// Who everybody is that has not said otherwise.
+    /// The name of the user that a connection has until it authenticates as another.
     package static let defaultName = Array("default".utf8)
-    /// What he may do until somebody changes that: everything.
+    /// The `default` user until it is changed. It may do everything.
     static let initialDefault = User(defaultName, origin: 0, .ofDefault)
 
     init(_ name: [UInt8], origin: UInt64, _ rules: UserRules) {
@@ -27,14 +28,14 @@ package final class User: Sendable {
         let bytes = Self.bytes(name, origin, rules)
         byteCount = bytes.count
         digest = unsafe bytes.withUnsafeBytes {
-            // What was added is not zero, whatever was.
+            // The constants keep a user's contribution to the state hash from being zero, even if the value digest is.
             unsafe ValueDigest.folded(
                 ValueDigest(ByteView($0)).rawValue ^ 0xA24B_AED4_963E_E407,
                 UInt64($0.count) &* 0x9FB2_1C65_1E98_DF25 | 1)
         }
     }
 
-    /// As a client of `ACL LIST` gets it.
+    /// The user's line in the reply of `ACL LIST`.
     package func text(_ ownPassword: PasswordHash?) -> String {
         var words = ["user", String(decoding: name, as: UTF8.self)]
         words += rules.flags(ownPassword)
@@ -51,13 +52,13 @@ package final class User: Sendable {
 }
 
 extension UserRules {
-    /// `on` or `off`, and `nopass` if any password does.
-    /// - Parameter ownPassword: What the member was started with that is asked.
+    /// The flags `on` or `off`, and `nopass` if any password is accepted.
+    /// - Parameter ownPassword: The password that this member was started with.
     package func flags(_ ownPassword: PasswordHash?) -> [String] {
         [isOn ? "on" : "off"] + (acceptsAnything(ownPassword) ? ["nopass"] : [])
     }
 
-    /// Of which passwords one has to be said.
+    /// The hashes of the accepted passwords.
     package func hashes(_ ownPassword: PasswordHash?) -> [String] {
         let hashes =
             switch passwords {
@@ -68,7 +69,7 @@ extension UserRules {
         return hashes.map { String(decoding: $0.digits, as: UTF8.self) }
     }
 
-    /// Whether nothing has to be said.
+    /// True if the user needs no password.
     package func acceptsAnything(_ ownPassword: PasswordHash?) -> Bool {
         switch passwords {
         case .any: true
@@ -77,7 +78,7 @@ extension UserRules {
         }
     }
 
-    /// Whether somebody who says this is the one.
+    /// True if the user is enabled and this password authenticates it.
     package func accept(_ password: PasswordHash, _ ownPassword: PasswordHash?) -> Bool {
         guard isOn else { return false }
         switch passwords {

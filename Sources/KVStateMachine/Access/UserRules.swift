@@ -1,26 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What makes a user, by the rules of `ACL SETUSER`.
+/// The passwords and permissions of a user, as the rules of `ACL SETUSER` set them.
 package struct UserRules: Sendable {
-    /// By what somebody shows that he is the one.
+    /// The passwords that authenticate a user.
     enum Passwords: Sendable {
         case any
-        /// By one of these.
+        /// Any one of these passwords.
         case some([PasswordHash])
-        /// By that with which the member was started that is asked, or by nothing if that was none: only `default`.
+        /// The password that the authenticating member was started with, or any if it has none. Only `default` can have
+        /// this.
         case ofMember
     }
 
-    /// Whether somebody can say that he is the one.
+    /// True if the user is enabled, so that clients can authenticate as it.
     package private(set) var isOn = false
     private(set) var passwords = Passwords.some([])
-    /// At least one, which most rules are about.
+    /// The selectors. The first is the root selector, which always exists, and which rules outside parentheses change.
     package private(set) var selectors = [Selector()]
 
-    /// Those of a new user, who may do nothing.
+    /// Creates the rules of a new user, which may do nothing.
     init() {}
 
-    /// Those of `default` until somebody changes them.
+    /// The initial rules of the `default` user.
     static let ofDefault: UserRules = {
         var rules = UserRules()
         rules.isOn = true
@@ -29,13 +30,13 @@ package struct UserRules: Sendable {
         return rules
     }()
 
-    /// What says that a password is that of a member, see ``Passwords/ofMember``.
+    /// The rule that selects the member's own password. See ``Passwords/ofMember``.
     static let passwordOfMember = Array("filepass".utf8)
 
-    /// Takes a rule over; passwords are hashes here.
+    /// Applies one rule. Passwords must already have been replaced by their hashes.
     mutating func add(_ rule: [UInt8]) throws(RuleError) {
         switch String(decoding: rule.prefix(32), as: UTF8.self).lowercased() {
-        // There are no payloads to be looked at.
+        // Redis' rules for sanitizing payloads are accepted, and have no effect.
         case "", "sanitize-payload", "skip-sanitize-payload": return
         case "on": isOn = true
         case "off": isOn = false
@@ -80,14 +81,14 @@ package struct UserRules: Sendable {
         passwords = .some(hashes.filter { $0 != hash })
     }
 
-    /// Whether somebody can come in by them and change users.
+    /// True if a client can authenticate as this user and run `ACL SETUSER`.
     var mayChangeUsers: Bool {
         if case .some(let hashes) = passwords, hashes.isEmpty { return false }
         guard isOn, let place = CommandUnits.place(of: "acl|setuser") else { return false }
         return selectors.contains { $0.commands.allow(place, []) }
     }
 
-    /// The rules that make them from those of a new user.
+    /// The rules that recreate this value from the rules of a new user.
     var words: [[UInt8]] {
         let passwords =
             switch passwords {
@@ -102,13 +103,14 @@ package struct UserRules: Sendable {
     }
 }
 
-// At the door.
+// Validation in the gateway, before the rules enter the log.
 extension UserRules {
-    /// The rules that a client has said, as they may stand in the log: without passwords.
+    /// Validates a client's rules and converts them for the log, with hashes in place of passwords.
     /// - Parameters:
-    ///   - name: Whom they are about.
-    ///   - ownPassword: What the member was started with. Where `default` had none but this, it goes on beside a new one.
-    /// - Throws: What the client is to be told.
+    ///   - name: The user that the rules apply to.
+    ///   - ownPassword: The password that this member was started with. If it was the only password of `default`, it
+    ///     stays valid when another one is added.
+    /// - Throws: The error to send to the client.
     package static func words(
         from arguments: [[UInt8]], for name: [UInt8], _ ownPassword: PasswordHash?
     ) throws(KVError) -> [[UInt8]] {
@@ -128,7 +130,7 @@ extension UserRules {
                 switch rule.first {
                 case UInt8(ascii: ">"): words.append(hashed(rule, as: "#"))
                 case UInt8(ascii: "<"): words.append(hashed(rule, as: "!"))
-                // Not for clients to say.
+                // The `?` rule is internal, so clients may not send it.
                 case UInt8(ascii: "?"): throw .syntax
                 case UInt8(ascii: "("):
                     for part in parts(of: rule) { try checkCommand(part) }
@@ -153,7 +155,7 @@ extension UserRules {
         return words
     }
 
-    /// Refuses what is no rule at all before it is in the log: it may have a password in it.
+    /// Refuses a malformed rule before it enters the log, because it may contain a password.
     private static func check(_ rule: [UInt8]) throws(RuleError) {
         var rules = UserRules()
         do throws(RuleError) { try rules.add(rule) } catch {
@@ -173,7 +175,7 @@ extension UserRules {
         try CommandRules.check(String(decoding: rule, as: UTF8.self).lowercased())
     }
 
-    /// A selector may have come in several words.
+    /// Joins each selector that a client has sent as several arguments into one rule.
     private static func merged(_ arguments: [[UInt8]]) throws(KVError) -> [[UInt8]] {
         var rules: [[UInt8]] = []
         var selector: [UInt8]?
@@ -195,7 +197,7 @@ extension UserRules {
 }
 
 extension KVError {
-    /// What a client is told who has said a rule that is none; of passwords nothing is repeated.
+    /// Creates the error for an invalid rule. It never repeats a password or a password hash.
     init(_ error: RuleError, in rule: [UInt8]) {
         let isSecret = rule.first.map { "<>#!?".utf8.contains($0) } ?? false
         let text =

@@ -2,16 +2,18 @@
 
 internal import Raft
 
-/// All users: a part of the state, and replaced as a whole, so that whoever follows it sees at a glance that it has changed.
+/// All ACL users. The table is replicated state.
+///
+/// It is immutable and is replaced as a whole, so a holder can detect a change by identity.
 package final class UserTable: Sendable {
-    /// By name; without `default` as long as nobody has changed him.
+    /// The users, sorted by name. `default` is absent until it has been changed.
     private let users: [User]
-    /// The sum over all users; 0 if there is none.
+    /// The sum of the digests of all users; 0 if there is none.
     let digest: UInt64
 
     package static let empty = UserTable([])
 
-    /// Bytes that all may have together, written down, and one of them: he is read anew at every change.
+    /// The limits on the encoded size of all users, and of one user. Every change processes the whole user again.
     fileprivate static let mostBytes = 1 << 20
     static let mostBytesOfUser = 16 << 10
 
@@ -49,11 +51,11 @@ package final class UserTable: Sendable {
         (old.users + [old.defaultUser]).allSatisfy { user(named: $0.name)?.digest == $0.digest }
     }
 
-    /// Everybody who doesn't say who he is.
+    /// The user of the connections that have not authenticated as another.
     package var defaultUser: User { user(named: User.defaultName) ?? .initialDefault }
 
-    /// The table with a user to whom rules were added, or with a new one.
-    /// - Parameter index: The entry that does it.
+    /// Returns a table in which the rules are applied to a user. The user is created if it does not exist.
+    /// - Parameter index: The index of the log entry that makes the change.
     func setting(
         _ name: [UInt8], _ words: [[UInt8]], at index: LogIndex
     ) throws(KVError) -> UserTable {
@@ -76,13 +78,13 @@ package final class UserTable: Sendable {
         return try UserTable(Self.sorted(others + [changed])).checked()
     }
 
-    /// The table without some users, and how many of them there were.
+    /// Returns the table without these users, and the number of them that existed.
     func removing(_ names: [[UInt8]]) throws(KVError) -> (UserTable, count: Int) {
         let left = users.filter { !names.contains($0.name) }
         return (try UserTable(left).checked(), users.count - left.count)
     }
 
-    /// Somebody has to be left who can mend what a mistake has made.
+    /// Throws unless some user can still change users, so that an operator can always correct a mistake.
     private func checked() throws(KVError) -> UserTable {
         guard defaultUser.rules.mayChangeUsers || users.contains(where: \.rules.mayChangeUsers)
         else {
@@ -93,7 +95,9 @@ package final class UserTable: Sendable {
 }
 
 extension UserTable {
-    /// Writes how many there are in 4 bytes, and each: the name, his origin in 8, how many rules make him in 4, and those.
+    /// Writes the number of users in 4 bytes, and then each user.
+    ///
+    /// A user is its name, its `origin` in 8 bytes, the number of its rules in 4, and the rules.
     func write(to writer: inout ByteWriter) {
         writer.write(UInt32(users.count))
         for user in users { user.write(to: &writer) }

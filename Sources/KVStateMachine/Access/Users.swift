@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// What members say for clients that say `ACL SETUSER` and `ACL DELUSER`.
+/// The internal commands that members log for a client's `ACL SETUSER` and `ACL DELUSER`.
 enum UserCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .storeWrite(

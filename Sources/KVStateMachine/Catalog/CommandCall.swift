@@ -1,34 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A command that is being checked or carried out: its arguments, taken one after the other, and the time it is.
+/// One invocation of a command: a cursor over its arguments, and the time at which it runs.
 ///
-/// The arguments lie in somebody else's memory: a call, and what it gives, must not be kept.
+/// The call only borrows the arguments. Do not keep a call, or the views that it returns.
 package struct CommandCall {
-    /// What is called.
+    /// The command that is called.
     private(set) var command: CommandID
-    /// The cluster time in milliseconds: that of the entry, or what a member takes it to be, which may be later.
+    /// The cluster time in milliseconds: the log entry's time, or for an unlogged read the member's estimate, which may
+    /// be later.
     let now: Int64
     let arguments: ByteView
     /// The store's ``ClockSetting/lead``; set only when a write is executed.
     var lead: Int64 = 0
-    /// Where in the arguments the next one is.
+    /// The byte offset of the next argument in `arguments`.
     var position = 0
-    /// Whether it comes from the log: then it does the same on all members.
+    /// True if the call comes from the log, so that it must behave the same on all members.
     var isLogged = true
     /// The rules of the machine version under which it is applied.
     var semantics: Semantics = .current
     /// Whether it is one of the commands of a transaction that writes.
     var isInTransaction = false
-    /// Which of its script's commands it is, from 1 on; 0 if it is none's: random choices differ.
+    /// The number of this call within its script, counted from 1; 0 outside a script. It varies the seed of random
+    /// choices.
     var turn: UInt32 = 0
-    /// That of the first argument, if it was asked for.
+    /// The hash of the first argument, if `firstKey()` has computed it.
     private var firstHash: KeyHash?
 
-    /// The bytes of an argument's length, which stands before it.
+    /// The size of an argument's length prefix in bytes.
     static let lengthBytes = 4
 
-    /// Writes an argument behind its length.
-    /// - Returns: Where the next one begins.
+    /// Writes an argument with its length prefix.
+    /// - Returns: The offset at which the next argument begins.
     @inlinable @inline(__always)
     package static func write(
         _ argument: UnsafeRawBufferPointer, to free: UnsafeMutableRawBufferPointer, at start: Int
@@ -42,7 +44,7 @@ package struct CommandCall {
         unsafe target.storeBytes(of: length, as: UInt32.self)
         guard let source = argument.baseAddress else { return end }
         if count >= 8, count <= 16 {
-            // Most keys: two words, which may overlap, take less time than a call.
+            // Most keys have this length. Copying two possibly overlapping words is faster than calling `memcpy`.
             let first = unsafe source.loadUnaligned(as: UInt64.self)
             let last = unsafe source.loadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
             unsafe target.storeBytes(of: first, toByteOffset: 4, as: UInt64.self)
@@ -53,7 +55,7 @@ package struct CommandCall {
         return end
     }
 
-    /// - Parameter arguments: Each behind its length, the name not included; as ``KVCommand`` writes them.
+    /// - Parameter arguments: The length-prefixed arguments without the name, as ``KVCommand`` encodes them.
     @inline(__always)
     init(_ command: CommandID, _ arguments: ByteView, now: Int64) {
         self.command = command
@@ -71,7 +73,7 @@ package struct CommandCall {
     /// Whether all arguments were taken.
     var isEmpty: Bool { position == arguments.count }
 
-    /// Takes the next argument; there is one.
+    /// Takes the next argument, which must exist.
     @inline(__always)
     mutating func next() -> ByteView {
         assert(WorkProbe.note())
@@ -88,7 +90,7 @@ package struct CommandCall {
         return Key(bytes: next(), hash: firstHash)
     }
 
-    /// The first argument, which is a key, without taking it; who takes it later need not hash it again.
+    /// Returns the first argument as a key without taking it. Its hash is cached for a later `key()`.
     @inline(__always)
     mutating func firstKey() -> Key {
         precondition(position == 0, "the first key of a call that is at byte \(position)")
@@ -130,7 +132,7 @@ package struct CommandCall {
         return count
     }
 
-    /// Whether at least so many arguments are left. Unlike ``count``, it does not look at the others.
+    /// True if at least `wanted` arguments are left. Unlike ``count``, it does not scan the rest.
     func has(_ wanted: Int) -> Bool {
         var rest = self
         for _ in 0..<wanted {
@@ -140,7 +142,7 @@ package struct CommandCall {
         return true
     }
 
-    /// Takes the next argument if it is this word, which is in capital letters, in any case.
+    /// Takes the next argument if it equals `word`, ignoring case. `word` must be in uppercase.
     mutating func take(_ word: StaticString) -> Bool {
         guard !isEmpty else { return false }
         var rest = self
@@ -149,17 +151,17 @@ package struct CommandCall {
         return true
     }
 
-    /// Calls `body` with the part of a call that begins at a place in its arguments, as a call of its own.
+    /// Calls `body` with the next part of a long command, as a call of its own.
     /// - Parameters:
-    ///   - start: 0, or where the last part has ended; then where this one ends.
-    ///   - steps: How many keys or elements it has at most, each with what belongs to it; fewer if they come with long values.
+    ///   - start: 0, or the offset at which the previous part ended. On return, the offset at which this part ends.
+    ///   - steps: The maximum number of keys or elements in the part, each with its arguments. Long values reduce it.
     func withPart<Result>(
         from start: inout Int, steps: Int, _ semantics: Semantics,
         _ body: (inout CommandCall) -> Result
     ) -> Result {
         let keys = command.spec.keys
         var rest = self
-        // Every part of a command about one key begins with that.
+        // If the command has one key and many elements, every part repeats the head: the key and the options.
         let head = keys.argumentsPerElement == 0 ? 0 : headEnd(semantics)
         rest.position = max(start, head)
         let first = rest.position
@@ -187,7 +189,7 @@ package struct CommandCall {
         return body(&call)
     }
 
-    /// Where the first element is: behind the key, and what says whose elements they are or how to add them.
+    /// The offset of the first element. It follows the key, any fixed arguments, and the options of `ZADD`.
     private func headEnd(_ semantics: Semantics) -> Int {
         var rest = self
         rest.position = 0
@@ -211,10 +213,12 @@ package struct CommandCall {
         }
     }
 
-    /// What is copied in the time of a step.
+    /// The number of bytes that are copied in one step.
     static let bytesPerStep = 4096
 
-    /// Whether these are arguments that the door lets in: see ``KVCommand/encode(_:count:extent:at:version:to:argument:)``.
+    /// True if the arguments have a valid encoding, count and size.
+    ///
+    /// See ``KVCommand/encode(_:count:extent:at:version:to:argument:)``.
     func isSound() -> Bool {
         var at = 0
         var count = 0
@@ -228,14 +232,14 @@ package struct CommandCall {
             else { return false }
             at += length
         }
-        // Its commands say for themselves whose keys they are about.
+        // Each command in a transaction carries its own database, so the transaction's must be 0.
         if command.kind == .transaction { return command.database == 0 && isSoundTransaction() }
         let step = command.spec.keys.step
         return command.spec.wordCounts.contains(count + 1)
             && (step < 2 || count.isMultiple(of: step))
     }
 
-    /// The command as one would type it, long words cut short: to be read, not parsed.
+    /// The command as a user would type it, with long arguments truncated. It is for display, not for parsing.
     var text: String {
         var text = command.name.uppercased()
         var rest = self

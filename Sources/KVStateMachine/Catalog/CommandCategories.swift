@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What rules call many commands by at once: `+@read`.
+/// A set of ACL categories, which let a rule such as `+@read` name many commands at once.
 ///
-/// A command never changes its own: members that run different programs would not agree on what a script may do.
+/// A command's categories must never change. Otherwise members that run different releases would disagree on what a
+/// script may do.
 package struct CommandCategories: OptionSet, Sendable {
     package let rawValue: UInt32
 
@@ -35,7 +36,7 @@ package struct CommandCategories: OptionSet, Sendable {
     static let search: CommandCategories = CommandCategories(place: 22)
     static let bloom: CommandCategories = CommandCategories(place: 23)
 
-    /// As Redis calls and lists them, in the order of their places.
+    /// The Redis names of the categories, in bit order, which is also the order in which Redis lists them.
     package static let names = [
         "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap",
         "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous",
@@ -48,7 +49,7 @@ package struct CommandCategories: OptionSet, Sendable {
         self.init(place: UInt32(place))
     }
 
-    /// The names of those that are in it.
+    /// The names of the categories in this set.
     package var words: [String] {
         Self.names.indices.filter { rawValue >> UInt32($0) & 1 == 1 }.map { Self.names[$0] }
     }

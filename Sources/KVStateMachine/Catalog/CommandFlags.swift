@@ -16,15 +16,15 @@ package struct CommandFlags: OptionSet, Sendable {
     package static let noAuth = CommandFlags(rawValue: 1 << 7)
     static let allowBusy = CommandFlags(rawValue: 1 << 8)
     static let pubsub = CommandFlags(rawValue: 1 << 10)
-    /// It is for operators.
+    /// The command is administrative.
     static let admin = CommandFlags(rawValue: 1 << 13)
-    /// Only its arguments tell where its keys are.
+    /// The positions of the command's keys depend on its arguments.
     static let movablekeys = CommandFlags(rawValue: 1 << 12)
-    /// Its client waits until there is something to take.
+    /// The command may block its client.
     package static let blocking = CommandFlags(rawValue: 1 << 11)
     /// A category of access control rather than a flag.
     package static let dangerous = CommandFlags(rawValue: 1 << 9)
-    /// It may add far more data than its own length. Redis has no word for it.
+    /// The command may add far more data than its own length. Redis has no such flag.
     static let expands = CommandFlags(rawValue: 1 << 14)
     /// It counts as ``denyoom`` in scripts without ``StoreFeature/release4JSON``.
     static let denyoomInRelease3: CommandFlags = CommandFlags(rawValue: 1 << 15)

@@ -2,22 +2,23 @@
 
 package import Raft
 
-/// A command that this program knows, by the place of its entry in ``CommandSpec/all``, and where it is to be carried out.
+/// A reference to a command's entry in ``CommandSpec/all``, with the database and the flags of one invocation.
 ///
-/// An entry is large; fast code must not copy it.
+/// An entry is large, so hot paths pass this reference and never copy the entry.
 @safe package struct CommandID: @unchecked Sendable {
-    /// Never changed and never freed: to look at it takes no more than a load.
+    /// The entry is never changed or freed, so reading it takes only a load.
     private let entry: UnsafePointer<CommandSpec>
     package let place: UInt16
-    /// Who carries it out.
+    /// Whether the command is a read, a write, a transaction or a gateway command.
     package let kind: CommandSpec.Kind
-    /// Whether it runs a script: then what it does depends on who has said it.
+    /// True if the command runs a script, so that its effect depends on the calling user.
     package let isScript: Bool
-    /// 0 to 15.
+    /// The database in which the command runs, from 0 to 15.
     package var database: UInt8 = 0
-    /// Whether it runs a script that is to add no data, as there is no room. Others are refused then.
+    /// True for a script that must not add data, because memory or disks are full.
+    /// Other commands that add data are refused before they enter the log.
     package var lacksRoom = false
-    /// Whether its last argument is the name of a user who may not do everything. See ``needsCaller``.
+    /// True if the last argument is the name of a restricted user. See ``needsCaller``.
     package var hasCaller = false
 
     /// Every command, in the order of ``CommandSpec/all``.
@@ -29,7 +30,7 @@ package import Raft
     }()
 
     private static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
-    /// Most of the same, to be found without a `String`: a hash table with linear probing.
+    /// The commands with short names, in a hash table with linear probing, so that a lookup needs no `String`.
     private static let shortNamed: [(name: CommandName, command: CommandID)?] = {
         var table: [(name: CommandName, command: CommandID)?] = Array(
             repeating: nil, count: 1 << tableBits)
@@ -73,7 +74,7 @@ package import Raft
         isScript = spec.isScripting && spec.subcommands.isEmpty
     }
 
-    /// The command of that name, in any case; nil if there is none.
+    /// Looks up a command by name, ignoring case; nil if there is none.
     package init?(named name: [UInt8]) {
         guard let found = unsafe name.withUnsafeBytes({ unsafe CommandID(named: $0) }) else {
             return nil
@@ -92,14 +93,15 @@ package import Raft
         self = found
     }
 
-    /// How many bits the number of a command has in the log, with the two below; the other four are its database.
+    /// The number of bits for a command's number in the log, including the two flag bits below. The top four hold the
+    /// database.
     static let numberBits: UInt16 = 12
-    /// Says ``lacksRoom``.
+    /// The bit that encodes ``lacksRoom``.
     private static let roomBit: UInt16 = 1 << 11
-    /// Says ``hasCaller``.
+    /// The bit that encodes ``hasCaller``.
     private static let callerBit: UInt16 = 1 << 10
 
-    /// The command that is written so in the log.
+    /// Decodes the two bytes that identify a command in the log; nil if they are invalid.
     @inline(__always)
     package init?(logged: UInt16) {
         let number = Int(logged & (Self.callerBit - 1))
@@ -116,14 +118,14 @@ package import Raft
         }
     }
 
-    /// How it is written in the log.
+    /// The two bytes that identify the command in the log: its number, its flags and its database.
     @inline(__always)
     package var logged: UInt16 {
         spec.number | UInt16(database) << Self.numberBits
             | (lacksRoom ? Self.roomBit : 0) | (hasCaller ? Self.callerBit : 0)
     }
 
-    /// Whether it runs or loads Lua, and may take much longer than its words suggest.
+    /// True if the command runs or loads Lua, so that it may take much longer than its length suggests.
     package var isScripting: Bool { spec.isScripting }
 
     /// Whether the store checks the user's permissions, because the command does not name all keys that it uses.
@@ -139,13 +141,13 @@ package import Raft
         "lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop", "getdel",
     ].compactMap { named[$0]?.place }
 
-    /// Its entry.
+    /// The command's entry.
     package var spec: CommandSpec { unsafeAddress { unsafe entry } }
 
     /// Whether the command may make the data grow, and is refused when there is no memory for that.
     package var makesDataGrow: Bool { spec.flags.contains(.denyoom) }
 
-    /// The same for a decision that all members have to make alike.
+    /// Like `makesDataGrow`, but by the rules of a machine version, so that all members decide alike.
     func addsData(under semantics: Semantics) -> Bool {
         makesDataGrow || spec.flags.contains(.denyoomInRelease3) && semantics.lacks(.release4JSON)
     }
@@ -153,22 +155,22 @@ package import Raft
     /// Whether it may add far more than its own length: see ``DataLimits/data``.
     package var expands: Bool { spec.flags.contains(.expands) }
 
-    /// The machine version that it asks for with so many words, its name included.
+    /// The machine version that a call with `count` words requires. The count includes the name.
     package func version(ofWords count: Int) -> MachineVersion {
         count > abs(spec.arity) ? max(spec.version, spec.optionsVersion) : spec.version
     }
 
-    /// The name in small letters.
+    /// The name in lowercase.
     package var name: String { spec.name.description }
 
-    /// Whether the command, with arguments of so many bytes, is one to be carried out in parts of so many steps.
+    /// True if the command, with `byteCount` bytes of arguments, must be split into parts of `steps` steps.
     @inline(__always)
     package func isLong(_ byteCount: Int, steps: Int) -> Bool {
         // A key takes five bytes at least.
         byteCount / 5 > steps && (spec.keys.areIndependent || spec.keys.argumentsPerElement > 0)
     }
 
-    /// The most bytes that the argument at an index, from 1 on, may have.
+    /// The maximum length in bytes of the argument at `index`, counted from 1.
     func limit(ofArgument index: Int) -> Int {
         // These arguments are commands, which the size of a log entry bounds. Release 0.2.0 could commit one that is a little
         // longer than `maximumCommandBytes`.

@@ -4,8 +4,8 @@ package import Raft
 
 /// The entry of a command: its name, syntax, keys, ACL categories, notifications, load plan and code.
 ///
-/// The gateway, the log, `COMMAND`, access control, kvcli and the command reference all follow from it. An entry is made by a
-/// function such as `read` or `write`, which chooses defaults. The modifiers, such as `keyFlags`, replace these.
+/// The gateway, the log, `COMMAND`, access control, kvcli and the command reference are all derived from it. A function
+/// such as `read` or `write` creates an entry with defaults. Modifiers such as `keyFlags` replace those.
 package struct CommandSpec: Sendable {
     /// Identifies the command in the log, so it never changes; 0 if the command is never logged.
     package let number: UInt16
@@ -34,7 +34,8 @@ package struct CommandSpec: Sendable {
     var optionsVersion: MachineVersion = .first
     /// True if only members may send it.
     package internal(set) var isInternal: Bool = false
-    /// The feature from which on the command records its changes itself; nil if the ``ChangeRecorder`` finds them.
+    /// The feature with which the command starts to record its own changes; nil if the ``ChangeRecorder`` always finds
+    /// them.
     var recordsOwnChangesFrom: StoreFeature?
     /// Whether the command pauses between its arguments, although it cannot be split into smaller commands.
     var pausesBetweenArguments: Bool = false
@@ -85,12 +86,13 @@ package struct CommandSpec: Sendable {
         }
     }
 
-    /// Refuses invalid arguments before the command enters the log. Their number has been checked.
+    /// Refuses invalid arguments before the command enters the log. The arity has already been checked.
     package typealias Check = @Sendable (inout CommandCall) throws(KVError) -> AnswerSize
     package typealias Read =
         @Sendable (borrowing Keyspace, inout CommandCall) throws(KVError) -> KVAnswer
     package typealias StoreRead = @Sendable (borrowing KVStore, CommandCall) -> KVAnswer
-    /// It must change nothing if it throws, and depend only on its parameters, because all members have to do the same.
+    /// Executes a write. It must change nothing if it throws, and depend only on its parameters, so that all members
+    /// agree.
     package typealias Write =
         @Sendable (inout Keyspace, inout CommandCall) throws(KVError) -> KVReply
     package typealias Begin =
@@ -104,9 +106,9 @@ package struct CommandSpec: Sendable {
     package enum AnswerSize: Sendable {
         /// A few bytes.
         case small
-        /// As much as values of the store.
+        /// As much as whole stored values.
         case values
-        /// As much as so many elements of a collection.
+        /// As much as this number of elements of a collection.
         case elements(Int)
 
         /// How many elements of collections the answer may have; nil if it is small.
@@ -176,11 +178,11 @@ package struct CommandSpec: Sendable {
 extension CommandSpec {
     /// An entry for a command that changes nothing.
     /// - Parameters:
-    ///   - number: One that no other command has or had.
+    ///   - number: The command's number in the log. No other command may have or ever have had it.
     ///   - since: The version of Redis that introduced it.
     ///   - syntax: The arguments after the name: see ``CommandSyntax``.
-    ///   - complexity: If it is not that of the number of keys.
-    ///   - feature: For a new command, a feature of the machine version that no release has yet.
+    ///   - complexity: nil to derive it from the key positions.
+    ///   - feature: The feature that the command requires. A new command needs one of an unreleased machine version.
     static func read(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
@@ -206,7 +208,7 @@ extension CommandSpec {
             syntax: syntax, keys: keys, complexity: complexity, from: feature, .write(check, run))
     }
 
-    /// The same for a command that runs in slices.
+    /// An entry for a command that changes one database, and runs in slices.
     static func longWrite(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
@@ -233,7 +235,7 @@ extension CommandSpec {
             .storeWrite(check, run))
     }
 
-    /// The same for a command that runs in slices.
+    /// An entry for a command that uses several databases or other parts of the store, and runs in slices.
     static func longStoreWrite(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
@@ -261,7 +263,7 @@ extension CommandSpec {
         changing { $0.keySpecs = KeySpec(keys, flags).map { [$0] } ?? [] }
     }
 
-    /// The same for keys that are used in different ways, or that ``KeyPositions`` cannot describe.
+    /// Sets the key specifications, for keys that are used in different ways or that ``KeyPositions`` cannot describe.
     func using(_ specs: KeySpec...) -> CommandSpec { changing { $0.keySpecs = specs } }
 
     /// Replaces the permission that follows from the key flags.
@@ -306,7 +308,7 @@ extension CommandSpec {
     /// Says which cold values the command needs. By default a read is tried, and a write loads its keys whole.
     func loading(_ plan: LoadPlan) -> CommandSpec { changing { $0.loads = plan } }
 
-    /// Says where a sharded cluster runs a command for which its keys do not tell.
+    /// Says where a sharded cluster runs a command whose keys do not determine that.
     func routed(_ rule: SlotUse.Rule) -> CommandSpec { changing { $0.routing = rule } }
 
     /// Makes the command a container. Rules can name each subcommand, and `COMMAND` describes it.

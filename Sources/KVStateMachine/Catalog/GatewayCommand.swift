@@ -2,11 +2,11 @@
 
 internal import Raft
 
-/// A command that the gateway of a member answers by itself: it never comes to the store.
+/// A command that a member's gateway answers itself. It never reaches the store.
 package enum GatewayCommand: Equatable, Sendable {
-    // Exactly once.
+    // Exactly-once writes.
     case once, idem, session
-    // What becomes one command of the store.
+    // Transactions, which reach the store as one command.
     case multi, discard, watch, unwatch, revision
     // The connection.
     case ping, echo, hello, auth, client, select, readonly, readwrite, reset, quit
@@ -16,17 +16,17 @@ package enum GatewayCommand: Equatable, Sendable {
     case operations(OperatorCommand)
     /// The groups and slots of a sharded cluster.
     case group, forward
-    /// Who may use it, and what for.
+    /// Access control.
     case acl
-    // Messages.
+    // Pub/Sub.
     case subscribe, unsubscribe, psubscribe, punsubscribe, ssubscribe, sunsubscribe, pubsub
-    /// Changes of keys.
+    /// `KV.WATCH`, which streams the changes of keys.
     case follow
-    // The members, for clients that look for whom to talk to.
+    // Topology, for clients that discover which member to connect to.
     case sentinel, cluster, role
     /// Downloads of an RDB file.
     case replconf, sync, psync
-    /// What a web browser sends when a page makes it talk to this port.
+    /// `POST` and `Host:`, which a web browser sends when a page makes it connect to this port.
     case browser
 }
 
@@ -140,7 +140,7 @@ extension CommandSpec {
             complexity: "O(1) for each change."),
     ]
 
-    /// Whether the command is one that clients may know of.
+    /// True if the command is visible to clients, for example in `COMMAND`.
     package var isListed: Bool {
         if case .gateway(.browser) = action { false } else { !isInternal }
     }

@@ -9,12 +9,12 @@ internal import SwiftRaftLua
 /// try KVCommand("SET", "greeting", "hello", "EX", "60")
 /// ```
 ///
-/// It keeps the bytes it was read from, with all that is around them, and copies nothing.
+/// It copies nothing, and so keeps the whole buffer that it was decoded from alive.
 public struct KVCommand: Sendable {
-    /// Its bytes: two for database and number, then the arguments, each behind its length in four, up to the end.
+    /// The encoded command: two bytes for the database and the number, then each argument after a four-byte length.
     private var reader: ByteReader
 
-    /// Not kept: with it a command would not fit into registers, and be copied at every call.
+    /// Decoded on each access. Storing it would make a command too large for registers, so every call would copy it.
     private var command: CommandID {
         @inline(__always) get {
             let number = withView { $0.load(UInt16.self, at: 0) }
@@ -27,21 +27,21 @@ public struct KVCommand: Sendable {
 
     static let numberBytes = 2
 
-    /// Whether it leaves everything as it is, and is no transaction.
+    /// True if the command is a read. It is false for a transaction, even a read-only one.
     var isRead: Bool { command.kind == .read }
 
     var isTransaction: Bool { command.kind == .transaction }
 
-    /// Whether its reply may be the text of a script.
+    /// True if the reply may contain text from a script.
     var isScripting: Bool { command.isScripting }
 
-    /// Makes a command from its words, as one would type them.
-    /// - Throws: What a client would be told.
+    /// Creates a command from its words, as you would type them.
+    /// - Throws: The error that a client would receive for these words.
     public init(_ words: String...) throws(KVError) { try self.init(words.map { Array($0.utf8) }) }
 
-    /// Makes a command from its name and its arguments.
-    /// - Parameter database: 0 to 15.
-    /// - Throws: What a client would be told.
+    /// Creates a command from its name and its arguments.
+    /// - Parameter database: The database in which the command runs, from 0 to 15.
+    /// - Throws: The error that a client would receive for these words.
     public init(_ words: [[UInt8]], database: UInt8 = 0) throws(KVError) {
         guard database < KVStore.databaseCount else { throw .noDatabase }
         guard var command = CommandID(named: words.first ?? []),
@@ -55,7 +55,7 @@ public struct KVCommand: Sendable {
         try self.init(command, words)
     }
 
-    /// Makes a command of the store from its words, as many as it may have.
+    /// Creates a store command from its words. The caller has checked the arity.
     init(_ command: CommandID, _ words: [[UInt8]], version: MachineVersion? = nil) throws(KVError) {
         var writer = ByteWriter()
         _ = try Self.encode(
@@ -63,7 +63,7 @@ public struct KVCommand: Sendable {
         reader = ByteReader(writer.bytes)
     }
 
-    /// Makes a command of the store from the words of a script's call, as many as it may have.
+    /// Creates a store command from the words of a script's call. The caller has checked the arity.
     init(_ command: CommandID, _ words: LuaWords, version: MachineVersion) throws(KVError) {
         let extent: Int = words.byteCount + CommandCall.lengthBytes * words.count
         var writer: ByteWriter = ByteWriter(capacity: Self.numberBytes + extent)
@@ -76,7 +76,7 @@ public struct KVCommand: Sendable {
         reader = ByteReader(writer.bytes)
     }
 
-    /// Writes a command whose arguments stand in arrays: see ``encode(_:count:extent:at:version:to:argument:)``.
+    /// Encodes a command whose arguments are arrays. See ``encode(_:count:extent:at:version:to:argument:)``.
     package static func encode(
         _ command: CommandID, _ arguments: [[UInt8]], at now: Int64, version: MachineVersion? = nil,
         to writer: inout ByteWriter
@@ -122,7 +122,7 @@ public struct KVCommand: Sendable {
         return KVCommand(checked: ByteReader(writer.bytes))
     }
 
-    /// What the command carries; nil unless it is `KV.SLOT`.
+    /// The decoded slot envelope; nil unless the command is `KV.SLOT`.
     var envelope: SlotEnvelope? {
         var rest: ByteReader = reader
         guard (try? rest.read(UInt16.self)) == SlotEnvelope.number else { return nil }
@@ -144,24 +144,24 @@ public struct KVCommand: Sendable {
     /// A checksum of the command's bytes, which is never 0.
     var digest: UInt64 { withView { ValueDigest($0).rawValue | 1 } }
 
-    /// Makes one command of those of a transaction.
+    /// Creates the single log command that represents a transaction.
     package init(_ transaction: Transaction) {
         var writer = ByteWriter()
         transaction.write(to: &writer)
         reader = ByteReader(writer.bytes)
     }
 
-    /// Writes a command straight from the buffers that its arguments arrived in, if it may stand in the log.
+    /// Validates a command, and encodes it for the log directly from the buffers that its arguments arrived in.
     ///
-    /// This is the door: what applying relies on is checked here, on the member that a client talks to.
+    /// Everything that applying relies on is checked here, on the member that received the command from the client.
     /// - Parameters:
-    ///   - count: How many words there are, the name included; as many as the command may have.
-    ///   - extent: At least as many bytes as all words have, each with a length of 32 bits.
+    ///   - count: The number of words, including the name. The caller has checked the arity.
+    ///   - extent: An upper bound on the total size of the words, each with a 32-bit length prefix.
     ///   - now: The cluster time in milliseconds.
     ///   - version: For a call by a script, the machine version whose rules apply; nil for the newest rules.
-    ///   - writer: Holds something else than the command if that is refused.
-    ///   - argument: Gives the word at an index from 1 on.
-    /// - Throws: What the client is to be told.
+    ///   - writer: Receives the command. If the command is refused, the writer may be left with invalid bytes.
+    ///   - argument: Returns the word at an index from 1 on.
+    /// - Throws: The error to send to the client.
     package static func encode(
         _ command: CommandID, count: Int, extent: Int, at now: Int64,
         version: MachineVersion? = nil,
@@ -202,15 +202,16 @@ public struct KVCommand: Sendable {
         return try result.get()
     }
 
-    /// Whether the command is one to be carried out in parts of so many steps. Of a transaction nobody knows: few words can be
-    /// much work.
+    /// True if the command must be split into parts of `steps` steps.
+    ///
+    /// A transaction always counts as long, because a few words in it can be much work.
     @inline(__always)
     func isLong(_ steps: Int) -> Bool {
         let command = command
         return command.isLong(reader.remaining, steps: steps) || command.kind == .transaction
     }
 
-    /// Calls `body` with the command, to be carried out.
+    /// Calls `body` with a call of this command at the time `now`.
     @inline(__always)
     func withCall<Result>(at now: Int64, _ body: (inout CommandCall) -> Result) -> Result {
         unsafe reader.withBytes(in: reader.position + Self.numberBytes..<reader.end) { bytes in
@@ -241,8 +242,8 @@ extension CommandCall {
 }
 
 extension KVCommand: WireCodable {
-    /// Takes all that is left of the reader, without copying it: it keeps the reader's array.
-    /// - Throws: If the number is unknown, or the arguments are none that the command may have.
+    /// Decodes a command from all remaining bytes of the reader. It shares the reader's array, and copies nothing.
+    /// - Throws: If the command number is unknown, or the arguments are invalid for the command.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.reader = reader
         let number = try reader.read(UInt16.self)
@@ -267,7 +268,7 @@ extension KVCommand: WireCodable {
         _ = try KVCommand(from: &contents)
     }
 
-    /// True for a sound command behind ``SlotEnvelope/usualHead(of:)``.
+    /// True if the bytes are the header of ``SlotEnvelope/usualHead(of:)``, followed by a valid command.
     private static func isUsualEnvelope(_ bytes: ByteView) -> Bool {
         let start: Int = SlotEnvelope.usualHeadBytes
         guard SlotEnvelope.usualHead(of: bytes) != nil,
@@ -296,13 +297,13 @@ extension KVCommand: Hashable {
         a.withView { left in b.withView { right in left == right } }
     }
 
-    /// Feeds the command's bytes.
+    /// Hashes the command's bytes.
     public func hash(into hasher: inout Hasher) {
         withView { view in unsafe hasher.combine(bytes: view.buffer) }
     }
 }
 
 extension KVCommand: CustomStringConvertible {
-    /// The command as one would type it, long words cut short: to be read, not parsed.
+    /// The command as you would type it, with long arguments truncated. It is for display, not for parsing.
     public var description: String { withCall(at: 0) { $0.text } }
 }

@@ -4,8 +4,8 @@ package import Raft
 
 /// How the cursor of `SCAN` encodes a 64-bit position in the order of the keys. The cursor 0 is the start and the end.
 ///
-/// A short cursor that is read as a wide one names an earlier position, so the scan repeats keys and skips none. A wide
-/// cursor looks like a short one only if a whole page of keys lies in the first 2^-28 of the order.
+/// If a short cursor is read as a wide one, it names an earlier position, so the scan repeats keys but skips none. A
+/// wide cursor looks like a short one only if a whole page of keys lies in the first 2^-28 of the order.
 package enum CursorFormat: Sendable {
     /// The position itself, as before ``StoreFeature/shortCursors``.
     case wide
@@ -23,7 +23,7 @@ package enum CursorFormat: Sendable {
         self == .wide ? position : position >> Self.droppedBits + 1
     }
 
-    /// The first position that has a cursor.
+    /// The lowest position that maps to `cursor`.
     func position(of cursor: UInt64) -> UInt64 {
         self == .wide ? cursor : (cursor &- 1) << Self.droppedBits
     }

@@ -70,7 +70,8 @@ enum DatabaseCommands: CommandFamily {
         return .integer(1)
     }
 
-    /// As in Redis, the indexes go with their database. Those of a sharded cluster belong to the directory, and stay.
+    /// Flushes a database. As in Redis, its indexes are dropped too. In a sharded cluster they belong to the directory,
+    /// and stay.
     private static func flush(_ database: UInt8, of store: inout KVStore) {
         if database == 0, !store.isSharded, !store.search.catalog.isEmpty {
             store.search.replaceCatalog(by: IndexCatalog(), in: store.databases.first)

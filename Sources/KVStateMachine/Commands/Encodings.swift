@@ -127,7 +127,7 @@ extension Entry {
     ///
     /// Scripts can see this figure, so it depends only on the key's contents. A change to it needs a new machine version.
     fileprivate var estimatedBytes: Int {
-        // The header and a slot in a table that is two thirds full; the deadline and its item in the heap.
+        // Count the header and a slot in a table that is two thirds full. A TTL adds the deadline and its heap item.
         let fixed = 20 + 24 + key.count + (hasDeadline ? 12 + 24 : 0)
         guard let tree else { return (fixed + valueLength + 7) & ~7 }
         let pageBytes: Int = type.layout.typicalPageBytes

@@ -77,7 +77,9 @@ enum ExpiryCommands: CommandFamily {
     }
 }
 
-/// `[NX | XX] [GT | LT]`: on which condition a key gets another deadline. None is the latest.
+/// The options `[NX
+/// XX] [GT
+/// LT]` of the `EXPIRE` commands. A key without a TTL counts as expiring last.
 private struct DeadlineCondition {
     private var onlyWithout = false
     private var onlyWith = false
@@ -113,10 +115,10 @@ private struct DeadlineCondition {
 }
 
 extension ExpiryCommands {
-    /// In milliseconds; -2 if there is no key, -1 if it has no deadline.
+    /// The remaining TTL in milliseconds; -2 if the key does not exist, and -1 if it has no TTL.
     ///
-    /// While nothing is written, the store's time stands still; a key's remaining time should not. That
-    /// it has run out does not make the key disappear: only the log does.
+    /// The store's time stands still while nothing is written, but a TTL should keep counting down. So this uses the
+    /// caller's `now`. A TTL that reaches 0 here does not remove the key: only the log's time does.
     fileprivate static func timeToLive(of key: Key, at now: Int64, in keyspace: borrowing Keyspace)
         -> Int64
     {
@@ -149,13 +151,13 @@ extension ExpiryCommands {
 }
 
 extension CommandCall {
-    /// How a client says when a key ceases to exist: after the command's own time, or since the Unix epoch.
+    /// The unit of an expiry argument, which is relative either to the command's time or to the Unix epoch.
     enum TimeUnit: Sendable {
         case seconds, milliseconds, unixSeconds, unixMilliseconds
     }
 
-    /// Takes a time and gives the deadline that is meant, in milliseconds since the Unix epoch.
-    /// - Throws: If it is no integer, or does not fit 64 bits.
+    /// Parses an expiry argument, and returns the absolute expiry time in milliseconds of the store's time.
+    /// - Throws: If the argument is not an integer, or the result does not fit in 64 bits.
     mutating func deadline(_ unit: TimeUnit) throws(KVError) -> Int64 {
         let number = try integer()
         let factor: Int64 = unit == .seconds || unit == .unixSeconds ? 1000 : 1
@@ -163,12 +165,13 @@ extension CommandCall {
         let (time, isTooLong) = number.multipliedReportingOverflow(by: factor)
         let (deadline, isTooLate) = time.addingReportingOverflow(start)
         guard !isTooLong, !isTooLate else { throw .invalidExpire(command) }
-        // The last one stands for none.
+        // `Int64.max` is reserved for "no TTL".
         return min(deadline, .max - 1).shifted(
             by: unit == .seconds || unit == .milliseconds ? 0 : lead)
     }
 
-    /// The same for a key that is set: its time to live must be positive, and so must its time.
+    /// Parses the expiry argument of a command such as `SET`, which must be positive whether it is relative or
+    /// absolute.
     mutating func expiry(_ unit: TimeUnit) throws(KVError) -> Int64 {
         var same = self
         guard try same.integer() > 0 else { throw .invalidExpire(command) }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The patterns of Redis: `*`, `?`, `[a-c]`, `[^a]`, and a backslash before what is meant literally.
+/// A Redis glob pattern: `*`, `?`, `[a-c]`, `[^a]`, and a backslash to escape the next character.
 ///
-/// Linear in the pattern times the text: a star that does not fit is moved on, never tried again
-/// inside another. As both may be megabytes long, what is compared is counted, and bounded.
+/// Matching takes O(pattern length × text length), because it backtracks only to the most recent star. Both may be
+/// megabytes long, so the comparisons are counted and limited.
 package struct GlobPattern {
-    /// How much is compared with one text at most, some 20 ms: what takes longer does not fit.
+    /// The maximum number of comparisons for one text, which take about 20 ms. Beyond it, the text does not match.
     static let mostWork = 1 << 23
 
     private let pattern: ByteView
     private let ignoresCase: Bool
-    /// How much work it counts as to pass a star.
+    /// The work that is charged for each star.
     private var starWork = 0
 
-    /// Keeps the pattern's bytes, which must not go away.
-    /// - Parameter ignoresCase: Whether the case of ASCII letters does not count.
+    /// Creates a pattern that borrows its bytes, which must outlive it.
+    /// - Parameter ignoresCase: True to ignore the case of ASCII letters.
     init(_ pattern: ByteView, ignoresCase: Bool = false) {
         self.pattern = pattern
         self.ignoresCase = ignoresCase
@@ -27,7 +27,7 @@ package struct GlobPattern {
         return pattern
     }
 
-    /// Whether a pattern describes the whole text; the case of ASCII letters does not count.
+    /// True if the pattern matches the whole text, ignoring the case of ASCII letters.
     package static func matches(_ text: String, _ pattern: [UInt8]) -> Bool {
         let text = Array(text.utf8)
         return unsafe pattern.withUnsafeBytes { pattern in
@@ -39,7 +39,7 @@ package struct GlobPattern {
         }
     }
 
-    /// Whether a pattern describes the whole text.
+    /// True if the pattern matches the whole text.
     package static func matches(_ text: [UInt8], _ pattern: [UInt8]) -> Bool {
         unsafe pattern.withUnsafeBytes { pattern in
             unsafe text.withUnsafeBytes { text in
@@ -49,8 +49,9 @@ package struct GlobPattern {
         }
     }
 
-    /// Whether the pattern describes the whole text.
-    /// - Parameter work: What is compared is added to this; more than ``mostWork`` in the end says that it was given up.
+    /// True if the pattern matches the whole text.
+    /// - Parameter work: The number of comparisons is added to it. If it then exceeds ``mostWork``, matching was
+    ///   aborted.
     func matches(_ text: ByteView, _ work: inout Int) -> Bool {
         var at = 0
         var position = 0
@@ -69,7 +70,7 @@ package struct GlobPattern {
                 at += 1
                 continue
             }
-            // The last star takes one byte more.
+            // Backtrack: let the last star match one more byte.
             guard let star = afterStar else { return false }
             afterStar = (star.position, star.at + 1)
             position = star.position
@@ -82,7 +83,8 @@ package struct GlobPattern {
         return position == pattern.count
     }
 
-    /// The position behind what fits the byte, or nil if that does not.
+    /// Matches `byte` against the pattern element at `start`. Returns the position after that element, or nil on a
+    /// mismatch.
     private func step(_ byte: UInt8, _ start: Int, _ work: inout Int) -> Int? {
         work += 1
         guard start < pattern.count else { return nil }
@@ -95,7 +97,9 @@ package struct GlobPattern {
         }
     }
 
-    /// The position behind a class of bytes, up to the end if it has none, or nil if the byte is not in it.
+    /// Matches `byte` against a character class. Returns the position after the class, or nil on a mismatch.
+    ///
+    /// A class without a closing bracket extends to the end of the pattern.
     private func stepOverClass(_ byte: UInt8, _ start: Int, _ work: inout Int) -> Int? {
         let byte = folded(byte)
         var at = start

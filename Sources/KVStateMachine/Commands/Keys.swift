@@ -89,12 +89,13 @@ extension KeyCommands {
         return count
     }
 
-    /// The first key from a random place on.
+    /// Returns the first unexpired key at or after a random place, wrapping around at the end.
     fileprivate static func randomKey(_ call: CommandCall, in keyspace: borrowing Keyspace)
         -> KVAnswer
     {
         var random = keyspace.generator(for: call, Key(.empty))
-        // Else the next one beside the log would be the same.
+        // Count a lookup. The counters seed reads that bypass the log, so the next call would otherwise return the same
+        // key.
         keyspace.lookups.note(isHit: chargedCount(of: keyspace) > 0)
         let start = KeyPlace(rawValue: random.next())
         for first in [start, KeyPlace(rawValue: 0)] {

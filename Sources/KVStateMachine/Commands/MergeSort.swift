@@ -4,10 +4,10 @@
 struct MergeSort<Item> {
     /// Add all of them before the first call of ``proceed(_:by:)``.
     var items: [Item] = []
-    /// Runs of so many items are in order.
+    /// The length of the runs that are already sorted.
     private var width = 1
     private var merged: [Item] = []
-    // What the two runs in hand have left.
+    // The next index in each of the two runs that are being merged.
     private var (left, right) = (0, 1)
 
     /// Takes one step for each item in each round.

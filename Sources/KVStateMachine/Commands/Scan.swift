@@ -2,14 +2,14 @@
 
 internal import SwiftRaftNumerics
 
-/// What `SCAN` and its sisters are to look for, and how much of it.
+/// The cursor and the options of `SCAN`, `HSCAN`, `SSCAN` and `ZSCAN`.
 struct ScanOptions {
-    /// Where to go on; 0 at the beginning.
+    /// The position at which to continue; 0 at the start.
     private(set) var cursor: UInt64 = 0
     private(set) var pattern: GlobPattern?
     /// How many keys to look at.
     private(set) var count = 10
-    /// How many to find at most.
+    /// The maximum number of keys to return.
     private(set) var limit = mostKeys
     /// The number of the type that keys must have: 0 for an unknown type, nil for any.
     private(set) var typeNumber: UInt8?
@@ -21,7 +21,7 @@ struct ScanOptions {
 
     enum ScoreForm { case text, number, omitted }
 
-    /// However many are asked for: others wait meanwhile.
+    /// The cap on `COUNT` and `LIMIT`, because other clients wait while a scan runs.
     private static let mostKeys = 10_000
 
     static func check(_ call: inout CommandCall) throws(KVError) -> CommandSpec.AnswerSize {
@@ -29,7 +29,7 @@ struct ScanOptions {
         return .values
     }
 
-    /// The same for the elements of a key, which is passed over.
+    /// Validates a scan over the elements of a key. The first argument, which is the key, is skipped.
     static func checkElements(
         _ call: inout CommandCall
     ) throws(KVError) -> CommandSpec.AnswerSize {
@@ -37,8 +37,10 @@ struct ScanOptions {
         return .elements(try ScanOptions(&call, ofKeys: false).count)
     }
 
-    /// The same for `HSCAN`. Scripts run this check under every machine version, so it leaves errors after `NOVALUES` to the
-    /// command, which knows the version.
+    /// Validates the arguments of `HSCAN`.
+    ///
+    /// Scripts run this check under every machine version. So it leaves errors after `NOVALUES` to the command, which
+    /// knows the version.
     static func checkFields(_ call: inout CommandCall) throws(KVError) -> CommandSpec.AnswerSize {
         _ = call.next()
         var options: ScanOptions = ScanOptions()
@@ -109,8 +111,10 @@ struct ScanOptions {
 }
 
 extension ScanOptions {
-    /// Some of the keys in the order of their places, which is that of the cursors: who goes on until the cursor is 0
-    /// gets every key that was there all the while, whatever else came and went.
+    /// Returns one page of keys in place order, which is also the order of the cursors.
+    ///
+    /// A client that continues until the cursor is 0 gets every key that existed during the whole scan, whatever other
+    /// keys were added or removed.
     func scan(_ keyspace: borrowing Keyspace, for call: CommandCall) -> KVAnswer {
         var left = count
         var found: [KVAnswer] = []
@@ -162,7 +166,7 @@ extension ScanOptions {
         return next
     }
 
-    /// Some of the elements of a collection with names, by the hashes of these; all if they are few.
+    /// Returns one page of a hash, set or sorted set, in the order of the names' hashes. A small one is returned whole.
     func scan(_ elements: Elements, in keyspace: borrowing Keyspace) -> KVAnswer {
         var found: [KVAnswer] = []
         var next: UInt64 = 0
@@ -185,7 +189,7 @@ extension ScanOptions {
         if let ordered = elements.byHash {
             var left = count
             var last: UInt32?
-            // One more than the hash, as 0 is the beginning and the end.
+            // The cursor is the hash plus one, because 0 means both the start and the end.
             let start = UInt32(exactly: max(1, cursor) - 1).map(ElementKey.init(firstOf:))
             let place = start.map { ordered.search($0).place } ?? ordered.count
             keyspace.lookups.pass(count)
@@ -211,15 +215,15 @@ extension ScanOptions {
         return .array([.reply(.bytes(Array(String(next).utf8))), .array(found)])
     }
 
-    /// After how many comparisons with a pattern a scan ends.
+    /// The number of pattern comparisons after which a page ends.
     static var longestComparison: Int { 1 << 20 }
-    /// After how many bytes of keys a scan ends.
+    /// The total size of keys, in bytes, after which a page ends.
     private static var longestScan: Int { 256 << 10 }
 }
 
 extension Shard {
-    /// Visits entries in the order of (place, key) until `body` wants no more.
-    /// - Parameter start: The least place to visit, one of the shard's.
+    /// Visits entries in (place, key) order until `body` returns false.
+    /// - Parameter start: The lowest place to visit. It must belong to this shard.
     func visit(from start: KeyPlace, _ body: (KeyPlace, Entry) -> Bool) {
         table.visit(from: table.start(notBefore: start, .empty), body)
     }

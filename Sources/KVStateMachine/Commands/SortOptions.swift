@@ -43,17 +43,17 @@ struct SortOptions {
         (results + [weight ?? .constant]).contains { if case .key = $0 { true } else { false } }
     }
 
-    /// Which of so many elements are asked for.
+    /// The range that `LIMIT` selects from `count` elements.
     func places(of count: Int) -> Range<Int> {
         let start = Int(max(0, min(offset, Int64(count))))
         return start..<(limit < 0 ? count : start + min(Int(limit), count - start))
     }
 }
 
-/// Finds a value by an element: `#` is the element itself, `weight_*` a key, `object_*->weight` a field.
+/// A `BY` or `GET` pattern of `SORT`: `#` is the element itself, `weight_*` a key, and `object_*->weight` a hash field.
 enum SortPattern {
     case element
-    /// The same whatever the element is: there is nothing.
+    /// A pattern without a `*`, which yields no value for any element.
     case constant
     case key(before: [UInt8], after: [UInt8], field: [UInt8]?)
 

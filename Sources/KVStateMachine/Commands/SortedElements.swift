@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Elements on their way into order: looked at one by one, sorted, then answered.
+/// The state of a `SORT` that runs in slices. It gathers the elements with their weights, sorts them, and builds the
+/// results.
 struct SortedElements {
     private struct Item {
         let element: ByteView
         var number = 0.0
-        /// nil comes first.
+        /// The weight for an `ALPHA` sort. A nil weight sorts first.
         var text: ByteView?
     }
 
@@ -22,15 +23,16 @@ struct SortedElements {
     private var resultBytes = 0
     /// What ``SortLimit`` leaves for further weights, in bytes.
     private var weightAllowance: Int
-    /// What is asked for, for each element one after the other: a value or null.
+    /// The results that have not been taken. Each element has one for each `GET` pattern: a value or null.
     private(set) var results: [KVAnswer] = []
     /// The number of results, including those that have been taken.
     private(set) var resultCount: Int = 0
-    /// Has the elements and weights, if the store has value files or may change between slices.
+    /// Holds copies of the elements and weights, if the store has value files or may change between slices.
     private let arena: ScratchArena?
     private let isLogged: Bool
     private let isTiered: Bool
-    /// With value files, a slice ends after results of this size, and before the first value of a pattern. A script's cannot.
+    /// With value files, a slice ends after results of this size, and before the first value of a pattern.
+    /// It is nil in a script, whose slices must not end early.
     private let sliceBytes: Int?
     private var isOrdered: Bool = false
 
@@ -45,7 +47,8 @@ struct SortedElements {
         weightAllowance = try keyspace.sortLimit.admit(elements.count, of: elements)
         self.options = options
         semantics = keyspace.semantics(of: call)
-        // As Redis: where the order of a set would be lasting, it is that of the bytes.
+        // As in Redis, a set that would stay unsorted is sorted by its bytes if the result is stored or goes to a
+        // script.
         let hasConstantWeight =
             if case .key = options.weight { false } else { options.weight != nil }
         let isByBytes =
@@ -65,7 +68,7 @@ struct SortedElements {
         }
     }
 
-    /// Without an order of its own, a sorted set or a list is read from its end.
+    /// True if `DESC` is used without sorting, so that a sorted set or a list is read from its end.
     private var isReadBackwards: Bool {
         !isSorted && options.isReversed
             && (elements.type.layout == .scores
@@ -97,7 +100,7 @@ struct SortedElements {
             if let weight, isSorted, elements.isCertain {
                 elements.visit(next) { probe(weight, for: $0.name) }
             }
-            // Which results are needed is known only when the order is.
+            // The values that the results need are known only after sorting.
             guard isOrdered else { return }
             let (places, patterns) = (options.places(of: sort.items.count), options.results)
             for number in resultCount..<places.count * patterns.count {
@@ -108,8 +111,8 @@ struct SortedElements {
         }
     }
 
-    /// - Returns: Whether all is done.
-    /// - Throws: If there is no order.
+    /// - Returns: True if all results are ready.
+    /// - Throws: If a weight is not a number, or the command exceeds a size limit.
     mutating func proceed(_ steps: inout Int, in keyspace: borrowing Keyspace) throws(KVError)
         -> Bool
     {
@@ -143,7 +146,7 @@ struct SortedElements {
                 found.append($0.name)
                 return true
             }
-            // Earlier versions did not charge a slice in which a weight is no number.
+            // Earlier machine versions did not charge for a slice that fails on a non-numeric weight.
             var left = steps
             for element in found where left > 0 {
                 left -= 1
@@ -197,7 +200,7 @@ struct SortedElements {
         _ steps: inout Int, until limit: Int, in keyspace: borrowing Keyspace
     ) throws(KVError) -> Bool {
         let (places, patterns) = (options.places(of: sort.items.count), options.results)
-        // Each pattern adds as many results as there are elements, and those without bytes take room, too.
+        // Each pattern adds one result for each element, and even an empty result takes memory.
         guard (patterns.count - 1) * places.count * KVReply.overhead <= KVStore.maximumReplyBytes
         else { throw .replyTooLarge }
         while resultCount < places.count * patterns.count {

@@ -69,7 +69,7 @@ enum SortCommands: CommandFamily {
 }
 
 extension SortCommands {
-    /// Reaches, during a probe, for the values that the patterns of a `SORT` name. The sorted key must be in memory.
+    /// During a probe, touches the values that the patterns of a `SORT` name. The sorted key must be in memory.
     static func probePatterns(ofSort call: CommandCall, in keyspace: borrowing Keyspace) {
         var rest: CommandCall = call
         rest.position = 0
@@ -97,15 +97,15 @@ extension SortCommands {
     }
 }
 
-/// `SORT`: answers what was found, or stores it.
+/// The work of `SORT`, which returns the sorted results or stores them.
 private struct SortedReply: LongWork {
     private var sorted: SortedElements
     private var reply: ReplyBuilder?
-    /// What is to be stored, as far as it is in it.
+    /// The list that `STORE` is building.
     private let list: PackedTree
     /// The lengths of the results that were added to the list as they came, because their values may be evicted.
     private var storedLengths: [UInt32] = []
-    /// For how many results the steps of storing them have been taken.
+    /// The number of results whose storing has been charged.
     private var chargedCount: Int = 0
     private let command: CommandID
 
@@ -162,7 +162,7 @@ private struct SortedReply: LongWork {
 }
 
 extension KVAnswer {
-    /// What `STORE` makes of a result.
+    /// The bytes that `STORE` stores for a result. A null becomes an empty string.
     fileprivate var storedBytes: ByteView {
         if case .value(let bytes) = self { bytes } else { .empty }
     }

@@ -52,7 +52,7 @@ extension EvictionCommands {
             lookups.pass(bytes: 16 + key.bytes.count)
             guard chosenAt > 0, databases.read(database, { $0.revision(of: key) }) == chosenAt
             else { continue }
-            // The copy of a frozen key would come back.
+            // Skip a slot that is frozen for a move. The key has been copied, so it would reappear in the target group.
             if let sharding = databases.first.sharding,
                 !sharding.slots.serves(key.bytes.slot(in: database))
             {

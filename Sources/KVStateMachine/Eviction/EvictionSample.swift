@@ -9,7 +9,7 @@ package struct EvictionSample {
     private struct Candidate {
         /// The lowest is evicted first.
         var rank: Int64
-        /// The entries since its last write, which decide between equal times.
+        /// The number of log entries since the key's last write. It breaks ties between equal ranks.
         var age: UInt32 = 0
         let database: UInt8
         let entry: Entry
@@ -28,7 +28,7 @@ package struct EvictionSample {
     private static var minimumVictims: Int { 16 }
     private static var samplesPerVictim: Int { 8 }
 
-    /// Builds a command that frees about so many bytes, or as many as one command may.
+    /// Builds a command that frees about `bytes` bytes, or as many as one command may.
     /// - Returns: The command and the ``KVStore/datasetBytes`` that it frees; nil if the policy allows no key to be evicted.
     package static func command(
         freeing bytes: Int, from store: borrowing KVStore, by policy: EvictionPolicy,
@@ -43,7 +43,7 @@ package struct EvictionSample {
         return list.command(evicting: count).map { ($0, freed) }
     }
 
-    /// Chooses about so many bytes of victims in a sharded store, with ranks that compare between groups.
+    /// Chooses victims of about `bytes` bytes in a sharded store, with ranks that are comparable between groups.
     ///
     /// A rank is a deadline or a negated idle time, in milliseconds.
     /// - Parameter now: Cluster time in milliseconds.

@@ -13,7 +13,7 @@ struct ReadRecency {
     private var followsClock: Bool = false
 
     private static var initialBits: Int { 14 }
-    /// Such times repeat after 198 days.
+    /// The resolution of the times in a sharded store. At 4 ms, the 32-bit times wrap after 198 days.
     private static var millisecondsPerTick: Int64 { 4 }
 
     /// Sets the current time, and keeps at least two slots per key.
@@ -32,7 +32,7 @@ struct ReadRecency {
         now = UInt32(truncatingIfNeeded: time / Self.millisecondsPerTick)
     }
 
-    /// nil if the key was not read, or the store is not sharded.
+    /// The time since the key was last read; nil if it was never read, or if the store is not sharded.
     func milliseconds(sinceReadOf hash: KeyHash) -> Int64? {
         guard followsClock, lastRead(hash) != 0 else { return nil }
         // A member's estimate of cluster time can step back a little.
@@ -40,7 +40,7 @@ struct ReadRecency {
             * Self.millisecondsPerTick
     }
 
-    /// The read comes after the writes of the current entry, so it counts as one entry later.
+    /// Records a read. It comes after the writes of the current entry, so it counts as one entry later.
     mutating func noteRead(_ hash: KeyHash) { times[slot(of: hash)] = now &+ 1 }
 
     /// When the key was last read; 0 if never.

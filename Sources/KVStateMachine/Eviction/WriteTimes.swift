@@ -16,13 +16,14 @@ package struct WriteTimes {
     /// When the group was created. Revisions from before the first record are spread evenly since then.
     package var origin: Int64?
     private var periods: [Period] = []
-    /// When the slots of each epoch arrived. Their keys have the revisions of another group. Only looked up.
+    /// The arrival time of the slots of each epoch, whose keys have another group's revisions. It is never iterated in
+    /// order.
     private var arrivals: [UInt32: Int64] = [:]
     private var openMove: UInt32?
 
     /// Merging leaves fewer than 900 periods for any span of time.
     private static var maximumPeriods: Int { 1024 }
-    /// A period may be so many times shorter than its age.
+    /// Periods are merged only while the result's length is at most its age divided by this number.
     private static var precision: Int64 { 16 }
     private static var defaultAge: Int64 { 3_600_000 }
 
@@ -61,7 +62,7 @@ package struct WriteTimes {
     }
 
     /// When a key was written, or arrived in a move; nil if its entry is still being applied.
-    /// - Parameter epoch: That of the key's slot.
+    /// - Parameter epoch: The epoch of the key's slot.
     func time(of revision: UInt64, epoch: UInt32) -> Int64? {
         var (low, high): (Int, Int) = (0, periods.count)
         while low < high {

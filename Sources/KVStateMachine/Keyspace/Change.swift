@@ -2,18 +2,18 @@
 
 package import Raft
 
-/// What has become of a key, or of all.
+/// A record of one change to a key, or to a whole database.
 package struct Change {
     package enum Kind: UInt8 {
-        /// The key has a value, or another one, or another deadline.
+        /// The key was created, or its value or expiry time has changed.
         case set
         case deleted
         case expired
-        /// The database has other keys than before.
+        /// All keys of the database have been replaced, for example by a flush or a swap.
         case replaced
         /// Slots have arrived from another group, and their keys follow as `set`. See ``Change/arrival``.
         case arrived
-        /// They enclose this group's changes in a transaction across groups. See ``Change/transaction``.
+        /// Markers before and after this group's changes in a transaction across groups. See ``Change/transaction``.
         case transactionBegan, transactionEnded
         /// A command has keyspace events, but has left the key as it was. See ``News/noteUnchanged(_:in:by:)``.
         case unchanged
@@ -22,18 +22,18 @@ package struct Change {
         package var isOfKey: Bool { self == .set || self == .deleted || self == .expired }
     }
 
-    /// What a key was before a command wrote it.
+    /// The state of a key before a command wrote it.
     enum OldKey: UInt16 { case unknown, missing, sameType, otherType }
 
-    /// What has changed a key.
+    /// The command or event that changed a key.
     ///
     /// Bits 0 to 9 hold the command, 10 and 11 the ``OldKey``, 12 to 14 the ``EventVariant``, and 15 ``isOfLaterKey``.
     package struct Cause: Equatable {
         let rawValue: UInt16
 
-        /// No command: it has expired.
+        /// The cause when no command made the change, as when the key has expired.
         static let time = Cause(rawValue: .max)
-        /// No command: fields of the hash have expired.
+        /// The cause when fields of a hash have expired.
         package static let fieldExpiry: Cause = Cause(rawValue: 0xFFF0)
         private static let othersBit: UInt16 = 1 << 15
         private static var commandMask: UInt16 { 0x3FF }
@@ -80,7 +80,7 @@ package struct Change {
             }
         }
 
-        /// The command; nil if none has.
+        /// The command that made the change; nil if no command did.
         package var command: CommandID? {
             guard rawValue < Self.fieldExpiry.rawValue else { return nil }
             return CommandID.all[Int(rawValue & Self.commandMask)]
@@ -90,7 +90,7 @@ package struct Change {
 
         var oldKey: OldKey { OldKey(rawValue: rawValue >> Self.oldKeyShift & 3) ?? .unknown }
 
-        /// Whether the command has named another key before: where an element comes from, for instance.
+        /// True if the key is not the first that the command names, such as the destination of `LMOVE`.
         package var isOfLaterKey: Bool { rawValue & Self.othersBit != 0 }
     }
 
@@ -98,17 +98,17 @@ package struct Change {
     package let cause: Cause
     package let database: UInt8
     package let key: [UInt8]
-    /// Nil if there is none, or if it is longer than ``mostValueBytes``.
+    /// The key's new string; nil if the key has no string, or if the string is longer than ``mostValueBytes``.
     package let value: [UInt8]?
     /// When the key expires, in milliseconds of cluster time.
     package let deadline: Int64?
 
-    /// The longest value that is told; whoever wants a longer one has to ask for it.
+    /// The size of the longest value that a record includes. A watcher must read a longer value separately.
     package static let mostValueBytes = 4096
 
-    /// Reads one as ``News`` has written it, if the database is the right one and the key begins so.
-    /// - Parameter database: Nil for any.
-    /// - Returns: nil if it is about something else.
+    /// Decodes one record that ``News`` has written, if it matches the database and the key prefix.
+    /// - Parameter database: nil matches any database.
+    /// - Returns: nil if the record does not match. The reader still moves past it.
     package init?(
         from reader: inout ByteReader, in database: UInt8?, prefix: [UInt8] = []
     ) throws(DecodingFailure) {
@@ -133,7 +133,7 @@ package struct Change {
     }
 
     /// Calls `body` with every change of all databases.
-    /// - Parameter changes: As ``News`` has written them.
+    /// - Parameter changes: The records, as ``News`` has encoded them.
     package static func visit(_ changes: [UInt8], _ body: (Change) -> Void) {
         var reader = ByteReader(changes)
         do throws(DecodingFailure) {
@@ -145,11 +145,12 @@ package struct Change {
         }
     }
 
-    /// Calls `body` with every key that may have other elements now, or none any more: with all but those that have a short
-    /// string. A nil stands for all keys of the database.
+    /// Calls `body` with every changed key that may be or have been a collection.
+    ///
+    /// It skips only the keys whose record includes a string value. A nil key stands for all keys of the database.
     /// - Parameters:
-    ///   - changes: As ``News`` has written them.
-    ///   - withStrings: Whether those are wanted too.
+    ///   - changes: The records, as ``News`` has encoded them.
+    ///   - withStrings: True to visit the keys with a string value too.
     package static func visitCollections(
         in changes: [UInt8], withStrings: Bool, _ body: (_ database: UInt8, _ key: [UInt8]?) -> Void
     ) {
@@ -215,7 +216,7 @@ package struct Change {
         self.deadline = deadline
     }
 
-    /// A key as it is.
+    /// Creates a `set` record that describes the current state of a key.
     init(_ entry: Entry, in database: UInt8, hasValue: Bool) {
         kind = .set
         cause = .time

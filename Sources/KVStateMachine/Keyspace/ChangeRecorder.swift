@@ -57,7 +57,8 @@ struct ChangeRecorder {
         switch cause {
         case .fieldExpiry(removesKey: false):
             news.note(.set, key.bytes, entry, in: database, by: .fieldExpiry)
-        // A watcher's initial sync may have come too late for the source and too early for this group.
+        // Record each arrived key. A watcher's initial sync may have missed it, by reading the source group after the
+        // move and this group before it.
         case .slotArrival: if let entry { news.note(.set, key.bytes, entry, in: database) }
         case .command, .expiry, .fieldExpiry(removesKey: true), .eviction, .slotDeparture: break
         }
@@ -119,7 +120,7 @@ struct NamedKeys {
         let (positions, isExact): (KeyPositions, Bool) = (
             call.command.spec.keys, call.semantics.has(.exactChanges)
         )
-        // A list that is rotated is popped and pushed.
+        // A command that rotates a list names it twice, and has one record for the pop and one for the push.
         mayRepeat = !isExact || positions.last == 2 && call.command.spec.group == .list
         if positions.areNotedApart { return }
         if let feature = call.command.spec.recordsOwnChangesFrom, call.semantics.has(feature) {
@@ -161,7 +162,7 @@ extension Keyspace {
         return try write(&self, &call)
     }
 
-    /// Calls `body`, which changes no other key, and records what becomes of this one.
+    /// Calls `body`, which must change no key but `key`, and records the change of that key.
     ///
     /// The digest of the key's shard tells whether it has changed, which costs less than tracking its writes.
     @inline(__always)

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The position of a walk over all keys of a database, in the order of their places.
+/// The position of an iteration over all keys of a database, in the hash order of `KeyPlace`.
 package struct KeyCursor {
     private var place: KeyPlace = KeyPlace(rawValue: 0)
     private var secret: PlaceSecret = .none
 
-    /// Before all keys.
+    /// Creates a cursor that is before the first key.
     package init() {}
 
-    /// Whether a key comes before those that are still to be shown.
+    /// True if the iteration has already passed the position of `key`.
     package func hasPassed(_ key: [UInt8]) -> Bool {
         key.withView { secret.place(of: Key($0)) } < place
     }
 
-    /// Shows the next keys as they are, until `body` returns false.
-    /// - Parameter prefix: Only the keys that begin with it come with their values.
+    /// Passes the current state of the next keys to `body`, until it returns false.
+    /// - Parameter prefix: Values are included only for the keys with this prefix.
     /// - Returns: Where to continue; nil after the last key.
     package func showKeys(
         of store: borrowing KVStore, in database: UInt8, prefix: [UInt8] = [],
@@ -25,7 +25,7 @@ package struct KeyCursor {
             var last: KeyPlace?
             var isEnough: Bool = false
             keyspace.visitEntries(from: place) { place, entry in
-                // Keys at the same place come together.
+                // Never stop between keys with the same place, because the cursor could not resume there.
                 if isEnough, place != last {
                     next = KeyCursor()
                     next?.place = place

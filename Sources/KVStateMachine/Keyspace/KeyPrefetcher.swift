@@ -3,10 +3,11 @@
 public import Raft
 
 extension KVStore {
-    /// Has the slots of the next commands' keys fetched side by side, and then their entries.
+    /// Prefetches the table slots for the keys of the upcoming commands, and then the entries in those slots.
     ///
-    /// In a large store, waiting for these two, one after the other, is most of what a `SET` takes. Group prefetching: Chen,
-    /// Ailamaki, Gibbons & Mowry, "Improving hash join performance through prefetching", 2004.
+    /// In a large store, these two dependent cache misses take most of the time of a `SET`. Prefetching overlaps the
+    /// misses of many commands. See group prefetching in Chen, Ailamaki, Gibbons & Mowry, "Improving hash join
+    /// performance through prefetching", 2004.
     public func prefetch(for commands: UpcomingCommands) {
         var other: UInt8 = 0
         func prefetch(in keyspace: borrowing Keyspace, _ database: UInt8) {
@@ -53,12 +54,12 @@ extension KVStore {
     }
 }
 
-/// Finds the keys of upcoming commands, and has the processor fetch their entries.
+/// Finds the keys of upcoming commands, and prefetches their entries into the CPU cache.
 private enum KeyPrefetcher {
-    /// How many keys are fetched ahead at most: about as many as the processor's nearest cache holds.
+    /// The maximum number of keys to prefetch, which is about what the L1 cache holds.
     private static var prefetchedKeys: Int { 128 }
 
-    /// - Parameter keys: Passes each key to its argument, which returns false when it wants no more.
+    /// - Parameter keys: Calls its argument with each key, and stops when that returns false.
     @inline(__always)
     static func prefetch(in keyspace: borrowing Keyspace, keys: ((ByteView) -> Bool) -> Void) {
         let capacity = Self.prefetchedKeys
@@ -91,8 +92,8 @@ private enum KeyPrefetcher {
         }
     }
 
-    /// The command in some bytes, without its envelope.
-    /// - Parameter bytes: Any: nobody has checked them yet.
+    /// Returns the encoded command without its slot envelope; nil if the bytes do not start with a known command.
+    /// - Parameter bytes: Not validated yet, so they may be malformed.
     @inline(__always)
     static func command(in bytes: ByteView) -> (CommandID, ByteView)? {
         let offset = KVCommand.numberBytes
@@ -108,7 +109,7 @@ private enum KeyPrefetcher {
         return (command, bytes)
     }
 
-    /// Visits the short keys that a command begins with, until `body` wants no more.
+    /// Visits the keys of a command whose first argument is a key, until a key is long or `body` returns false.
     /// - Parameter start: The offset of the first argument.
     @inline(__always)
     static func visitKeys(
@@ -124,7 +125,7 @@ private enum KeyPrefetcher {
             offset += CommandCall.lengthBytes
             guard length <= bytes.count - offset else { return }
             if keys.contains(argument) {
-                // To hash a long one twice takes longer than to wait for it.
+                // Hashing a long key a second time costs more than the cache miss.
                 guard length <= 64, body(bytes.view(at: offset, count: length)) else { return }
             }
             offset += length

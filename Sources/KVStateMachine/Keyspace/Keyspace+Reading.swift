@@ -7,7 +7,7 @@ extension Keyspace {
     @inline(__always)
     var now: Int64 { clock.time.milliseconds }
 
-    /// The revision of the keys that are changed now.
+    /// The revision that a key gets if the current log entry changes it.
     @inline(__always)
     var revision: UInt32 { UInt32(truncatingIfNeeded: clock.index.rawValue) }
 
@@ -25,7 +25,7 @@ extension Keyspace {
         lookups.pass(bytes: bytes)
     }
 
-    /// Charges for going through the elements of a key.
+    /// Charges the cost of iterating over all elements of a key.
     func pass(_ key: Key) {
         guard let entry = peek(key), !entry.isString else { return }
         lookups.pass(entry.elements.count)
@@ -36,7 +36,7 @@ extension Keyspace {
         do throws(KVError) { return try read(self, &call) } catch { return .reply(.error(error)) }
     }
 
-    /// The entry of a key that exists, to be read.
+    /// Looks up a key for a read, and counts a keyspace hit or miss. Returns nil if the key is missing or has expired.
     @inline(__always)
     func entry(of key: Key) -> Entry? {
         let entry: Entry? =
@@ -46,14 +46,14 @@ extension Keyspace {
         return entry
     }
 
-    /// The same without counting a keyspace hit or miss.
+    /// Looks up an unexpired key without counting a keyspace hit or miss.
     @inline(__always)
     func peek(_ key: Key) -> Entry? { shards[key.hash].entry(of: key, at: now) }
 
-    /// The same for a key that may be due.
+    /// Looks up a key even if it has expired and is not purged yet.
     func storedEntry(_ key: Key) -> Entry? { shards[key.hash].table.find(key)?.entry }
 
-    /// The elements of a key that has a collection of a type, to be read; none if the key does not exist.
+    /// Returns the elements of a collection of the given type for reading. They are empty if the key does not exist.
     func elements(of key: Key, _ type: DataType) throws(KVError) -> Elements {
         guard let entry = entry(of: key) else { return Elements(type, page: .empty) }
         guard entry.hasType(type) else { throw .wrongType }
@@ -66,7 +66,7 @@ extension Keyspace {
         return .bytes(entry.value.bytes)
     }
 
-    /// Visits the keys from a place on, due or not, until `body` returns false.
+    /// Visits the keys from `start` on, including expired ones, until `body` returns false.
     func visitEntries(from start: KeyPlace, _ body: (KeyPlace, Entry) -> Bool) {
         var wantsMore: Bool = true
         for shard in start.shard..<Shards.count where wantsMore {
@@ -84,7 +84,7 @@ extension Keyspace {
     func revision(of key: Key) -> UInt64 {
         guard let entry = peek(key) else { return 0 }
         let index: UInt64 = clock.index.rawValue
-        // A field that is due but not purged yet has changed the hash without changing its entry.
+        // A field that has expired but is not purged yet has changed the hash without changing its entry.
         if entry.hasExpiringFields, entry.fieldExpiry.earliest <= now { return index }
         return max(index &- UInt64(revision &- entry.revision), swappedAt.rawValue)
     }
@@ -95,7 +95,7 @@ extension Keyspace {
         sharding?.transactions.locks.contains(key, in: number) ?? false
     }
 
-    /// When the next key or field expires; now, if one is due.
+    /// The time at which the next key or field expires; the current time if one is waiting to be purged.
     var nextDeadline: ClusterTime? {
         var next: Int64? = shards.nextExpiry?.deadline
         // The fields of a locked hash are purged after its transaction.
@@ -107,8 +107,8 @@ extension Keyspace {
         return next.map { ClusterTime(milliseconds: max($0, now)) }
     }
 
-    /// The number of keys, without those that are due.
-    /// - Complexity: O(1), and O(n) while n keys are due.
+    /// The number of keys, excluding expired ones.
+    /// - Complexity: O(1), or O(n) while n expired keys are not purged yet.
     var count: Int {
         var count: Int = 0
         for shard in shards.indices {
@@ -117,7 +117,7 @@ extension Keyspace {
         return count - shards.expiringHashes.emptiedCount(at: now)
     }
 
-    /// The number and the size of the keys, including those that are due.
+    /// The number and the size of the keys, including expired keys that are not purged yet.
     var statistics: KVStore.Statistics {
         var sum: KVStore.Statistics = KVStore.Statistics()
         for shard in shards.indices {
@@ -133,11 +133,11 @@ extension Keyspace {
 
     /// The contribution to the state hash.
     var digest: UInt64 {
-        // Odd factors, which differ, tell databases apart.
+        // Each database has a different odd factor, so the same keys in another database give a different hash.
         (swappedAt.rawValue &* 0xA24B_AED4_963E_E407 &+ shards.digest) &* UInt64(2 * number + 1)
     }
 
-    /// Stops the process if anything that is kept up to date differs from a recount.
+    /// Stops the process if an incrementally maintained value differs from a recount.
     func checkInvariants() {
         for shard in shards.indices {
             shards[shard].checkInvariants(number: shard)

@@ -9,9 +9,9 @@ internal import Raft
 package struct Keyspace: ~Copyable {
     let number: UInt8
     private(set) var shards: Shards
-    /// Decides where keys are in their shards.
+    /// The hash secret that determines the position of each key within its shard.
     private(set) var secret: PlaceSecret
-    /// The newest entry that has given this database the keys of another one.
+    /// The index of the latest log entry that swapped this database with another one.
     private(set) var swappedAt: LogIndex = .zero
     /// How many keys and fields have expired since this process created the store. It is not part of the state.
     private(set) var expired: (keys: Int, fields: Int) = (0, 0)
@@ -19,7 +19,7 @@ package struct Keyspace: ~Copyable {
     private(set) var sharding: ShardState?
     /// What a write has left to do in slices. The store takes it when the write returns.
     var unfinished: (any LongWork)? { didSet { hasUnfinished = unfinished != nil } }
-    /// Checked after every write. Looking at the work itself would copy it.
+    /// True if `unfinished` is set. Every write checks this flag, because reading `unfinished` would copy it.
     private(set) var hasUnfinished: Bool = false
 
     // All databases of a store share these.
@@ -30,7 +30,8 @@ package struct Keyspace: ~Copyable {
     let hook: WriteHook
     let sortLimit: SortLimit
 
-    /// What a change of a collection counts as towards the next pause, besides the nodes that it copies.
+    /// The cost in bytes of one change to a collection, excluding the nodes that it copies. It counts towards the next
+    /// pause.
     private static var bytesPerChange: Int { 256 }
 
     /// Creates database 0 of a new store.
@@ -43,7 +44,7 @@ package struct Keyspace: ~Copyable {
     }
 
     /// Creates another keyspace of a store.
-    /// - Parameter isVisible: False for staged keys, whose changes nobody is told of.
+    /// - Parameter isVisible: False for staged keys, whose changes are not reported to clients.
     init(_ number: UInt8, beside first: borrowing Keyspace, isVisible: Bool = true) {
         self.number = number
         secret = first.secret
@@ -66,7 +67,7 @@ package struct Keyspace: ~Copyable {
         shards = Shards(secret, in: allocator)
     }
 
-    /// Empty shards that can take the place of these.
+    /// Creates empty shards that can replace those of this keyspace.
     func makeShards() -> Shards {
         var shards: Shards = Shards(secret, in: allocator)
         if sharding != nil { shards.startSlotIndex(clock) }
@@ -100,10 +101,10 @@ package struct Keyspace: ~Copyable {
 
     // MARK: Keys
 
-    /// Finds a key in order to change it. One that is due is purged, and not found.
+    /// Looks up a key for a write. If the key has expired, this purges it and returns nil.
     mutating func find(_ key: Key) -> KeyTable.Position? {
         guard let position = shards[key.hash].find(key) else { return nil }
-        // Any change copies a value that a snapshot or a client needs as it is.
+        // Count the whole value, because any change copies it if a snapshot or a client still needs the old one.
         lookups.handledBytes &+= position.entry.valueLength
         guard position.entry.isDue(at: now) else { return position }
         purge(key, at: position)
@@ -118,7 +119,7 @@ package struct Keyspace: ~Copyable {
         expired.keys += 1
     }
 
-    /// Purges the keys that are due, in the order of (deadline, key), so that a limit leaves the same keys on every member.
+    /// Purges up to `limit` expired keys in (deadline, key) order, so that every member purges the same keys.
     /// - Complexity: O(p log n) for p purged of n keys with a deadline.
     mutating func purgeKeys(atMost limit: Int) {
         var left: Int = limit
@@ -160,13 +161,13 @@ package struct Keyspace: ~Copyable {
         return (write(key, at: position) { $0.take(at: position, key.hash) }, deadline)
     }
 
-    /// Adds a finished entry for a key that does not exist.
+    /// Adds an already built entry for a key that does not exist.
     mutating func adopt(_ entry: Entry, as key: Key, deadline: Int64?) {
         let revision: UInt32 = revision
         write(key, at: nil) { $0.adopt(entry, key.hash, deadline: deadline, revision: revision) }
     }
 
-    /// Gives a key a deadline, or takes it away.
+    /// Sets the expiry time of a key, or removes its TTL if `deadline` is nil.
     mutating func setDeadline(of key: Key, at position: KeyTable.Position, to deadline: Int64?) {
         let revision: UInt32 = revision
         write(key, at: position, part: 0..<0) { shard in
@@ -176,7 +177,8 @@ package struct Keyspace: ~Copyable {
         }
     }
 
-    /// Sets or removes the deadline of a key that no client can use, due or not. That does not count as a write.
+    /// Sets or removes the expiry time of a key that no client can use, even an expired one. It does not count as a
+    /// write.
     /// - Parameter revision: nil to keep the key's revision.
     mutating func restoreDeadline(of key: Key, to deadline: Int64?, revision: UInt32? = nil) {
         guard let position = shards[key.hash].find(key) else { return }
@@ -188,13 +190,13 @@ package struct Keyspace: ~Copyable {
 
     // MARK: Strings
 
-    /// Counts the writing of a value that takes longer than the command itself.
+    /// Charges for writing a value that is long enough to dominate the cost of the command.
     @inline(__always)
     private func passLong(_ value: ByteView) {
         if value.count > 4096 { lookups.pass(bytes: value.count) }
     }
 
-    /// Gives a key a string, and a deadline or none. A deadline that has passed leaves no key.
+    /// Sets a key to a string and replaces its expiry time. An expiry time in the past deletes the key.
     mutating func store(
         _ key: Key, at position: KeyTable.Position?, _ value: ByteView, deadline: Int64?
     ) {
@@ -216,7 +218,7 @@ package struct Keyspace: ~Copyable {
         }
     }
 
-    /// Gives a key a string, and keeps its deadline.
+    /// Sets a key to a string, and keeps its TTL.
     mutating func store(_ key: Key, at position: KeyTable.Position?, _ value: ByteView) {
         passLong(value)
         let revision: UInt32 = revision
@@ -306,10 +308,10 @@ package struct Keyspace: ~Copyable {
 
     // MARK: All keys
 
-    /// Exchanges all keys for others. The caller tells the hook, because a swap takes several exchanges.
+    /// Exchanges all keys with those in `other`. The caller notifies the hook, because a swap takes several exchanges.
     mutating func exchangeKeys(with other: inout Shards) { swap(&shards, &other) }
 
-    /// Raises the revisions of all keys, so that none is taken for a key of the same name from before a swap.
+    /// Raises the revisions of all keys, so that no key is mistaken for the key of the same name before the swap.
     mutating func noteSwap(at index: LogIndex) { swappedAt = index }
 
     /// Replaces the secret of a keyspace that has no keys.
@@ -342,14 +344,14 @@ package struct Keyspace: ~Copyable {
 
     /// Adds a key whose slot has arrived. It keeps its revision.
     mutating func adoptArrived(_ entry: Entry, as key: Key, deadline: Int64?) {
-        // The lookup lets a growing table take its next step. It finds only a key that was routed wrongly.
+        // The lookup advances an incremental resize of the table. It finds a key only if that key was routed wrongly.
         if let stray = shards[key.hash].find(key) { remove(key, at: stray, .slotArrival) }
         write(key, at: nil, .slotArrival) {
             $0.adopt(entry, key.hash, deadline: deadline, revision: entry.revision)
         }
     }
 
-    /// The last key of a slot, due or not; nil if the slot is empty.
+    /// The last key of a slot, even if it has expired; nil if the slot is empty.
     mutating func findLast(in slot: UInt16) -> (key: Key, position: KeyTable.Position)? {
         shards.findLast(in: slot).map { (Key(bytes: $0.at.entry.key, hash: $0.hash), $0.at) }
     }

@@ -39,8 +39,10 @@ final class LogClock {
 }
 
 extension LogClock {
-    /// Writes the time in 8 bytes. If its bits are inverted, a positive ``ClockSetting/lead`` follows in 8 more, or 0 and then all
-    /// three numbers of the setting.
+    /// Writes the time in 8 bytes, followed by the clock setting unless that is the default.
+    ///
+    /// If a setting follows, the bits of the time are inverted. The setting is either a positive
+    /// ``ClockSetting/lead`` in 8 bytes, or a 0 and then `lead`, `skipped` and `offset`, in 8 bytes each.
     func write(to writer: inout ByteWriter) {
         guard setting != ClockSetting() else { return writer.write(time.milliseconds) }
         writer.write(~time.milliseconds)

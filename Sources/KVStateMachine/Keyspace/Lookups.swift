@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Counts what reading commands looked for, in the log and beside it; no part of the state.
+/// Counts the key lookups and the work of commands, both logged and unlogged. It is not replicated state.
 ///
-/// An object, as the store is only lent to those who read.
+/// It is a class so that reads, which only borrow the store, can update it.
 package final class Lookups {
     @exclusivity(unchecked) package private(set) var count = (
         hits: UInt64(0), misses: UInt64(0)
     )
 
-    /// Forgets what was looked up in vain since the count was another.
+    /// Resets the hit and miss counts to an earlier value, to discard the lookups of an abandoned attempt.
     package func forget(since earlier: (hits: UInt64, misses: UInt64)) {
         unsafe count = earlier
     }
 
     typealias Counters = (count: (hits: UInt64, misses: UInt64), passed: Int, handledBytes: Int)
 
-    /// Everything that a read changes here. A probe puts it back.
+    /// All counters that a read changes. A probe saves and restores them.
     var counters: Counters {
         get { unsafe (count, passed, handledBytes) }
         set { unsafe (count, passed, handledBytes) = newValue }
@@ -23,7 +23,7 @@ package final class Lookups {
 
     /// The times of reads; nil unless the eviction policy needs them.
     @safe @exclusivity(unchecked) var recency: ReadRecency?
-    /// True if ``recency`` is set. Every read checks this, which costs less.
+    /// True if ``recency`` is set. Every read checks this flag, which is cheaper than checking the reference.
     @safe @exclusivity(unchecked) var recordsReads = false
     /// Set while a read that combines keys of several groups runs.
     @safe @exclusivity(unchecked) var guests: GuestKeys?
@@ -36,20 +36,20 @@ package final class Lookups {
     /// How many keys were evicted since this process created the store.
     var evictedCount = 0
 
-    /// After how many steps a read pauses for the first time. The same on all members; tests have fewer.
+    /// The number of steps before the first pause of a read. It is the same on all members. Tests use a lower value.
     var stepsAtOnce = 1024
     /// True if the current query is detached only once it has a version of its index.
     package var holdsStoreToIndex: Bool = false
 
-    /// How many keys and elements commands of the log have gone through in search of others.
+    /// The number of keys and elements that logged commands have scanned.
     @safe @exclusivity(unchecked) private(set) var passed = 0
-    /// How many bytes they may have gone through or copied since that was last taken.
+    /// An upper estimate of the bytes that commands have scanned or copied since the last `takeHandledSteps()`.
     @safe @exclusivity(unchecked) var handledBytes = 0
 
-    /// What that has taken in steps. Not the same on all members: nothing but pauses may depend on it.
+    /// `handledBytes` converted to steps. It differs between members, so only pauses may depend on it.
     var handledSteps: Int { handledBytes / 1024 }
 
-    /// The same, and they are counted anew.
+    /// Returns `handledSteps` and resets it to 0.
     func takeHandledSteps() -> Int {
         defer { handledBytes %= 1024 }
         return handledSteps
@@ -60,7 +60,7 @@ package final class Lookups {
         handledBytes &+= min(count, 1 << 40) * 16
     }
 
-    /// The same for bytes of a string: some take as long as an element.
+    /// Charges for scanning `count` bytes of a string. 16 bytes cost as much as one element.
     func pass(bytes count: Int) {
         passed &+= count / 16
         handledBytes &+= count
@@ -82,7 +82,7 @@ package struct FirstSlices {
     /// The steps that are left for all queries of indexes together.
     var querySteps: Int
 
-    /// What a query gets in any case. It is enough to take a version of the index.
+    /// The number of steps that every query gets. It is enough to take a version of the index.
     static var minimumSteps: Int { 16 }
 
     package init(steps: Int, querySteps: Int) {

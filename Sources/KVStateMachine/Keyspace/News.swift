@@ -2,15 +2,15 @@
 
 internal import Raft
 
-/// What entries have for the clients of each member, who hear of it when the entry is applied: no part of the state.
+/// Collects what an applied entry has to report to this member's clients, such as changes and Pub/Sub messages.
 ///
-/// An object, as the store is only lent to those who take it.
+/// It is not replicated state. It is a class so that callers that only borrow the store can drain it.
 package final class News {
-    /// What an entry has changed, or a part of that if it is much.
+    /// The change records of one log entry, or one part of them if there are many.
     package struct Changes {
-        /// As ``Change`` reads them.
+        /// The encoded records, which ``Change`` decodes.
         package var bytes: [UInt8]
-        /// Which of the entry's changes these are, counted from 0.
+        /// The numbers of these records within the log entry, counted from 0.
         package let numbers: Range<Int>
 
         /// Only the numbered records, which are the same on all members; nil if there are none.
@@ -20,7 +20,7 @@ package final class News {
         }
     }
 
-    /// What was published.
+    /// A published Pub/Sub message.
     package struct Message {
         package let channel: [UInt8]
         package let text: [UInt8]
@@ -31,38 +31,39 @@ package final class News {
     package let operations = OperatorNews()
 
     private var messages: [Message] = []
-    /// Those of earlier entries. A standby applies many of its source's entries in one of its own.
+    /// The messages of earlier entries that were not taken yet. A standby applies many of its source's entries in one
+    /// entry.
     private var earlierMessages: [Message] = []
     private var earlierBytes: Int = 0
-    /// Whose messages they are.
+    /// The index of the log entry that published `messages`.
     private var index = LogIndex.zero
     private var messageBytes = 0
 
-    /// What scripts were not allowed, and for whom they ran.
+    /// The ACL denials in scripts, each with the user that the script ran as.
     private var refusals: [(user: [UInt8], refusal: Refusal)] = []
-    /// Who tries everything is told of no more than that.
+    /// The maximum number of denials that are recorded until they are taken. Further ones are dropped.
     private static let mostRefusals = 16
 
-    /// As many as an entry has that holds them all: only a script could have more.
+    /// The limit on the messages of one entry. It equals the maximum entry size, so only a script can exceed it.
     static let mostMessageBytes = 64 << 20
 
-    /// Whether somebody takes what has changed, after every entry.
+    /// True while a consumer takes the changes after every entry. Otherwise no changes are recorded.
     @exclusivity(unchecked) package var isWatched = false
-    /// What has, behind that in ``filled``.
+    /// The newest change records. They follow the parts in ``filled``.
     @exclusivity(unchecked) private var changes = ByteWriter()
-    /// Which of the entry's changes these are, counted from 0.
+    /// The numbers of the records in `changes` within the log entry, counted from 0.
     @exclusivity(unchecked) private var numbers = 0..<0
     private var filled = Queue<Changes>()
-    /// How often the changes have been too many to keep.
+    /// How many times the records were dropped because there were too many.
     private var overflowCount: Int = 0
 
     /// What the running command has reported for its keyspace notifications.
     @safe @exclusivity(unchecked) var hint: EventHint = EventHint()
-    /// The streams in which the running command has created a consumer. Only looked up.
+    /// The streams in which the running command has created a consumer. The set is never iterated.
     @safe @exclusivity(unchecked) var streamsWithNewConsumer: Set<[UInt8]> = []
     /// Tells whether a client listens to keyspace notifications.
     package var hasEventListeners: () -> Bool = { false }
-    /// Its answer for the current entry; nil until a command needs it.
+    /// The cached result of `hasEventListeners` for the current entry; nil until a command needs it.
     @safe @exclusivity(unchecked) private var recordsUnchanged: Bool?
 
     /// True while the commands of each entry are recorded in a ``CommandTrace``.
@@ -89,8 +90,9 @@ package final class News {
         return trace
     }
 
-    /// Adds a message. Unless the store is watched, it forgets those of earlier entries.
-    /// - Returns: How many the entry had before; nil if it has too many, which is the same on all members.
+    /// Adds a published message. Unless the store is watched, this drops the messages of earlier entries.
+    /// - Returns: The message's position within the entry; nil if the entry's messages would exceed the size limit. The
+    ///   result is the same on all members.
     func add(_ channel: ByteView, _ text: ByteView, isSharded: Bool, of index: LogIndex) -> UInt32?
     {
         if index != self.index {
@@ -116,7 +118,7 @@ package final class News {
         messages.removeLast(messageCount(of: index) - count)
     }
 
-    /// How much had been noted at a ``Savepoint``.
+    /// The amount of messages and changes that had been recorded at a ``Savepoint``.
     struct Mark {
         fileprivate let messageCount: Int
         fileprivate let messageBytes: Int
@@ -160,7 +162,7 @@ package final class News {
         if refusals.count < Self.mostRefusals { refusals.append((user.name, refusal)) }
     }
 
-    /// Takes what scripts were not allowed since the last entry.
+    /// Takes the ACL denials in scripts that were recorded since the last call.
     package func takeRefusals() -> [(user: [UInt8], refusal: Refusal)] {
         guard !refusals.isEmpty else { return [] }
         defer { refusals = [] }
@@ -175,10 +177,10 @@ package final class News {
         unsafe writer.bytes.withUnsafeBytes { note(.arrived, unsafe ByteView($0), in: 0) }
     }
 
-    /// Notes what has become of a key.
+    /// Records a change to a key or a database, if the store is watched.
     /// - Parameters:
-    ///   - entry: What it is now, if it still exists.
-    ///   - cause: What has changed it.
+    ///   - entry: The key's new entry; nil if the key no longer exists.
+    ///   - cause: The command or event that made the change.
     func note(
         _ kind: Change.Kind, _ key: ByteView? = nil, _ entry: Entry? = nil, in database: UInt8,
         by cause: Change.Cause = .time
@@ -194,7 +196,8 @@ package final class News {
 
     /// Notes the events of a command that has left a key as it was, if a client listens.
     ///
-    /// Members differ in these records. So they have no number, and take too little space to decide whether a watcher can resume.
+    /// These records differ between members. So they have no number, and their total size is capped low enough that it
+    /// never decides whether a watcher can resume.
     @inline(never)
     func noteUnchanged(_ entry: Entry, in database: UInt8, by cause: Change.Cause) {
         noteUnchanged(entry.key, entry.hasDeadline ? entry.deadline : .max, in: database, by: cause)
@@ -257,12 +260,13 @@ package final class News {
         return unsafe CommandCall.write(bytes.buffer, to: free, at: start)
     }
 
-    /// What a change takes besides key and value.
+    /// The size of a record in bytes, excluding its key and value.
     private static let overhead = 3 + 8 + 2 + 2 * CommandCall.lengthBytes
 
-    /// A command may change millions of keys: to move what was noted to ever larger places would take long.
+    /// The size at which a new part begins. A command may change millions of keys, and growing a single buffer would be
+    /// slow.
     private static let partBytes = 256 << 10
-    /// More of an entry than anybody keeps.
+    /// The maximum number of parts for one entry. It is more than any consumer retains.
     private static let mostParts = 256
 
     private func beginPart() {
@@ -277,15 +281,15 @@ package final class News {
         unsafe numbers = 0..<0
     }
 
-    /// Says of all databases that they are others than before: whoever watches looks at them anew.
+    /// Drops the recorded changes and marks every database as replaced, so that watchers resynchronize.
     private func forget() {
         overflowCount += 1
         removeChanges()
         for database in 0..<KVStore.databaseCount { note(.replaced, in: UInt8(database)) }
     }
 
-    /// Takes what has changed since the last entry, or the next part of it.
-    /// - Returns: nil if that was all.
+    /// Takes the changes of the entry that was applied last, or the next part of them.
+    /// - Returns: nil if no changes are left.
     package func takeChanges() -> Changes? {
         if let part = filled.popFirst() { return part }
         guard unsafe !changes.bytes.isEmpty else { return nil }
@@ -294,7 +298,7 @@ package final class News {
         return taken
     }
 
-    /// Takes what was noted: as it is kept for long, without the room that the next ones will need.
+    /// Takes the current records as a copy without spare capacity, because the caller may keep it for a long time.
     private func takeBytes() -> [UInt8] {
         // `Array(changes.bytes)` would share the storage, with its spare capacity.
         let taken = unsafe changes.bytes.withUnsafeBytes { unsafe Array($0) }

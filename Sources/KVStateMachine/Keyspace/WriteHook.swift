@@ -16,8 +16,8 @@ enum WriteCause {
 
 /// Sees every change of the keys that clients can use. Its calls come in pairs, and it must not change the store.
 ///
-/// An entry is valid only during the call, and may be due. A pair may enclose no change, if a command fails or finds nothing to
-/// do. A command that runs in slices causes a pair for each.
+/// An entry is valid only during the call, and may have expired. A pair of calls may enclose no change, if a command
+/// fails or finds nothing to do. A command that runs in slices causes one pair for each slice.
 protocol WriteObserver: AnyObject {
     /// - Parameter entry: nil if the key does not exist.
     /// - Returns: Whether it needs the second call of the pair.
@@ -107,7 +107,7 @@ final class WriteHook {
 
     // MARK: Commands
 
-    /// Has the recorder remember the state of each key before a command first changes it.
+    /// Makes the recorder save the state of each key before the command first changes it.
     /// - Returns: The keys for ``endCommand(_:in:by:)``; nil if nobody watches.
     func beginCommand(_ call: CommandCall) -> NamedKeys? {
         guard recorder.isWatched else { return nil }
@@ -119,8 +119,8 @@ final class WriteHook {
         return keys
     }
 
-    /// Records what has become of the keys that a command names.
-    /// - Parameter cause: Gives the cause for the first key, and that for the others.
+    /// Records the changes of the keys that a command names.
+    /// - Parameter cause: Returns the cause for the first key or for a later key.
     func endCommand(
         _ keys: NamedKeys?, in keyspace: borrowing Keyspace,
         by cause: (_ isFirst: Bool) -> Change.Cause

@@ -162,7 +162,7 @@
 
     // MARK: - Returning memory
 
-    /// How many bytes may lie unused in empty slabs, and as many in partly used ones: 5 %, but at least 4 MiB.
+    /// The unused bytes that are tolerated in empty slabs, and again in partly used ones: 5 %, but at least 4 MiB.
     private var toleratedBytes: Int { max(4 << 20, slabBlockBytes / 20) }
 
     /// Whether there are more empty slabs than are kept for reuse.

@@ -11,7 +11,7 @@ package protocol DetachedRead: AnyObject {
     var heldBytes: Int { get }
 
     /// Runs one slice. Call it only between commands.
-    /// - Parameter steps: About how many microseconds it may take. What is left of them remains.
+    /// - Parameter steps: The approximate budget in microseconds. On return, it holds the unused part.
     func proceed(_ steps: inout Int, in store: borrowing KVStore) -> DetachedProgress
 }
 

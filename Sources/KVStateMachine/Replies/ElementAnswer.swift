@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Elements of a collection as an answer: read where they lie when it is written.
+/// A reply that consists of elements of a collection. They are read in place when the reply is encoded.
 package final class ElementAnswer {
-    /// What of each element is answered.
+    /// The part of each element that the reply includes.
     enum Part {
-        /// The value of a list's, the member or the field.
+        /// A list element's value, a set member, or a field name.
         case name
         /// A field's value.
         case value
@@ -20,12 +20,12 @@ package final class ElementAnswer {
     private let part: Part
     /// The fields of a hash that have a TTL. They precede the other elements.
     private let expiring: (fields: ExpiringFields, live: Range<Int>)?
-    /// How the answers belong together; nil for a list.
+    /// How the reply's items are grouped; nil for a plain array.
     package let grouping: KVGrouping?
 
     /// - Parameters:
-    ///   - places: Which elements, if not all.
-    ///   - isReversed: Whether the last comes first.
+    ///   - places: The positions of the elements to include; nil for all.
+    ///   - isReversed: True to reply in reverse order.
     init(
         _ elements: Elements, _ part: Part, _ places: Range<Int>? = nil, isReversed: Bool = false,
         as grouping: KVGrouping? = nil,
@@ -44,10 +44,10 @@ package final class ElementAnswer {
 
     private var expiringCount: Int { expiring?.live.count ?? 0 }
 
-    /// How many answers they make.
+    /// The number of items in the reply.
     package var count: Int { part == .both ? 2 * elementCount : elementCount }
 
-    /// How much more than another one an element takes to be written.
+    /// The relative cost of encoding one element, where a plain element costs 1.
     package var partsEach: Int { part == .entry ? 16 : 1 }
 
     /// Bytes of the elements.
@@ -65,7 +65,7 @@ package final class ElementAnswer {
         if let (fields, live) = expiring { fields.elements.requireIfFew(live) }
     }
 
-    /// Tells a probe that the elements with some numbers will be needed, as far as `steps` pay for their bytes.
+    /// Tells a probe that the elements at these indexes of the reply will be needed, as many as `steps` can pay for.
     /// - Returns: How many elements that covers: at least one, if there are any.
     @discardableResult
     package func require(_ numbers: Range<Int>, steps: Int = 1 << 32) -> Int {
@@ -81,7 +81,7 @@ package final class ElementAnswer {
                 places.dropFirst(first).prefix(numbers.count), from: .first, steps: steps)
     }
 
-    /// How many of the elements from a number on can be copied next, and what their bytes cost.
+    /// The number of elements from index `first` on that the next slice can copy, and the steps that their bytes cost.
     func slice(
         _ count: Int, from first: Int, steps: Int, _ semantics: Semantics
     ) -> (count: Int, byteSteps: Int) {
@@ -97,8 +97,8 @@ package final class ElementAnswer {
         return (slice.places.count, slice.byteSteps)
     }
 
-    /// Gives the answers one by one.
-    /// - Parameter some: For which elements, if not for all: their numbers, from 0.
+    /// Calls `body` with each item of the reply.
+    /// - Parameter some: The indexes of the elements to visit, counted from 0; nil for all.
     package func forEach(_ some: Range<Int>? = nil, _ body: (KVAnswer) -> Void) {
         var places = places
         if let (fields, live) = expiring {
@@ -134,7 +134,7 @@ package final class ElementAnswer {
     }
 }
 
-/// What `XREAD` answers of a stream: at least one entry.
+/// The reply of `XREAD` for one stream. It has at least one entry.
 package struct StreamAnswer {
     package let key: [UInt8]
     package let entries: ElementAnswer

@@ -1,68 +1,69 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a command was not carried out.
+/// An error reply to a command.
 ///
-/// A failure is an answer like any other: it has bytes, it is the same on every member, and it has
-/// changed nothing. The texts are those of Redis 7.0, which clients and test suites compare
-/// literally. As replies are kept for repeats, a text that changes takes a new machine version.
+/// An error is a reply like any other: it has an encoding, and it is the same on every member. The command that failed
+/// has changed nothing. The texts are those of Redis 7.0, because clients and test suites compare them literally.
+/// Replies are stored for retries, so changing a text needs a new machine version.
 public struct KVError: Error, Hashable, Sendable {
-    /// UTF-8: as a `String`, it would make every answer eight bytes longer.
+    /// The message in UTF-8. A `String` would make every reply eight bytes larger.
     package let text: [UInt8]
 
     /// Creates an error.
-    /// - Parameter message: A code in capitals and a sentence.
+    /// - Parameter message: An uppercase error code, followed by a sentence.
     public init(_ message: String) { text = Array(message.utf8) }
 
     package init(text: [UInt8]) { self.text = text }
 
-    /// The line that a client gets: a code in capitals and a sentence.
+    /// The line that a client receives: an uppercase error code, followed by a sentence.
     public var message: String { String(decoding: text, as: UTF8.self) }
 }
 
 extension KVError {
-    /// An argument is none that the command knows, or contradicts another.
+    /// An argument is unknown to the command, or contradicts another argument.
     package static let syntax = KVError("ERR syntax error")
     /// A value or an argument is not a decimal integer of 64 bits.
     public static let notAnInteger = KVError("ERR value is not an integer or out of range")
-    /// The value of a key is of another type than the command is about.
+    /// The key holds a value of a type that the command does not support.
     package static let wrongType = KVError(
         "WRONGTYPE Operation against a key holding the wrong kind of value")
-    /// An argument is no number.
+    /// An argument is not a valid floating-point number.
     static let notAFloat = KVError("ERR value is not a valid float")
     /// There is no such key.
     static let noKey = KVError("ERR no such key")
-    /// A sum has no 64 bits.
+    /// The result of an increment or decrement does not fit in 64 bits.
     public static let overflow = KVError("ERR increment or decrement would overflow")
-    /// A cursor is none that `SCAN` has given.
+    /// The cursor of a `SCAN` command is not valid.
     static let invalidCursor = KVError("ERR invalid cursor")
     /// There is no database with that number.
     package static let noDatabase = KVError("ERR DB index is out of range")
-    /// A key is to be moved to where it is.
+    /// The source and the destination of a move or a copy are the same.
     static let sameDatabase = KVError("ERR source and destination objects are the same")
     /// A command has more bytes than fit a log entry.
     package static let commandTooLarge = KVError(
         "TOOLARGE command exceeds the limit of \(KVStore.maximumCommandBytes) bytes; split it into smaller commands"
     )
-    /// Matching a pattern took so many comparisons that it was given up.
+    /// Matching a pattern was aborted, because it needed too many comparisons.
     static let patternTooLong = KVError(
         "ERR pattern is too expensive to match; use a shorter or simpler pattern")
-    /// The reply has more bytes than replies may have.
+    /// The reply exceeds the size limit for replies.
     package static let replyTooLarge = KVError(
         "TOOLARGE reply exceeds the limit of \(KVStore.maximumReplyBytes) bytes; request fewer elements"
     )
-    /// A command was executed, but its reply does not fit beside those of others.
+    /// A command was executed, but its reply was dropped because the replies of its transaction or script are too
+    /// large.
     static let replyGone = KVError(
         "REPLYGONE the command was executed, but its reply was dropped: the replies of a transaction or script are limited to \(KVStore.maximumReplyBytes) bytes"
     )
-    /// There is no room for more data. It does not say "not executed": a script that ends by it may have written before.
+    /// The memory limit is reached. The text omits "not executed", because a script may have written before it fails.
     package static let outOfMemory = KVError(
         "OOM command not allowed when used memory > 'maxmemory'")
 
-    /// A value has grown while the read was on its way through the log.
+    /// A logged read has no memory for its reply, because the value grew between proposing and applying the read.
     package static let noRoomForAnswer = KVError(
         "BUSY not enough memory for the reply, try again later; not executed")
 
-    /// A key or another argument has more bytes than it may have.
+    /// A key or another argument exceeds its size limit.
     package static func tooLarge(limit: Int) -> KVError {
         KVError(
             "TOOLARGE \(limit == KVStore.maximumKeyBytes ? "key" : "value") exceeds the limit of \(limit) bytes"
@@ -101,7 +102,7 @@ extension KVError {
         "ERR the messages published by one script exceed the limit of \(News.mostMessageBytes) bytes"
     )
 
-    /// A command has too few or too many arguments, or an odd one.
+    /// A command has the wrong number of arguments.
     package static func wrongArity(_ command: CommandID) -> KVError {
         KVError("ERR wrong number of arguments for '\(command.name)' command")
     }

@@ -2,85 +2,87 @@
 
 public import Raft
 
-/// What the store answers.
+/// The store's reply to a command.
 public enum KVReply: Hashable, Sendable {
-    /// Done.
+    /// The command succeeded.
     case ok
     /// There is no such key, or a condition did not hold.
     case null
-    /// A count, a length, a time or a number that was added to.
+    /// An integer, such as a count, a length, a time or the result of an increment.
     case integer(Int64)
-    /// A value.
+    /// A bulk string.
     case bytes([UInt8])
-    /// One answer for each key that was asked for.
+    /// An array of replies, such as one for each requested key.
     case array([KVReply])
-    /// What kind of value a key has.
+    /// The type of a key's value.
     case type(KVType)
-    /// Why not.
+    /// The command failed.
     case error(KVError)
-    /// A transaction was not carried out: a key that it depends on has changed.
+    /// A transaction was not executed, because a watched key has changed.
     case unmet
-    /// Answers that belong together in another way than a list's.
+    /// An aggregate other than a plain array, such as a set or a map.
     case grouped([KVReply], KVGrouping)
     /// A score.
     case double(Double)
-    /// Not even an empty list: there is no such key.
+    /// A null array, as opposed to an empty one: the key does not exist.
     case noArray
-    /// A message was published, behind so many others of the same entry. How many have got it is each member's own
-    /// affair, and for whoever goes on with the answer, 0.
+    /// A message was published. The value is the number of messages that the same log entry published before it.
+    ///
+    /// Each member counts the receivers itself. Code that uses the reply without that count takes it as 0.
     case published(UInt32)
-    /// Text of a script that is no value.
+    /// A script's text reply that is not a bulk string, such as a status.
     case marked([UInt8], KVMark)
-    /// What a script holds to be true or not.
+    /// A Boolean reply of a script.
     case boolean(Bool)
 
-    /// How deep arrays may nest, deeper than scripts' do: garbage must not exhaust the stack.
+    /// The maximum nesting depth of arrays. It exceeds what scripts can return, and keeps corrupt input from
+    /// overflowing the stack.
     static let maximumDepth = 128
 }
 
-/// What a text is if it is no value.
+/// The RESP type of a text reply that is not a bulk string.
 public enum KVMark: UInt8, Hashable, Sendable {
-    /// A word such as `PONG`.
+    /// A simple string, such as `PONG`.
     case status = 1
     /// The digits of a number of any size.
     case bigNumber = 2
-    /// Text for people to read, behind three letters that say its format, and a colon.
+    /// A verbatim string: three letters that name the format, a colon, and human-readable text.
     case verbatim = 3
 }
 
-/// How answers belong together.
+/// How the items of an aggregate reply are grouped.
 public enum KVGrouping: UInt8, Hashable, Sendable {
-    /// In no order of their own.
+    /// An unordered set.
     case set = 1
-    /// Every second one belongs to the one before it, in no order of their own.
+    /// An unordered map, as alternating keys and values.
     case map = 2
-    /// Every second one belongs to the one before it, in this order.
+    /// An ordered list of pairs, such as members and their scores, as alternating items.
     case pairs = 3
-    /// Every second one belongs to the key before it, in this order.
+    /// An ordered map, as alternating keys and values.
     ///
-    /// A group of exactly three is the reply of a JSON or search command that depends on the protocol: that for RESP2, that for RESP3,
-    /// and a null.
+    /// A group of exactly three items is the protocol-dependent reply of a JSON or search command. It holds the reply
+    /// for RESP2, the reply for RESP3, and a null.
     case keyed = 4
 }
 
-/// The kinds of values.
+/// The data type of a value.
 public enum KVType: UInt8, Hashable, Sendable, CaseIterable {
     /// No value: there is no such key.
     case none = 0
-    /// Bytes.
+    /// A string of bytes.
     case string = 1
-    /// Values in an order of their own.
+    /// An ordered list of values.
     case list = 2
-    /// Members, each once.
+    /// A set of unique members.
     case set = 3
     /// Members in the order of their scores.
     case sortedSet = 4
     /// Fields with values.
     case hash = 5
-    /// Entries in the order in which they came, and who has read how far.
+    /// An append-only sequence of entries, with its consumer groups.
     case stream = 6
 
-    /// The kind as TYPE names it.
+    /// The name of the type, as `TYPE` returns it.
     public var name: String {
         switch self {
         case .none: "none"
@@ -95,7 +97,7 @@ public enum KVType: UInt8, Hashable, Sendable, CaseIterable {
 }
 
 extension KVReply: WireCodable {
-    /// Reads one byte that names the kind of answer, and what belongs to it.
+    /// Decodes a reply: a tag byte, followed by the payload.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         try self.init(from: &reader, depth: 0)
     }
@@ -144,13 +146,13 @@ extension KVReply: WireCodable {
         }
         let count = try reader.read(UInt32.self)
         var replies: [KVReply] = []
-        // The count may be garbage: it is not believed before the elements have been read.
+        // The count may be corrupt, so do not trust it for the allocation.
         replies.reserveCapacity(min(Int(count), 1024))
         for _ in 0..<count { replies.append(try KVReply(from: &reader, depth: depth + 1)) }
         return replies
     }
 
-    /// Writes one byte that names the kind of answer, and what belongs to it.
+    /// Encodes the reply: a tag byte, followed by the payload.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .ok: writer.write(UInt8(0))
@@ -195,7 +197,7 @@ extension KVReply: WireCodable {
     }
 }
 
-/// What a reading command answers: values where they lie, good until the store changes.
+/// The result of a read. It points to values in the store, so it is valid only until the store changes.
 package enum KVAnswer {
     /// The bytes of a value.
     case value(ByteView)
@@ -205,14 +207,14 @@ package enum KVAnswer {
     case elements(ElementAnswer)
     /// Entries of streams, each with the key before it.
     case streams([StreamAnswer])
-    /// What is not found yet: see ``found(in:)``.
+    /// A result that needs further slices of work. See ``found(in:)``.
     case later(LongAnswer)
-    /// Something of its own.
+    /// A reply that owns its bytes, and does not point into the store.
     case reply(KVReply)
 }
 
 extension KVAnswer {
-    /// About how many bytes it has when it is sent.
+    /// The approximate size of the encoded reply in bytes.
     package var byteCount: Int {
         switch self {
         case .value(let value): value.count + 16
@@ -220,7 +222,7 @@ extension KVAnswer {
         case .elements(let elements): elements.byteCount + 16 * elements.count
         case .streams(let streams):
             streams.reduce(16) { $0 + $1.entries.byteCount + 16 * $1.entries.count + $1.key.count }
-        // Whoever asks is to wait for it.
+        // The size is not known yet. A huge value makes the caller wait for the result.
         case .later: .max / 4
         case .reply(let reply): 64 + reply.valueBytes
         }
@@ -247,13 +249,13 @@ extension KVReply {
 }
 
 extension KVAnswer {
-    /// Whether it only has to be given.
+    /// True if the result is complete, and only has to be sent.
     var isFound: Bool {
         if case .later = self { return false }
         return true
     }
 
-    /// How many bytes of values it holds, and what it takes to hold them.
+    /// The size of the values in bytes, plus an overhead for each item.
     var valueBytes: Int {
         switch self {
         case .value(let value): value.count
@@ -282,10 +284,11 @@ extension KVReply {
 }
 
 extension KVReply {
-    /// What each reply among others takes besides its bytes, about: there may be very many without any.
+    /// The approximate overhead in bytes of each item in an array. It matters because there may be very many empty
+    /// items.
     static let overhead = 32
 
-    /// How many bytes of values it holds, and what it takes to hold them.
+    /// The size of the values in bytes, plus an overhead for each item.
     var valueBytes: Int {
         switch self {
         case .bytes(let bytes), .marked(let bytes, _): bytes.count
@@ -294,7 +297,7 @@ extension KVReply {
             max(replies[0].valueBytes, replies[1].valueBytes)
         case .array(let replies), .grouped(let replies, _):
             replies.reduce(0) { $0 + $1.valueBytes + Self.overhead }
-        // Only a script makes long ones.
+        // Count only long errors, which only a script can produce.
         case .error(let error): error.text.count > 1 << 10 ? error.text.count : 0
         case .ok, .null, .integer, .type, .unmet, .double, .noArray, .published, .boolean: 0
         }

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftLua
 
-/// An answer that takes long to find: worked on in parts, while the store stays as it is.
+/// A read whose result is computed in slices. The store must not change between them.
 package final class LongAnswer {
     typealias Part = (borrowing Keyspace, inout Int) -> KVAnswer?
     typealias Preparation = (borrowing Keyspace, _ steps: Int) -> Bool
@@ -48,15 +48,15 @@ package final class LongAnswer {
         }
     }
 
-    /// Removes what is known of the answer so far. It is valid until the next slice is prepared.
+    /// Takes the part of the answer that is known so far. That part is valid until the next slice is prepared.
     ///
-    /// The answer is then the rest of that list or string, or an error that replaces all of it.
-    /// - Returns: nil if the answer can only be had whole.
+    /// The final answer is then the rest of that list or string, or an error that replaces all of it.
+    /// - Returns: nil if the answer is available only as a whole.
     package func takePrefix() -> Prefix? { prefix?() }
 
-    /// Does some more.
-    /// - Parameter steps: About how much; then how much of that is left over.
-    /// - Returns: The answer, when all is done.
+    /// Runs one slice.
+    /// - Parameter steps: The approximate budget. On return, it holds the unused steps.
+    /// - Returns: The answer if the read has finished, otherwise nil.
     package func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
         store.lookups.guests = guests
         defer { store.lookups.guests = nil }
@@ -68,9 +68,9 @@ package final class LongAnswer {
 }
 
 extension KVAnswer {
-    /// What `part` answers in the end, called as often as it takes.
+    /// Runs `part` as the first slice, and returns its result, or a long answer that calls it until it has one.
     /// - Parameters:
-    ///   - firstSteps: Shortens the first slice of a read beside the log.
+    ///   - firstSteps: Shortens the first slice of a read that bypasses the log.
     ///   - isReady: Prepares each later slice: see ``LongWork/isReady(for:in:)``.
     ///   - takePrefix: See ``LongAnswer/takePrefix()``.
     static func inParts(
@@ -116,11 +116,11 @@ extension KVAnswer {
         return answer
     }
 
-    /// The list of what `body` makes of elements one after the other.
+    /// Builds a list in slices, by mapping the elements with `body` and dropping the nil results.
     /// - Parameters:
-    ///   - most: How many answers there may be.
-    ///   - stepsEach: How many steps it takes to make one.
-    ///   - finish: Makes the answer of the list.
+    ///   - most: The maximum number of items in the list.
+    ///   - stepsEach: The cost of one element in steps.
+    ///   - finish: Turns the finished list into the reply.
     static func list(
         _ elements: Elements, _ places: Range<Int>, most: Int = .max, stepsEach: Int = 1,
         in keyspace: borrowing Keyspace, _ semantics: Semantics,
@@ -164,7 +164,7 @@ extension KVAnswer {
         }
     }
 
-    /// The same answer, found by now.
+    /// Runs a long answer to completion without a pause. Any other answer is returned as it is.
     func found(in store: borrowing KVStore) -> KVAnswer {
         guard case .later(let answer) = self else { return self }
         while true {
@@ -174,7 +174,7 @@ extension KVAnswer {
     }
 }
 
-/// An answer on its way through the log.
+/// The work of a logged read: computing its answer in slices, and then copying it into a reply.
 struct LoggedAnswer: StoreWork {
     private enum Progress {
         case finding(LongAnswer)

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Builds a large reply in slices, while the store stays as it is. A class: what is built must not be copied with each slice.
+/// Builds a large reply in slices, between which the store must not change.
+///
+/// It is a class so that the partial reply is not copied with each slice.
 final class ReplyBuilder {
-    /// A description of a reply, whose items are made when their turn comes.
+    /// A description of a reply, whose items are created lazily.
     enum Part {
         case answer(KVAnswer)
-        /// So many items, each made from its number.
+        /// A list of `count` items, each created from its index.
         case list(count: Int, KVGrouping?, (Int) -> Part)
     }
 
@@ -23,7 +25,7 @@ final class ReplyBuilder {
     }
 
     private let semantics: Semantics
-    /// The innermost comes last.
+    /// The stack of unfinished arrays, with the innermost last.
     private var levels: [Level] = []
     private var result: KVReply?
     /// How many more bytes the reply may have.

@@ -3,7 +3,9 @@
 internal import Raft
 internal import SwiftRaftLua
 
-/// What `FUNCTION LOAD` has brought: a part of the state. Unlike scripts, libraries stay until they are deleted.
+/// The libraries that `FUNCTION LOAD` has loaded. They are replicated state.
+///
+/// Unlike cached scripts, libraries stay until they are deleted.
 struct FunctionLibraries {
     struct Library {
         let compiled: LuaLibrary
@@ -11,7 +13,7 @@ struct FunctionLibraries {
         fileprivate let size: Int
         fileprivate let digest: UInt64
 
-        /// The least time that loading a text is charged.
+        /// The minimum time that is charged for loading a library with this text.
         static func microseconds(toLoad text: [UInt8]) -> Int { 1000 + text.count / 4 }
 
         /// Loads a library for a command that has been charged ``microseconds(toLoad:)``.
@@ -41,7 +43,9 @@ struct FunctionLibraries {
             digest = unsafe text.withUnsafeBytes { unsafe ValueDigest(ByteView($0)).rawValue }
         }
 
-        /// A snapshot does not say which revision accepted a library. The original one accepts more work.
+        /// Compiles a library from a snapshot, which does not record the Lua revision that accepted it.
+        ///
+        /// The original revision is tried last, because it allows the most work.
         fileprivate init(restoring text: [UInt8], on machine: ScriptMachine) throws(KVError) {
             var meter: CompileMeter = CompileMeter()
             for hasLibraries in [true, false] {
@@ -56,15 +60,15 @@ struct FunctionLibraries {
         }
     }
 
-    /// In the order of their names.
+    /// The libraries, sorted by name.
     private(set) var all: [Library] = []
-    /// By their names in small letters.
+    /// The functions by lowercased name.
     private var functions: [String: (LuaLibrary.Function, of: LuaLibrary)] = [:]
     private(set) var size = 0
-    /// The sum over all libraries; 0 if there is none.
+    /// The sum of the digests of all libraries; 0 if there is none.
     private(set) var digest: UInt64 = 0
 
-    /// The most bytes of all texts, names and descriptions, with ``overhead`` for each function.
+    /// The limit on the total size of all texts, names and descriptions, with ``overhead`` for each function.
     static let mostBytes = 4 << 20
     private static let overhead = 1 << 10
 
@@ -76,12 +80,12 @@ struct FunctionLibraries {
         functions[name.lowercased()]
     }
 
-    /// Adds a library, or changes nothing.
+    /// Adds a library. If it throws, nothing has changed.
     mutating func add(_ library: Library, mayReplace: Bool, in revision: LuaRevision)
         throws(KVError)
     {
         let name = library.compiled.name
-        // In a snapshot they come in order.
+        // Search from the end, because a snapshot restores the libraries in order.
         let place = all.lastIndex { $0.compiled.name < name }.map { $0 + 1 } ?? 0
         let old = all[place...].first.flatMap { $0.compiled.name == name ? $0 : nil }
         guard old == nil || mayReplace else {
@@ -116,7 +120,7 @@ struct FunctionLibraries {
         return true
     }
 
-    /// Writes how many there are in 4 bytes, and their texts.
+    /// Writes the number of libraries in 4 bytes, and then their texts.
     func write(to writer: inout ByteWriter) {
         writer.write(UInt32(all.count))
         for library in all { writer.write(counted: library.text) }
@@ -127,7 +131,7 @@ struct FunctionLibraries {
         throws(DecodingFailure)
     {
         let machine = ScriptMachine(secret: secret)
-        // Only looked up.
+        // The dictionary is never iterated, so its order does not matter.
         var compiled: [[UInt8]: Library] = [:]
         for library in known { compiled[library.text] = library }
         for _ in 0..<(try reader.read(UInt32.self)) {

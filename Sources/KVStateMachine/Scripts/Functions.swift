@@ -73,13 +73,15 @@ enum FunctionCommands: CommandFamily {
     }
 }
 
-/// Few words can be a millisecond's work here: so each request has a part to itself, and counts like a script.
+/// Runs a `FUNCTION` subcommand in a slice of its own, and charges it like a script.
+///
+/// Even a short request can take a millisecond.
 private struct FunctionWork: StoreWork {
     let request: FunctionRequest
     var hasWaited = false
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        // Who allows any number of steps wants all done at once.
+        // A caller that passes `.max` steps wants the command to finish without a pause.
         guard hasWaited || steps == .max else {
             hasWaited = true
             return nil
@@ -142,7 +144,7 @@ private enum FunctionRequest {
         }
     }
 
-    /// How long it may take.
+    /// The estimated running time of the request.
     func microseconds(with libraries: FunctionLibraries) -> Int {
         switch self {
         case .load(let text, _): FunctionLibraries.Library.microseconds(toLoad: text)

@@ -4,11 +4,13 @@ internal import Raft
 
 /// Keeps the next script of a log entry from adding data, because memory or disks are full.
 ///
-/// Other scripts say so with ``CommandID/lacksRoom``. One with a token cannot, because its retries must have the same bytes.
+/// Other scripts carry the ban in ``CommandID/lacksRoom``. A script with a token cannot, because its retries must have
+/// the same bytes.
 /// A ban ends with its entry, so it is not part of the state.
 package struct GrowthBan: CommandFamily {
     private let index: LogIndex
-    /// A retry does not run, so the next script may be another one.
+    /// The digest of the banned script's arguments. A deduplicated retry does not run, so the next script may be
+    /// another one.
     private let script: UInt64
 
     static let all: [CommandSpec] = [
@@ -23,7 +25,7 @@ package struct GrowthBan: CommandFamily {
         }.ofMembers
     ]
 
-    /// Whether a command is a script that may write, or a transaction of only that.
+    /// True if the command is a script that may write, or a transaction that contains only such a script.
     package static func covers(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool {
         CommandCall(command, unsafe ByteView(arguments), now: 0).onlyScript != nil
     }
@@ -43,7 +45,8 @@ package struct GrowthBan: CommandFamily {
 }
 
 extension CommandCall {
-    /// The script that is all of this command, if it may write. `KVClient` sends each script as a transaction of its own.
+    /// The writing script that this command is, or that is its only item. `KVClient` wraps each script in a
+    /// transaction.
     var onlyScript: CommandCall? {
         if command.isWritingScript { return self }
         var rest: CommandCall = self

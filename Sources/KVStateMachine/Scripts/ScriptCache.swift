@@ -3,20 +3,20 @@
 internal import Raft
 internal import SwiftRaftLua
 
-/// The scripts that clients have sent, for those who name them later: a part of the state.
+/// The scripts that clients have sent, for `EVALSHA`. The cache is replicated state.
 ///
-/// When there is no room for another one, that goes first which was used longest ago.
+/// When it is full, the least recently used script is evicted first.
 struct ScriptCache {
     private struct Script {
         let compiled: LuaScript
         let text: [UInt8]
         let textDigest: UInt64
-        /// Uses are counted over all scripts.
+        /// The value of the cache's use counter when this script was last used.
         var lastUse: UInt64
 
         var size: Int { text.count + ScriptCache.overhead }
 
-        /// What it adds to the state's hash.
+        /// The script's contribution to the state hash.
         var digest: UInt64 {
             ValueDigest.folded(
                 textDigest ^ 0xA24B_AED4_963E_E407, lastUse &* 0x9FB2_1C65_1E98_DF25)
@@ -35,15 +35,15 @@ struct ScriptCache {
     private var uses: UInt64 = 0
     private var size = 0
     private let limit: Int
-    /// The sum over all scripts; 0 if there is none.
+    /// The sum of the digests of all scripts; 0 if there is none.
     private(set) var digest: UInt64 = 0
-    /// The same without the order of use.
+    /// A digest of the texts alone, which does not depend on the order of use.
     private(set) var textsDigest: UInt64 = 0
 
-    /// The most bytes of all texts, each with ``overhead``.
+    /// The limit on the total size of all texts, each with ``overhead``.
     static let mostBytes = 4 << 20
     private static let overhead = 1 << 10
-    /// The most bytes of one text: it is compiled in one go.
+    /// The maximum size of one script in bytes. It is limited because compilation cannot pause.
     static let longestText = 256 << 10
 
     init(limit: Int = mostBytes) { self.limit = limit }
@@ -54,17 +54,17 @@ struct ScriptCache {
     /// The texts by their names.
     var texts: [String: [UInt8]] { scriptOfName.mapValues(\.text) }
 
-    /// - Parameter name: The SHA-1 of the text in hexadecimal digits, small ones.
+    /// - Parameter name: The SHA-1 of the text in lowercase hexadecimal.
     func contains(_ name: String) -> Bool { scriptOfName[name] != nil }
 
-    /// The script of that name, if there is one, which was used now.
+    /// Returns the script with this SHA-1, if it is cached, and marks it as the most recently used.
     mutating func use(named name: String) -> LuaScript? {
         guard let index = scriptOfName.index(forKey: name) else { return nil }
         uses += 1
         return scriptOfName.values[index].use(as: uses, updating: &digest)  // unordered: one lookup
     }
 
-    /// The cached script with that text, if there is one, which was used now.
+    /// Returns the script with this text, if it is cached, and marks it as the most recently used.
     mutating func use(withText text: [UInt8]) -> LuaScript? {
         guard let name = nameOfText[text] else { return nil }
         return use(named: name)
@@ -89,7 +89,7 @@ struct ScriptCache {
     }
 
     private mutating func insert(_ compiled: LuaScript, _ text: [UInt8]) {
-        // Two texts can be made that have one name.
+        // SHA-1 collisions can be constructed, so another text may already have this name.
         remove(compiled.digest)
         let textDigest = unsafe text.withUnsafeBytes {
             unsafe ValueDigest(ByteView($0)).rawValue &+ UInt64($0.count)
@@ -117,7 +117,9 @@ struct ScriptCache {
 }
 
 extension ScriptCache {
-    /// Writes how many there are in 4 bytes, and for each, in the order of their last uses, the number of that in 8 and the text.
+    /// Writes the number of scripts in 4 bytes, and then the scripts, the least recently used first.
+    ///
+    /// Each has its `lastUse` in 8 bytes, and its text.
     func write(to writer: inout ByteWriter) {
         writer.write(UInt32(scriptOfName.count))
         for script in scriptOfName.values.sorted(by: { $0.lastUse < $1.lastUse }) {

@@ -37,7 +37,10 @@ struct ScriptCosts {
             item: 40, replyBytesPerStep: 32, maximumItems: .max)
     }
 
-    /// What a command costs in addition, once, and for each element that it returns or stores. One that it only reads costs half.
+    /// The extra cost of a command with costly lookups.
+    ///
+    /// It is charged once, and again for each element that the command returns or stores. An element that is only read
+    /// costs half.
     func surcharge(_ command: CommandID) -> Int { command.spec.hasCostlyLookups ? lookup : 0 }
 
     func write(_ command: CommandID) -> Int { command.spec.group.writeSteps * writeShare / 100 }

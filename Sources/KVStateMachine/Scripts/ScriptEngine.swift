@@ -78,7 +78,7 @@ struct ScriptEngine {
         return try result.get()
     }
 
-    /// Counts work that is about to be done as if a script had taken as long.
+    /// Charges upcoming work as if a script had run for that time.
     /// - Parameter prepaid: The microseconds of this work that were already counted.
     mutating func charge(microseconds: Int, prepaid: Int = 0) throws(KVError) {
         let steps: Int = microseconds * ScriptRun.stepsOfMicrosecond
@@ -91,7 +91,7 @@ struct ScriptEngine {
         }
     }
 
-    /// Whether a script may call a command with so many words in the active machine version.
+    /// True if a script may call the command with `wordCount` words in the active machine version.
     func accepts(_ command: CommandID, wordCount: Int) -> Bool {
         command.spec.wordCounts.contains(wordCount)
             && (semantics.has(.redis8Scripting)

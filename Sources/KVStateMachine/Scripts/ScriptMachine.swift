@@ -3,9 +3,9 @@
 internal import Raft
 internal import SwiftRaftLua
 
-/// What scripts run on, one after the other; no part of the state.
+/// The Lua machine that runs a store's scripts, one at a time. It is not replicated state.
 final class ScriptMachine {
-    /// What a client wants to be run.
+    /// The script or function that a client has called.
     enum Program {
         case script(LuaScript)
         case function(LuaLibrary.Function, of: LuaLibrary)
@@ -22,7 +22,7 @@ final class ScriptMachine {
     /// The limits of a test, which replace the settings.
     private let fixedLimits: LuaLimits?
     private let hashSeed: UInt64
-    /// The newest entry with a script, and how many others it has had before.
+    /// The index of the newest log entry that ran a script, and the position of its latest script within that entry.
     private var latest = (index: LogIndex.zero, place: UInt64(0))
 
     /// - Parameter secret: Keys the hashes of Lua's strings and tables, so that a client cannot choose colliding keys.
@@ -65,7 +65,7 @@ final class ScriptMachine {
         return lua.revision == .original ? 0 : max(0, lua.limits.steps - spent) - lua.stepsLeft
     }
 
-    /// What the next script's random numbers follow from: another one each time, and the same on all members.
+    /// The random seed for the next script. It differs for each script, and is the same on all members.
     private func seed(at index: LogIndex) -> UInt64 {
         latest = (index, index == latest.index ? latest.place + 1 : 0)
         return ValueDigest.folded(

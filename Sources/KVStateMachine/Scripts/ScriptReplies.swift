@@ -4,7 +4,7 @@ internal import SwiftRaftLua
 internal import SwiftRaftNumerics
 
 extension LuaReply {
-    /// What a script gets of the answer to a command that it has called.
+    /// Converts the reply of a command into the value that the calling script receives.
     init(_ reply: KVReply, isRESP3: Bool, _ semantics: Semantics) {
         func list(_ replies: [KVReply]) -> [LuaReply] {
             replies.map { LuaReply($0, isRESP3: isRESP3, semantics) }
@@ -20,7 +20,7 @@ extension LuaReply {
         case .double(let number):
             self = isRESP3 ? .double(number) : .bulk(number.replyText(semantics))
         case .boolean(let truth): self = isRESP3 ? .boolean(truth) : .integer(truth ? 1 : 0)
-        // How many have got it is known when the entry is applied.
+        // The number of receivers is known only after the entry has been applied.
         case .published: self = .integer(0)
         case .marked(let text, let mark): self = mark == .status ? .status(text) : .bulk(text)
         case .grouped(let replies, let grouping):
@@ -44,7 +44,7 @@ extension LuaReply {
 }
 
 extension KVReply {
-    /// How many replies are in it, and in those.
+    /// The number of nested items, at any depth.
     var itemCount: Int {
         switch self {
         case .array(let replies), .grouped(let replies, _):
@@ -55,7 +55,7 @@ extension KVReply {
         }
     }
 
-    /// What a client gets of a script's result.
+    /// Converts a script's result into the reply for the client.
     init(_ reply: LuaReply) {
         func replies(_ items: [LuaReply]) -> [KVReply] { items.map { KVReply($0) } }
         switch reply {
@@ -78,7 +78,7 @@ extension KVReply {
 }
 
 extension Double {
-    /// The number as clients get it who speak RESP2.
+    /// The number as text, as a RESP2 client receives it.
     fileprivate func replyText(_ semantics: Semantics) -> [UInt8] {
         if semantics.has(.redis8Scripting) { return Array(DoubleText.text(of: self).utf8) }
         if isInfinite { return Array((self < 0 ? "-inf" : "inf").utf8) }

@@ -8,8 +8,8 @@ struct ScriptRights {
     let mayAddData: Bool
 
     /// - Parameters:
-    ///   - flags: What the script says of itself.
-    ///   - lacksRoom: Whether there is no room for more data.
+    ///   - flags: The flags that the script declares.
+    ///   - lacksRoom: True if memory or disks are full.
     init(_ flags: LuaScript.Flags?, mayWrite: Bool, lacksRoom: Bool) throws(KVError) {
         let allowsFull = flags?.contains(.allowOOM) ?? false
         let promisesNoWrites = flags?.contains(.noWrites) ?? false

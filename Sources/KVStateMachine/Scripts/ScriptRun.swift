@@ -3,21 +3,21 @@
 internal import Raft
 internal import SwiftRaftLua
 
-/// A script on its way from one command to the next.
+/// A running script. It can pause between slices, and executes the commands that the script calls.
 struct ScriptRun: StoreWork {
     private let machine: ScriptMachine
-    /// How many steps it had when it began.
+    /// The step budget that the script had when it started.
     private let steps: Int
     private let rights: ScriptRights
-    /// Whose commands they are; nil if he may do everything.
+    /// The user whose ACL rules apply to the script's commands; nil if the user is unrestricted.
     private let caller: User?
-    /// Where its commands are carried out.
+    /// The database in which the script's commands run.
     private var database: UInt8
     private var hasWritten = false
     private var callCount: UInt32 = 0
-    /// What the command has left to do that the script waits for.
+    /// The remaining work of the long command that the script is waiting for.
     private var work: (any StoreWork)? { didSet { hasWork = work != nil } }
-    /// Checked for every command. Looking at the work itself would copy it.
+    /// True if `work` is set. Every command checks this flag, because reading `work` would copy it.
     private var hasWork: Bool = false
     private var isReading = false
     /// See ``ScriptCosts/surcharge(_:)``.
@@ -37,11 +37,11 @@ struct ScriptRun: StoreWork {
 
     /// The machine makes about this many steps of Lua in a microsecond.
     static let stepsOfMicrosecond = 200
-    /// For one part of a command that takes long, in its own steps.
+    /// The length of one slice of a long command that the script calls, in the store's steps.
     private static let stepsOfPart = 256
 
     /// - Parameters:
-    ///   - machine: Has started the script.
+    ///   - machine: The machine on which the script has been started.
     ///   - startupSteps: What loading the script and its arguments took; counted as a part of the run.
     init(
         on machine: ScriptMachine, _ rights: ScriptRights, for caller: User?, database: UInt8,
@@ -76,7 +76,7 @@ struct ScriptRun: StoreWork {
             }
             if hasWork, let work, !store.isReady(for: work, Self.stepsOfPart) { return nil }
             if hasWork, var work = work.take() {
-                // What it is charged must not depend on how much is done at once here.
+                // Use a fixed slice length, because the charge must not depend on this member's slicing.
                 var left = Self.stepsOfPart
                 let reply = work.proceed(&left, on: &store)
                 steps -= max(Self.stepsOfPart - left, store.lookups.takeHandledSteps())
@@ -87,7 +87,8 @@ struct ScriptRun: StoreWork {
                 if let reply { answer(reply, store.semantics) } else { self.work = work }
                 continue
             }
-            // What commands take counts as well: they may take longer than the script.
+            // Count the steps that are charged for commands too, because they may take longer than the script's own
+            // code.
             let before = machine.lua.remainingSteps()
             defer {
                 steps -= max(1, (before - machine.lua.remainingSteps()) / Self.stepsOfMicrosecond)
@@ -113,7 +114,7 @@ struct ScriptRun: StoreWork {
         return nil
     }
 
-    /// Decides whether the writes stay.
+    /// Records the script's result, and decides whether its writes are kept or undone.
     private mutating func finish(with reply: KVReply, on store: inout KVStore) {
         let taken: Int = steps - machine.lua.remainingSteps()
         store.scripting.transactionSteps? += taken
@@ -194,9 +195,9 @@ struct ScriptRun: StoreWork {
         machine.lua.charge(costs.call + words.byteCount / 16 * costs.argumentBlock)
     }
 
-    /// Carries out a command that the script has called.
-    /// - Returns: Its reply; nil if it has only begun.
-    /// - Throws: If it may not be called so, in the words of Redis' `scriptCall`.
+    /// Executes a command that the script has called.
+    /// - Returns: The reply; nil if the command has not finished yet.
+    /// - Throws: If the script may not make this call. The error texts are those of Redis' `scriptCall`.
     private mutating func call(
         _ words: LuaWords, on store: inout KVStore
     ) throws(KVError) -> KVReply? {
@@ -243,7 +244,7 @@ struct ScriptRun: StoreWork {
             guard rights.mayWrite else {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")
             }
-            // Who has begun to write is not stopped in the middle of it.
+            // A script that has already written may continue, so that it is not stopped halfway.
             guard rights.mayAddData || hasWritten || !command.addsData(under: store.semantics)
             else {
                 throw KVError(
@@ -309,7 +310,7 @@ struct ScriptRun: StoreWork {
         } else if isRead {
             reply = read(&own, in: &store)
         } else {
-            // What takes long is only begun: how much is done of it at once must not differ between members.
+            // With 0 steps, a long command is only started. The work in each slice must not differ between members.
             reply = store.execute(&own, isInTransaction: true, steps: 0)
         }
         machine.lua.charge((store.lookups.passed - passed) * costs.element)
@@ -318,7 +319,7 @@ struct ScriptRun: StoreWork {
         return nil
     }
 
-    /// - Returns: The reply, which means nothing if ``feed`` or the store's unfinished work is set afterwards.
+    /// - Returns: The reply. Ignore it if ``feed`` or the store's unfinished work is set afterwards.
     private mutating func read(_ call: inout CommandCall, in store: inout KVStore) -> KVReply {
         let answer: KVAnswer = store.answer(&call)
         let limits: LuaLimits? = store.semantics.has(.scriptSettings) ? machine.lua.limits : nil
@@ -334,7 +335,7 @@ struct ScriptRun: StoreWork {
         return .null
     }
 
-    /// Answers a command that is the gateway's elsewhere.
+    /// Answers a command that the gateway handles when it is called outside a script.
     private mutating func answer(
         _ command: GatewayCommand, _ words: [[UInt8]], at now: Int64
     ) throws(KVError) -> KVReply {
@@ -368,7 +369,7 @@ struct ScriptRun: StoreWork {
 }
 
 extension KVError {
-    /// As Redis says it.
+    /// Creates the error for an ACL denial in a script, in Redis' wording.
     fileprivate init(inScript refusal: Refusal) {
         let reason =
             switch refusal {

@@ -17,7 +17,7 @@ package struct ScriptSettings: Equatable, Sendable {
 
     private static var defaultSteps: Int { 2_000_000_000 }
     private static var defaultMemory: Int { 1 << 30 }
-    /// The least that a member's memory limit reduces the default to.
+    /// The lowest value to which a member's memory limit can reduce the default.
     private static var assuredMemory: Int { 64 << 20 }
     private static var hugeReplyBytes: Int { 256 << 20 }
     private static var reducedSteps: Int { 20_000_000 }
@@ -47,12 +47,13 @@ package struct ScriptSettings: Equatable, Sendable {
     mutating func noteOverrun(after taken: Int, of allowed: Int, at now: Int64) -> KVError? {
         if now < reducedUntil, allowed < stepLimit, taken >= allowed { return .scriptDisplaced }
         guard taken >= 10 * Self.reducedSteps else { return nil }
-        // This is less than the script has taken, so its client's next script is not affected.
+        // The period is shorter than the script's running time, so its client's next script is not affected.
         reducedUntil = now &+ min(Self.reducedMilliseconds, Int64(taken / 1_000_000))
         return nil
     }
 
-    /// The same for a script with a huge reply, because a hundred of those would not fit in memory.
+    /// Reduces the step limit in the same way after a huge reply, because a hundred such replies would not fit in
+    /// memory.
     mutating func noteReply(_ reply: KVReply, afterSteps steps: Int, at now: Int64) {
         guard steps > Self.reducedSteps, reply.valueBytes > Self.hugeReplyBytes else { return }
         reducedUntil = now &+ Self.reducedMilliseconds

@@ -9,9 +9,9 @@ struct ScriptTimes {
     /// The estimate for a script that has not run yet, from the first runs of others; nil before any.
     private var firstRun: Int?
 
-    /// From this time on, scripts enter the log one at a time.
+    /// The highest estimate. Scripts with this estimate enter the log one at a time.
     private static var longest: Int { 500_000 }
-    /// No command counts for less, because other arguments can make a fast script slow.
+    /// The lowest estimate for a command, because other arguments can make a fast script slow.
     private static var shortest: Int { 5000 }
     private static var capacity: Int { 8192 }
 

@@ -66,7 +66,7 @@ enum ScriptCommands: CommandFamily {
         ),
     ]
 
-    /// Finds what the first argument means.
+    /// Resolves the first argument, which is a script's text, its SHA-1 or a function name, to the program to run.
     typealias Find = @Sendable (inout KVStore, ByteView) throws(KVError) -> ScriptMachine.Program
 
     private static let sent: Find = { store, text throws(KVError) in
@@ -85,7 +85,7 @@ enum ScriptCommands: CommandFamily {
         return .script(script)
     }
 
-    /// An entry for a command that runs a script or a function.
+    /// Creates the command entry for a command that runs a script or a function.
     static func run(
         _ number: UInt16, _ name: StaticString, mayWrite: Bool = true, since: StaticString,
         _ summary: StaticString, syntax: StaticString,
@@ -134,7 +134,7 @@ enum ScriptCommands: CommandFamily {
 }
 
 extension CommandCall {
-    /// Takes the number of keys; so many arguments follow.
+    /// Parses the number of keys, and checks that at least that many arguments follow.
     fileprivate mutating func keyCount() throws(KVError) -> Int {
         let number = try integer()
         guard number <= count else {

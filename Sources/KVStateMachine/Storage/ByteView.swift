@@ -2,10 +2,10 @@
 
 internal import CSwiftRaftChecksum
 
-/// Bytes that somebody else owns, looked at for the length of one call.
+/// A borrowed view of bytes, which is valid for the duration of one call.
 ///
-/// Every access is checked against the count. What is not checked is the owner's life: a view must
-/// not be kept beyond the call it was made for, which is why the type never leaves the package.
+/// Every access is bounds-checked, but the owner's lifetime is not. A view must not outlive the call that it was made
+/// for. That is why the type is not public.
 @safe package struct ByteView {
     private let base: UnsafeRawPointer?
     package let count: Int
@@ -21,7 +21,7 @@ internal import CSwiftRaftChecksum
         self.count = count
     }
 
-    /// The same bytes, for whoever takes a buffer.
+    /// The same bytes as a raw buffer.
     @unsafe package var buffer: UnsafeRawBufferPointer {
         unsafe UnsafeRawBufferPointer(start: base, count: count)
     }
@@ -37,7 +37,7 @@ internal import CSwiftRaftChecksum
         return unsafe ByteView(UnsafeRawBufferPointer(rebasing: buffer[range]))
     }
 
-    /// As the subscript, for where every instruction counts.
+    /// A faster form of the range subscript, for hot paths.
     @inline(__always)
     func view(at offset: Int, count: Int) -> ByteView {
         guard let base = unsafe base, offset >= 0, count >= 0, offset <= self.count - count else {
@@ -71,11 +71,11 @@ internal import CSwiftRaftChecksum
         return part(UInt8.self, 0) | part(UInt8.self, left / 2) | part(UInt8.self, left - 1)
     }
 
-    /// Has the processor begin to fetch the first KiB: memory gives many lines at once in the time of one.
+    /// Prefetches the first KiB. Fetching many cache lines in parallel takes about as long as fetching one.
     @inline(__always)
     func prefetch() { unsafe cchecksum_prefetch(base, min(count, 1024)) }
 
-    /// A copy that lasts.
+    /// An owned copy of the bytes.
     var bytes: [UInt8] {
         assert(WorkProbe.note(bytes: count))
         return unsafe Array(buffer)
@@ -84,7 +84,7 @@ internal import CSwiftRaftChecksum
     /// The bytes as text; what is not UTF-8 becomes U+FFFD.
     var text: String { unsafe String(decoding: buffer, as: UTF8.self) }
 
-    /// Whether the bytes are `word`, which is in capital ASCII letters, in any case.
+    /// True if the bytes equal `word`, ignoring case. `word` must be in uppercase ASCII.
     func matches(_ word: StaticString) -> Bool {
         guard count == word.utf8CodeUnitCount else { return false }
         for index in 0..<count {

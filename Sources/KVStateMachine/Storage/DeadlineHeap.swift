@@ -17,13 +17,12 @@ enum KeyDeadline: DeadlineSlot {
     static func setPosition(_ position: Int?, of entry: Entry) { entry.heapPosition = position }
 }
 
-/// Entries that have a deadline, the next one to expire on top.
+/// A binary min-heap of the entries that have an expiry time.
 ///
-/// A binary heap in the order of (deadline, key), which is total: what is on top does not depend on
-/// the history of the heap. Every entry knows its place in it, so a deadline that changes moves its
-/// item and a key that goes takes its item along. There are never more items than keys with a
-/// deadline, and no dead ones to skip, to count or to clear away; an item whose key is gone would
-/// also have no key left to be ordered by.
+/// The order is (deadline, key). That order is total, so the top does not depend on the history of the heap.
+///
+/// Every entry stores its index in the heap. So changing a deadline moves the item, and deleting a key removes it. The
+/// heap therefore has no stale items to skip, count or clean up. A stale item would also have no key to be ordered by.
 struct DeadlineHeap<Slot: DeadlineSlot> {
     private struct Item: BitwiseCopyable {
         var deadline: Int64
@@ -51,8 +50,8 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
     /// The entry at a position of the heap, from 0 to ``count`` - 1.
     subscript(position: Int) -> Entry { items[position].entry }
 
-    /// Gives `entry` a deadline, or another one.
-    /// - Complexity: O(log n); O(1) for the usual deadline, later than most.
+    /// Sets or changes the deadline of `entry`.
+    /// - Complexity: O(log n); O(1) in the usual case that the deadline is later than most others.
     mutating func set(_ entry: Entry, to deadline: Int64) {
         Slot.setDeadline(deadline, of: entry)
         let item = Item(deadline: deadline, entry: entry)
@@ -81,7 +80,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         if items.count < reservedCount / 4, reservedCount > 64 { reserve(2 * items.count) }
     }
 
-    /// Lets another entry with the same key take the place of `entry`.
+    /// Replaces `entry` with another entry for the same key.
     mutating func replace(_ entry: Entry, with other: Entry) {
         guard let position = Slot.position(of: entry) else { return }
         Slot.setDeadline(Slot.deadline(of: entry), of: other)
@@ -95,7 +94,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
     }
 
     /// How many deadlines are not after `now`, among the entries that `isCounted` accepts.
-    /// - Complexity: O(answer): below a later deadline there is none.
+    /// - Complexity: O(k) for k expired entries, because the search skips the subtree below a later deadline.
     func count(dueAt now: Int64, where isCounted: (Entry) -> Bool = { _ in true }) -> Int {
         var due = 0
         var open = [0]
@@ -122,7 +121,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         }
     }
 
-    /// Puts `item` where the order wants it, starting from a position that is free.
+    /// Sifts `item` up or down to its correct position, starting from a vacant one.
     private mutating func place(_ item: Item, at position: Int) {
         if position > 0, item < items[(position - 1) / 2] {
             siftUp(item, from: position)
@@ -167,7 +166,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         (items, reservedCount) = (resized, count)
     }
 
-    /// Stops the process if the order, or what an entry knows of its place, is wrong.
+    /// Stops the process if the heap order is violated, or if an entry stores a wrong heap index or deadline.
     func checkInvariants() {
         for position in items.indices {
             let item = items[position]

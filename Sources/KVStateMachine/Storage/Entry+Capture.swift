@@ -3,14 +3,15 @@
 internal import Raft
 
 extension Entry {
-    /// Bytes of the value, as a capture has it.
+    /// The size of the value in a snapshot, in bytes.
     var contentBytes: Int {
         isTree
             ? elements.byteCount + (elements.expiringFields?.elements.byteCount ?? 0) : valueLength
     }
 
-    /// Writes some of the value as it stands in a capture, and before its first byte all that precedes it: see
-    /// ``KVStore/write(_:to:)``.
+    /// Writes a byte range of the value in the snapshot format.
+    ///
+    /// If the range starts at 0, the header and the key are written first. See ``KVStore/write(_:to:)``.
     func write(_ part: Range<Int>, to writer: inout ByteWriter) {
         guard isString else { return writeElements(part, to: &writer) }
         let bytes = value[part]
@@ -21,7 +22,7 @@ extension Entry {
     @inline(__always)
     private func writeString(beginningWith bytes: ByteView, to writer: inout ByteWriter) {
         let (key, deadline) = (key, hasDeadline ? deadline : nil)
-        // At most as many bytes are neither the key's nor the value's.
+        // The flag, the deadline, the revision and the two lengths take at most 21 bytes.
         unsafe writer.write(upTo: 21 + key.count + bytes.count) { free in
             unsafe free.storeBytes(of: deadline == nil ? 0 : 1, as: UInt8.self)
             var end = 1
@@ -32,14 +33,14 @@ extension Entry {
             unsafe free.storeBytes(of: revision.littleEndian, toByteOffset: end, as: UInt32.self)
             let start = unsafe CommandCall.write(key.buffer, to: free, at: end + 4)
             end = unsafe CommandCall.write(bytes.buffer, to: free, at: start)
-            // The whole value's.
+            // Replace the length of this part with the length of the whole value.
             let length = UInt32(valueLength).littleEndian
             unsafe free.storeBytes(of: length, toByteOffset: start, as: UInt32.self)
             return end
         }
     }
 
-    /// Writes all that precedes the value in a capture. This never needs the disk.
+    /// Writes everything that precedes the value in a snapshot. This never needs the disk.
     func writeHead(to writer: inout ByteWriter) {
         guard !isString else { return writeString(beginningWith: .empty, to: &writer) }
         let first: UInt8 = type.number << 1 | hashFlags.rawValue

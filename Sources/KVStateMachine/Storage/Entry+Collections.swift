@@ -2,11 +2,13 @@
 
 internal import Raft
 
-/// A small collection is a value like any other: a page of elements. Of a large one the value is the address; then nobody
-/// may change it in place, as if it were lent.
+/// Entries that hold a collection.
+///
+/// A small collection is stored like any other value, as one page of elements. For a large collection, the value is the
+/// address of its tree. Such an entry is marked as lent, so that its value is never overwritten in place.
 extension Entry {
     /// Makes an entry with a collection and without a deadline.
-    /// - Parameter expiry: That of a hash with field TTLs, if it is known. Working it out may need the disk.
+    /// - Parameter expiry: The field expiry data of a hash with field TTLs, if known. Computing it may need the disk.
     init(
         key: ByteView, _ tree: PackedTree, revision: UInt32, canExpire: Bool,
         expiry: FieldExpiry? = nil
@@ -91,7 +93,7 @@ extension Entry {
         return tree.hasExpiringFields ? order.union(.expiringFields) : order
     }
 
-    /// The collection, to be changed; not the entry's own if that must stay as it is.
+    /// Opens the collection for a change. Returns a copy if the collection is small, or if a snapshot still needs it.
     func openCollection(_ type: DataType, in epoch: Epoch, _ allocator: SlabAllocator) -> PackedTree
     {
         guard let tree else {
@@ -102,7 +104,7 @@ extension Entry {
         return epoch == self.epoch ? tree : PackedTree(sharing: tree)
     }
 
-    /// Takes over what has become of the collection, if the entry can have it in its place.
+    /// Stores the changed collection in place. Returns false if that is impossible, and a new entry is needed.
     func update(_ tree: PackedTree, in epoch: Epoch) -> Bool {
         if tree.isSmall {
             let page = tree.root.page
@@ -116,7 +118,7 @@ extension Entry {
         return true
     }
 
-    /// Gives the memory back as ``free(in:)``, that of a large collection bit by bit.
+    /// Frees the entry like ``free(in:)``, but hands the nodes of a large collection to `nodes` to be freed gradually.
     func free(into nodes: RemovedNodes, _ allocator: SlabAllocator) {
         if isTree, let address = unsafe treeAddress {
             unsafe nodes.add(
@@ -126,7 +128,7 @@ extension Entry {
         free(in: allocator)
     }
 
-    /// Whether the digest is that of the value, as far as that is in memory.
+    /// True if the stored digest matches the value. A value that is partly or wholly on disk is not checked.
     var isDigestRight: Bool {
         if isCold || tree?.hasColdRuns == true { return true }
         return unsafe header.pointee.digest

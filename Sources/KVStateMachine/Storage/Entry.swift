@@ -8,11 +8,10 @@ internal import Raft
 /// An entry that can expire has 12 more bytes before the header: its deadline, and its index in the ``DeadlineHeap``. In a store
 /// with a ``ValueCache``, most entries have a ``ValueCell`` in place of the value.
 ///
-/// A handle, not the memory itself: copies name the same entry. Whoever takes an entry out of its
-/// table frees it, once; nobody may use a handle afterwards, but for whom the value is lent to (``LentValue``). Only
-/// ``Shard`` makes and frees entries.
+/// This type is a handle, so copies refer to the same entry. The code that removes an entry from its table frees it
+/// exactly once. After that, only a ``LentValue`` may use the handle. Only ``Shard`` creates and frees entries.
 @safe struct Entry {
-    /// On which side of a capture an entry stands: see ``Shard/epoch``.
+    /// Tells whether an entry predates the current snapshot. See ``Shard/epoch``.
     struct Epoch: Equatable {
         fileprivate var bit: UInt32 = 0
 
@@ -28,12 +27,12 @@ internal import Raft
     private static let isLent: UInt32 = 1 << 31
     private static let isGivenUp: UInt32 = 1 << 30
     private static let epochBit: UInt32 = 1 << 29
-    /// Where the type is, one less than its number: a string has 0.
+    /// The bit offset of the type in `valueLength`. The field holds the type's number minus 1, so 0 is a string.
     private static let typeShift: UInt32 = 26
     private static let typeBits: UInt32 = 7 << typeShift
     private static let lengthBits: UInt32 = (1 << typeShift) - 1
 
-    /// Room that is left as it is when a value shrinks, before the entry is made anew.
+    /// The free space, beyond the value's own length, that an overwrite may leave before the entry is reallocated.
     private static let tolerableWaste = 256
 
     /// The most free space that an overwritten value may leave in its block.
@@ -41,9 +40,9 @@ internal import Raft
 
     /// Makes an entry without a deadline.
     /// - Parameters:
-    ///   - more: What continues the value.
-    ///   - room: Bytes the value can grow to without moving; at least the value's count, and at most a mebibyte more.
-    ///   - digest: If it is known.
+    ///   - more: Bytes to append to `value`.
+    ///   - room: The capacity for the value in bytes. It is at least the value's length, and at most 1 MiB more.
+    ///   - digest: The value's digest, if known.
     ///   - canExpire: Whether the entry needs space for a deadline.
     ///   - isInline: Whether the value must stay in the entry, however long it is.
     init(
@@ -100,7 +99,7 @@ internal import Raft
         unsafe keyStart.copyMemory(from: key)
     }
 
-    /// Gives the memory back, or leaves it to those whom the value is lent to.
+    /// Frees the entry. If its value is lent, it is only marked, and is freed when the loan ends.
     func free(in allocator: SlabAllocator) {
         if unsafe header.pointee.valueLength & Self.isLent != 0 {
             unsafe header.pointee.valueLength |= Self.isGivenUp
@@ -110,10 +109,10 @@ internal import Raft
         }
     }
 
-    /// Lends the value: until it is given back, it stays as and where it is.
+    /// Marks the value as lent. It is neither changed nor moved until it is given back.
     func lend() { unsafe header.pointee.valueLength |= Self.isLent }
 
-    /// Nobody has borrowed the value any more.
+    /// Ends the loan, and frees the entry if the store has released it in the meantime.
     func giveBack(in allocator: SlabAllocator) {
         let isGivenUp = isGivenUp
         unsafe header.pointee.valueLength &= ~(Self.isLent | Self.isGivenUp)
@@ -122,10 +121,10 @@ internal import Raft
 
     var isLent: Bool { unsafe header.pointee.valueLength & Self.isLent != 0 }
 
-    /// Whether the memory is there for borrowers alone.
+    /// True if the store has released the entry, and only a loan keeps its memory alive.
     var isGivenUp: Bool { unsafe header.pointee.valueLength & Self.isGivenUp != 0 }
 
-    /// Tells entries apart as long as they have memory.
+    /// The entry's address, which identifies it until it is freed.
     var address: UInt { unsafe UInt(bitPattern: header) }
 
     var key: ByteView {
@@ -165,7 +164,7 @@ internal import Raft
     @inline(__always)
     var isString: Bool { unsafe header.pointee.valueLength & Self.typeBits == 0 }
 
-    /// Gives a string another type.
+    /// Sets the type of an entry that is currently marked as a string.
     func setType(_ type: DataType) {
         unsafe header.pointee.valueLength |= UInt32(type.number - 1) << Self.typeShift
     }
@@ -174,7 +173,7 @@ internal import Raft
         unsafe Int(header.pointee.valueLength & Self.lengthBits)
     }
 
-    /// Has the processor begin to fetch it, as far as a short entry goes.
+    /// Prefetches the first 128 bytes, which cover a short entry.
     @inline(__always)
     func prefetch() { unsafe cchecksum_prefetch(header, 128) }
 
@@ -191,7 +190,7 @@ internal import Raft
     /// Bytes of memory, as asked of the allocator.
     var allocatedBytes: Int { unsafe header.pointee.blockBytes }
 
-    /// The last 32 bits of the index of the log entry that changed the key last; see ``Keyspace/revision(of:)``.
+    /// The low 32 bits of the index of the log entry that last changed the key. See ``Keyspace/revision(of:)``.
     var revision: UInt32 {
         get { unsafe header.pointee.revision }
         nonmutating set { unsafe header.pointee.revision = newValue }
@@ -218,20 +217,20 @@ internal import Raft
             content ^ expiry &* 0x1D8E_4E27_C47D_124F, shape ^ 0xEB44_ACCA_B455_D165)
     }
 
-    /// Whether nobody needs the value as it is: no client, and no capture that the entry is older than.
+    /// True if the value may be changed in place: it is not lent to a client, and no snapshot still needs it.
     private func isChangeable(in epoch: Epoch) -> Bool {
         unsafe header.pointee.valueLength & (Self.isLent | Self.epochBit) == epoch.bit
     }
 
-    /// Whether a value of `length` bytes can replace this one without a new piece of memory.
+    /// True if a value of `length` bytes can replace this one in place.
     func takes(_ length: Int, in epoch: Epoch) -> Bool {
         let capacity = valueCapacity
         return isChangeable(in: epoch) && length <= capacity && (length > 0 || !isEvictable)
             && capacity - length <= min(length + Self.tolerableWaste, Self.maximumSpare)
     }
 
-    /// Replaces the value by a string; the entry must take it (see ``takes(_:in:)``).
-    /// - Parameter digest: If it is known.
+    /// Replaces the value with a string in place. ``takes(_:in:)`` must be true for its length.
+    /// - Parameter digest: The new value's digest, if known.
     func overwrite(_ value: ByteView, digest: ValueDigest? = nil) {
         precondition(value.count <= valueCapacity, "\(value.count) bytes into \(valueCapacity)")
         unsafe changingValue.copyMemory(from: value)
@@ -239,7 +238,7 @@ internal import Raft
         unsafe header.pointee.digest = digest ?? ValueDigest(value)
     }
 
-    /// Replaces a part of the value, if nobody needs it as it is.
+    /// Overwrites a part of the value in place. Returns false if a client or a snapshot still needs the old value.
     func overwrite(from offset: Int, _ bytes: ByteView, in epoch: Epoch) -> Bool {
         guard isChangeable(in: epoch) else { return false }
         let part = offset..<offset + bytes.count
@@ -250,7 +249,8 @@ internal import Raft
         return true
     }
 
-    /// Continues the value, if there is room and nobody needs it as it is.
+    /// Appends to the value in place. Returns false if the bytes do not fit, or a client or a snapshot needs the old
+    /// value.
     func append(_ bytes: ByteView, in epoch: Epoch) -> Bool {
         let length = valueLength
         guard isChangeable(in: epoch), bytes.count <= valueCapacity - length else { return false }

@@ -4,8 +4,9 @@
 struct EntryHeader: BitwiseCopyable {
     /// Two halves, so that the header needs an alignment of only 4 bytes.
     private var digestHalves: (low: UInt32, high: UInt32) = (0, 0)
-    /// The value's length, at most 32 MiB; the topmost bits say whether it is lent, whether the store has given it up since, the
-    /// entry's epoch, and the type.
+    /// The value's length, which is at most 32 MiB, and flags in the top bits.
+    ///
+    /// From bit 31 down: the value is lent; the store has released the lent entry; the epoch; the type in three bits.
     var valueLength: UInt32
     var revision: UInt32
     let keyLength: UInt16

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decimal integers as values hold them: Redis' `string2ll` and `ll2string`.
+/// Converts between integers and decimal text, like Redis' `string2ll` and `ll2string`.
 ///
-/// An optional minus, digits without leading zeros, nothing else; so every number has exactly one
+/// The text is an optional minus sign followed by digits without leading zeros. So every number has exactly one
 /// spelling.
 struct IntegerText {
     private var digits = InlineArray<20, UInt8>(repeating: 0)
@@ -30,7 +30,7 @@ struct IntegerText {
         }
     }
 
-    /// The number whose one spelling `text` is, or nil.
+    /// Parses `text`, and returns nil unless it is the canonical spelling of an integer.
     static func parse(_ text: ByteView) -> Int64? {
         // The longest is "-9223372036854775808".
         guard text.count > 0, text.count <= 20 else { return nil }
@@ -42,7 +42,7 @@ struct IntegerText {
         while index < text.count {
             let digit = text[index] &- 0x30
             guard digit <= 9 else { return nil }
-            // Counting downwards, because the least number has no opposite.
+            // Accumulate a negative number, because `Int64.min` has no positive counterpart.
             let (tenfold, isTooLong) = value.multipliedReportingOverflow(by: 10)
             let (next, isTooLarge) = tenfold.subtractingReportingOverflow(Int64(digit))
             guard !isTooLong, !isTooLarge else { return nil }

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The number that decides which shard a key lives in, and that stands for it in the state's hash.
+/// The hash that selects a key's shard and represents the key in the state hash.
 ///
-/// FNV-1a with 64 bits, folded. A byte enters FNV-1a at the bottom and multiplication carries only
-/// upwards, so a low bit of the hash knows nothing of the higher bits of any byte: with sixteen
-/// shards chosen by the low four bits, only the low halves of the bytes would count, and keys that
-/// count upwards would crowd into a few shards. So the high half is folded into the low one, a
-/// multiplication spreads it, and the shard is taken from the top. Both steps can be
-/// undone, so no two hashes are made equal by them.
+/// It is 64-bit FNV-1a with a final mix. In FNV-1a, each byte enters at the bottom, and multiplication carries only
+/// upwards. So the low four bits depend only on the low four bits of each byte, and would put sequential keys into a
+/// few of the sixteen shards. The final mix therefore folds the high half into the low half and multiplies, and the
+/// shard comes from the top bits. Both steps are invertible, so they add no collisions.
 ///
-/// It has no secrets: anybody can make keys whose hashes are equal. Where a key stands in its shard is therefore another
-/// matter (``KeyPlace``).
+/// The hash is not keyed, so anybody can construct colliding keys. That is why the position within a shard comes from a
+/// separate hash (``KeyPlace``).
 struct KeyHash: Equatable {
     let rawValue: UInt64
 
-    /// The bits that choose a shard: the topmost.
+    /// The number of top bits that select the shard.
     static let shardBits = 4
 
     init(rawValue: UInt64) { self.rawValue = rawValue }

@@ -8,7 +8,7 @@ struct KeyHead {
     let flags: HashFlags
     let deadline: Int64?
     let revision: UInt32
-    /// Where the reader has the key.
+    /// The range of the key in the reader's bytes.
     let key: Range<Int>
 
     @inline(__always)

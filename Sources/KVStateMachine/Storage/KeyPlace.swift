@@ -2,15 +2,15 @@
 
 internal import Raft
 
-/// Where a key stands: the topmost bits are its shard, the others its place there.
+/// The position of a key in hash order. The top bits are its shard, and the others its position within the shard.
 ///
-/// The order of the places is the order of everything that is enumerated.
+/// Every enumeration of keys follows this order.
 struct KeyPlace: Equatable, Comparable {
     let rawValue: UInt64
 
     init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// The least place of a shard.
+    /// Creates the lowest place of a shard.
     init(firstOfShard shard: Int) {
         rawValue = UInt64(shard) << UInt64(64 - KeyHash.shardBits)
     }
@@ -18,7 +18,9 @@ struct KeyPlace: Equatable, Comparable {
     /// 0 ..< 16.
     var shard: Int { Int(truncatingIfNeeded: rawValue &>> UInt64(64 - KeyHash.shardBits)) }
 
-    /// The bits below the shard's, scaled to `0..<count`. Greater places never have smaller homes.
+    /// The home slot in a table with `count` home slots.
+    ///
+    /// It is the bits below the shard's, scaled to `0..<count`. So a greater place never has a lower home slot.
     @inline(__always)
     func home(among count: Int) -> Int {
         let fraction = rawValue &<< UInt64(KeyHash.shardBits)
@@ -30,10 +32,11 @@ struct KeyPlace: Equatable, Comparable {
     static func < (a: KeyPlace, b: KeyPlace) -> Bool { a.rawValue < b.rawValue }
 }
 
-/// What nobody outside of the cluster knows and every place depends on, so that nobody can make keys that crowd together.
+/// The secret key of the hash that positions keys in the tables. It prevents hash flooding.
 ///
-/// Drawn when the cluster is founded (``StateMachine/take(secret:in:)``), a part of the state ever after: members have the
-/// same order of keys. Clusters that were founded before there were secrets have none. In theirs the hash is the place.
+/// It is chosen at random when the cluster is bootstrapped (``StateMachine/take(secret:in:)``). It is replicated state,
+/// so all members order their keys alike. A cluster that was bootstrapped before this feature has no secret, and uses
+/// the unkeyed `KeyHash` as the place.
 struct PlaceSecret: Equatable {
     /// 0 if there is none.
     let rawValue: UInt64
@@ -49,12 +52,12 @@ struct PlaceSecret: Equatable {
         second = random.next()
     }
 
-    /// Where a key stands.
+    /// Computes the place of a key.
     ///
-    /// Two words at a time are masked by secrets and multiplied, and the halves of the product folded: wyhash, which Go's
-    /// maps use against the same attack. It withstands those who choose keys, not those who see places, as `SCAN` shows them
-    /// to clients: they could as well remove all keys.
-    /// - Complexity: O(n), 16 bytes in the time of a multiplication.
+    /// Two words at a time are masked with the secret and multiplied, and the halves of the product are folded. This is
+    /// wyhash, which Go's maps use against the same attack. It resists an attacker that only chooses keys. It does not
+    /// resist a client that sees places through `SCAN`, but such a client could just as well delete all keys.
+    /// - Complexity: O(n), with one multiplication for every 16 bytes.
     @inline(__always)
     func place(of key: Key) -> KeyPlace {
         guard rawValue != 0 else { return KeyPlace(rawValue: key.hash.rawValue) }
@@ -73,13 +76,13 @@ struct PlaceSecret: Equatable {
                 bytes.load(UInt64.self, at: offset + 8) ^ sum)
             offset += 16
         }
-        // Both words may overlap, each other or what was mixed already.
+        // The two words may overlap each other, or bytes that were already mixed in.
         return mix(
             bytes.load(UInt64.self, at: max(0, count - 16)),
             bytes.load(UInt64.self, at: count - 8), sum, count)
     }
 
-    /// The length comes last, where no bytes of a key can make up for it.
+    /// Mixes in the last two words and then the length, so that no choice of key bytes can cancel out the length.
     @inline(__always)
     private func mix(_ word: UInt64, _ last: UInt64, _ sum: UInt64, _ count: Int) -> UInt64 {
         let mixed = ValueDigest.folded(word ^ first, last ^ sum)
@@ -87,7 +90,7 @@ struct PlaceSecret: Equatable {
             mixed ^ second ^ UInt64(truncatingIfNeeded: count), 0x9FB2_1C65_1E98_DF25)
     }
 
-    /// What tells the secret from others in the state's hash, from which it cannot be worked out; 0 if there is none.
+    /// The secret's contribution to the state hash; 0 if there is no secret. The secret cannot be recovered from it.
     var digest: UInt64 {
         guard rawValue != 0 else { return 0 }
         return ValueDigest.folded(first, second) >> 32 | 1

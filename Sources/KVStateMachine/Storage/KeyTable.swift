@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The entries of one shard by key, in a table that grows and shrinks a little with every change.
+/// The hash table of one shard, which is resized incrementally, a little with every write.
 ///
-/// While it does there are two tables. The order of places makes that simple: what has moved is everything
-/// up to some home of the old table, so one comparison says in which table a key belongs. Moved
-/// slots stay in the old table as they were; a search there, for a greater place, walks over them.
+/// During a resize there are two tables. Entries move in place order, so all entries below some home slot of the old
+/// table have moved. One comparison therefore tells which table a key belongs in. The old table's slots are not cleared
+/// when they move, and a search there for a greater place skips over them.
 struct KeyTable: ~Copyable {
-    /// What decides where keys stand.
+    /// The hash secret that determines the places of keys.
     let secret: PlaceSecret
     private var current: SlotTable
     private var previous: SlotTable?
@@ -16,13 +16,12 @@ struct KeyTable: ~Copyable {
     /// The first slot of `previous` that has not been looked at.
     private var cursor = 0
 
-    /// Homes of the old table that move with each change.
+    /// The number of home slots of the old table that move with each write.
     ///
-    /// A table that has just begun to move has
-    /// room for several times the changes that this takes.
+    /// When a resize begins, the new table has free space for several times the number of writes that the resize takes.
     private static let homesPerStep = 16
 
-    /// Names an entry's slot until the next change.
+    /// A reference to an entry's slot, which is valid until the table next changes.
     struct Position {
         let entry: Entry
         fileprivate let place: KeyPlace
@@ -50,7 +49,7 @@ struct KeyTable: ~Copyable {
         return withPrevious { $0.allocatedBytes } + current.allocatedBytes
     }
 
-    /// Whether there are two tables at the moment.
+    /// True while a resize is in progress.
     var isMoving: Bool { movedHomes != .max }
 
     /// Finds a key.
@@ -79,7 +78,7 @@ struct KeyTable: ~Copyable {
         return Position(entry: entry, place: place, slot: slot)
     }
 
-    /// Has the processor begin to fetch the slots where a key would stand, unless these are about to move.
+    /// Prefetches the slots for a place in the current table. During a resize, the key may still be in the old table.
     @inline(__always)
     func prefetchSlots(at place: KeyPlace) { current.prefetchSlots(at: place) }
 
@@ -88,7 +87,7 @@ struct KeyTable: ~Copyable {
     func likelyEntry(at place: KeyPlace) -> Entry? { current.likelyEntry(at: place) }
 
     /// Adds an entry whose key is not in the table.
-    /// - Parameter hash: That of the key.
+    /// - Parameter hash: The hash of the entry's key.
     /// - Complexity: O(1) expected, also when the table grows.
     mutating func insert(_ entry: Entry, hash: KeyHash) {
         let place = secret.place(of: Key(bytes: entry.key, hash: hash))
@@ -103,7 +102,7 @@ struct KeyTable: ~Copyable {
     }
 
     /// Takes an entry out.
-    /// - Parameter shrinks: Whether the table may shrink; not worth it for one that is about to go.
+    /// - Parameter shrinks: Whether the table may shrink. Pass false if the table is about to be freed.
     /// - Complexity: O(1) expected, also when the table shrinks.
     mutating func remove(at position: Position, shrinks: Bool = true) {
         if belongsInPrevious(position.place) {
@@ -123,9 +122,9 @@ struct KeyTable: ~Copyable {
         }
     }
 
-    /// Takes out any entry of a table that was given up: no key can be found in it any more.
+    /// Removes an arbitrary entry from a table that is being freed. Lookups no longer work afterwards.
     mutating func popLast() -> Entry? {
-        // What is before the cursor has moved.
+        // The slots before the cursor have moved to the current table.
         previous?.popLast(from: cursor) ?? current.popLast(from: 0)
     }
 
@@ -137,13 +136,13 @@ struct KeyTable: ~Copyable {
         }
     }
 
-    /// Where a visit begins; good until the next change.
+    /// The slot at which a visit begins. It is valid until the table next changes.
     struct Start {
         fileprivate var isInPrevious = false
         fileprivate var slot = 0
     }
 
-    /// Where the entries begin that do not come before a key, in the order of (place, key).
+    /// The position of the first entry at or after a key, in (place, key) order.
     /// - Complexity: O(1) expected.
     func start(notBefore place: KeyPlace, _ key: ByteView) -> Start {
         if belongsInPrevious(place) {
@@ -153,16 +152,16 @@ struct KeyTable: ~Copyable {
         return Start(slot: current.start(notBefore: place, key))
     }
 
-    /// Visits entries in the order of (place, key) until `body` wants no more.
+    /// Visits entries in (place, key) order until `body` returns false.
     func visit(from start: Start, _ body: (KeyPlace, Entry) -> Bool) {
         if !start.isInPrevious, !current.visit(from: start.slot, body) { return }
         guard isMoving else { return }
-        // What is before the cursor has moved.
+        // The slots before the cursor have moved to the current table.
         let slot = start.isInPrevious ? max(start.slot, cursor) : cursor
         withPrevious { table in _ = table.visit(from: slot, body) }
     }
 
-    /// The first entry that does not come before a key, in the order of (place, key).
+    /// The first entry at or after a key, in (place, key) order.
     /// - Complexity: O(1) expected.
     func first(
         notBefore place: KeyPlace, _ key: ByteView
@@ -175,7 +174,7 @@ struct KeyTable: ~Copyable {
         return first
     }
 
-    /// The most entries for a number of homes: seven eighths.
+    /// The maximum number of entries for a number of home slots, at a load factor of 7/8.
     private static func limit(homes: Int) -> Int { homes - homes / 8 }
 
     /// The next size. Large tables grow by a half and by a third in turn, which keeps them at least 7/12 full.
@@ -206,7 +205,8 @@ struct KeyTable: ~Copyable {
 
 extension KeyTable {
     private mutating func startMoving(to homes: Int) {
-        // Cannot happen at the rate at which homes move; were it to, it would cost time only.
+        // Entries move fast enough that the previous resize has always ended. If it had not, this loop would only cost
+        // time.
         while isMoving { moveSome() }
         var table = SlotTable(homeCount: homes)
         swap(&table, &current)
@@ -227,7 +227,7 @@ extension KeyTable {
 
     /// Moves a few entries if the table is growing or shrinking; to be called before every change.
     ///
-    /// It ends all ``Position``s.
+    /// It invalidates all ``Position``s.
     @inline(__always)
     mutating func moveSome() {
         if isMoving { moveOneStep() }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A long value on its way to clients, sent from where it lies.
+/// A long value that is sent to clients directly from the store's memory.
 ///
-/// The store leaves it alone until everybody has let go of this: a change makes another value, and the old one is
-/// theirs.
+/// The store neither changes nor frees the value while this object exists. A write to the key allocates a new value,
+/// and the clients keep the old one.
 package final class LentValue {
     private let entry: Entry
     private let value: ByteView
@@ -23,20 +23,20 @@ package final class LentValue {
 
     package var count: Int { entry.valueLength }
 
-    /// The value, good as long as this object.
+    /// The value, which is valid as long as this object exists.
     @unsafe package var bytes: UnsafeRawBufferPointer { unsafe value.buffer }
 
-    /// Whether the store has another value now, or none: the memory is there for clients alone.
+    /// True if the key has been overwritten or deleted, so that only clients keep this memory alive.
     package var isGivenUp: Bool { entry.isGivenUp }
 }
 
-/// The values of a store that are lent: each is one object, to however many clients it goes.
+/// The lent values of a store. All clients that receive the same value share one object.
 package final class Loans {
     private struct Loan {
         weak var value: LentValue?
     }
 
-    /// By where they lie.
+    /// The loans by the address of their entry.
     private var loans: [UInt: Loan] = [:]
 
     /// A lent value may outlive its store, so the loans keep the store's memory alive.
@@ -46,7 +46,7 @@ package final class Loans {
 
     package var isEmpty: Bool { loans.isEmpty }
 
-    /// Bytes of values that clients are still sent and the store does not have any more.
+    /// The total size of the values that are still being sent to clients, but that the store has released.
     package var givenUpBytes: Int {
         loans.values.reduce(0) { sum, loan in  // unordered: a sum
             guard let value = loan.value, value.isGivenUp else { return sum }
@@ -65,8 +65,9 @@ package final class Loans {
 }
 
 extension KVStore {
-    /// Lends the string that a command answers with which asks for one: see ``answer(_:_:at:)``.
-    /// - Parameter count: How many bytes it has answered with, if that may be only a part: then nil is returned.
+    /// Lends the string value with which a read command has replied. See ``answer(_:_:at:)``.
+    /// - Parameter count: The length of the reply, if it may be only a part of the value. For a part, the result is
+    ///   nil.
     package borrowing func lend(
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, count: Int? = nil
     ) -> LentValue? {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Shards that no command looks into any more, until their entries are freed.
+/// The shards of a flushed database, which no command can reach, and whose entries are waiting to be freed.
 ///
-/// An object, as an array cannot hold what is not copyable.
+/// It is a class because an array cannot hold noncopyable values.
 final class RemovedShards {
     var shards: Shards
     private var place = 0
@@ -23,13 +23,13 @@ final class RemovedShards {
         return sum
     }
 
-    /// Frees some entries; not to be called while a capture needs them.
-    /// - Parameter steps: How many at most; fewer if they are large.
-    /// - Returns: Whether none is left.
+    /// Frees some entries. Do not call this while a snapshot needs them.
+    /// - Parameter steps: The maximum number of entries to free. A large entry counts as several.
+    /// - Returns: True if no entry is left.
     func free(_ steps: Int) -> Bool {
         var left = steps
         while place < Shards.count, shards[place].freeLast(&left) {
-            // Its table goes at once, not with all the others'.
+            // Free each shard's table as soon as it is empty, and not all tables together at the end.
             let allocator = shards[place].allocator
             shards[place] = Shard(.none, in: allocator)
             place += 1

@@ -2,14 +2,14 @@
 
 internal import Raft
 
-// How a shard is captured while it goes on changing: what is older than the capture is never changed, but gives way to
-// another entry, and is kept until it is written.
+// Copy-on-write snapshots of a shard. An entry that predates the snapshot is never changed in place. A write replaces
+// it with a new entry, and the old one is kept until the snapshot has written it.
 extension Shard {
-    /// How far a capture has come in a shard: everything before a key, in the order of (place, key), is passed.
+    /// The snapshot's cursor in a shard. All entries before its key, in (place, key) order, have been visited.
     struct CapturePlace {
         private var place = KeyPlace(rawValue: 0)
         private var key: [UInt8] = []
-        /// Bytes of the value there that are written.
+        /// The number of bytes already written of the value at the cursor.
         fileprivate var written = 0
 
         fileprivate mutating func move(to entry: Entry, at place: KeyPlace) {
@@ -23,7 +23,7 @@ extension Shard {
         }
     }
 
-    /// Begins to keep what there is; nothing may be older.
+    /// Starts a snapshot of the current entries. No entry of an earlier snapshot may remain unvisited.
     mutating func beginCapture() {
         precondition(olderCount == 0, "\(olderCount) entries are older than the last capture")
         epoch.flip()
@@ -32,14 +32,14 @@ extension Shard {
         keptNodeBytes = 0
     }
 
-    /// Frees an entry that was taken out of the table, or keeps it for the capture.
+    /// Frees an entry that was removed from the table, or keeps it if the snapshot has yet to write it.
     mutating func release(_ entry: Entry, _ hash: KeyHash) {
         guard entry.epoch != epoch else { return entry.free(into: removedNodes, allocator) }
         guard isCaptured else {
             olderCount -= 1
             return entry.free(into: removedNodes, allocator)
         }
-        // What the key has still is counted when it changes.
+        // The nodes of a shared tree are still in use by the key. They are counted later, when a write copies them.
         if let tree = entry.tree, !tree.isShared { keptNodeBytes += tree.byteCount }
         if kept == nil { kept = KeyTable(table.secret) }
         kept?.moveSome()
@@ -47,11 +47,13 @@ extension Shard {
         keptBytes += entry.allocatedBytes
     }
 
-    /// Writes what is older in the order of (place, key), or only passes it if it is not captured any more.
+    /// Writes the entries that predate the snapshot, in (place, key) order.
+    ///
+    /// If the snapshot was abandoned, it visits them without writing.
     /// - Parameters:
-    ///   - place: Where to begin; where to go on, afterwards.
-    ///   - steps: After about how many to stop; how many are left, afterwards.
-    /// - Returns: Whether nothing is older any more.
+    ///   - place: The cursor, which is advanced.
+    ///   - steps: The approximate budget. On return, it holds the unused steps.
+    /// - Returns: True if no such entry is left.
     mutating func passOlder(
         _ place: inout CapturePlace, _ steps: inout Int, to writer: inout ByteWriter
     ) -> Bool {
@@ -72,8 +74,8 @@ extension Shard {
         return true
     }
 
-    /// Passes what is in the table before an entry that is not, or all.
-    /// - Returns: Whether there were steps enough.
+    /// Visits the entries in the table that precede the next kept entry, or all of them if `kept` is nil.
+    /// - Returns: False if the steps ran out first.
     private mutating func passTable(
         _ place: inout CapturePlace, before kept: (place: KeyPlace, entry: Entry)?,
         _ steps: inout Int, to writer: inout ByteWriter
@@ -102,8 +104,8 @@ extension Shard {
         return isDone
     }
 
-    /// Writes an entry, or as much of it as there are steps for.
-    /// - Returns: Whether it is written to its end.
+    /// Writes an entry, or as much of it as the steps allow.
+    /// - Returns: True if the entry is completely written.
     private func write(
         _ entry: Entry, _ place: inout CapturePlace, _ steps: inout Int, to writer: inout ByteWriter
     ) -> Bool {
@@ -135,7 +137,7 @@ extension Shard {
         entry.free(into: removedNodes, allocator)
     }
 
-    /// Stops the process if what is said of older entries is not what counting anew gives.
+    /// Stops the process if the counters for entries that predate the snapshot differ from a recount.
     func checkCapture() {
         var (count, bytes) = (0, 0)
         table.forEach { _, entry in count += entry.epoch == epoch ? 0 : 1 }

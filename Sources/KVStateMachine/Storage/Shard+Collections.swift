@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Shard {
-    /// Gives a key a collection that has changed; a key that would have an empty one is removed.
+    /// Stores a changed collection under a key, or removes the key if the collection is empty.
     /// - Parameters:
-    ///   - tree: As ``Entry/openCollection(_:in:_:)`` gave it, or a new one.
-    ///   - position: Where the key stands; nil if it does not exist.
-    ///   - deadline: That of a new key.
+    ///   - tree: The result of ``Entry/openCollection(_:in:_:)``, or a new tree.
+    ///   - position: The key's position in the table; nil if the key does not exist.
+    ///   - deadline: The expiry time, which is used only if the key is new.
     mutating func store(
         _ tree: PackedTree, _ key: Key, at position: KeyTable.Position?, deadline: Int64? = nil,
         revision: UInt32

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One sixteenth of the keys, with their deadlines and the sums over them.
+/// One sixteenth of a database's keys, with their expiry times and running totals.
 ///
-/// The only owner of its entries: it alone makes and frees them.
+/// A shard is the only owner of its entries: it alone creates and frees them.
 struct Shard: ~Copyable {
     private(set) var table: KeyTable
     private(set) var deadlines = DeadlineHeap<KeyDeadline>()
@@ -15,24 +15,25 @@ struct Shard: ~Copyable {
     /// Bytes of memory of the entries.
     private(set) var entryBytes = 0
 
-    /// The entry that was counted last, until any is counted no more: so it is always one of the table's.
+    /// The entry that `add` counted last. `subtract` resets it, so it is always an entry that is in the table.
     private var lastAdded: Entry?
     var trace: WriteTrace = WriteTrace()
 
-    /// What entries carry that the last capture has passed, or that came after it had been begun; the others are older.
+    /// The epoch of the entries that the latest snapshot has visited, or that were created after it began.
+    /// An entry with the other epoch predates the snapshot, and is called "older".
     var epoch = Entry.Epoch()
-    /// How many entries are older, those included that are kept.
+    /// The number of older entries, including those in `kept`.
     var olderCount = 0
-    /// Whether a capture has yet to write what is older: it must stay as it is.
+    /// True while a snapshot has yet to write the older entries, which must therefore stay unchanged.
     var isCaptured = false
-    /// What is older and not in the table any more.
+    /// The older entries that have been replaced or removed, and that the snapshot still needs.
     var kept: KeyTable?
-    /// Bytes of memory of what is kept.
+    /// The memory of the entries in `kept`, in bytes.
     var keptBytes = 0
-    /// Bytes of large collections that are there for what is kept alone.
+    /// The memory of the tree nodes that only the entries in `kept` still use, in bytes.
     var keptNodeBytes = 0
 
-    /// What is freed bit by bit.
+    /// The nodes of removed collections, which are freed gradually.
     let removedNodes: RemovedNodes
     /// Shared by all shards of a database.
     private let expiringHashes: ExpiringHashes
@@ -65,7 +66,7 @@ struct Shard: ~Copyable {
         return entry
     }
 
-    /// The same for a key that has just changed: mostly it need not be looked up.
+    /// Looks up a key that has just changed. It is usually `lastAdded`, which saves the table lookup.
     @inline(__always)
     func entry(ofChanged key: Key, at now: Int64) -> Entry? {
         guard let lastAdded, lastAdded.key == key.bytes else { return entry(of: key, at: now) }
@@ -73,7 +74,7 @@ struct Shard: ~Copyable {
         return lastAdded.isDue(at: now) ? nil : lastAdded
     }
 
-    /// Looks a key up, for a change; the position is good until then.
+    /// Looks up a key for a write. The position is valid until the table changes.
     mutating func find(_ key: Key) -> KeyTable.Position? {
         table.moveSome()
         return table.find(key)
@@ -90,7 +91,7 @@ struct Shard: ~Copyable {
 
     /// Replaces a value, in place if it fits.
     /// - Parameter canExpire: Whether the caller is going to set a deadline.
-    /// - Returns: The entry that is there now, to be changed further.
+    /// - Returns: The key's current entry, which the caller may change further.
     @discardableResult
     mutating func overwrite(
         at position: KeyTable.Position, _ hash: KeyHash, _ value: ByteView, revision: UInt32,
@@ -113,9 +114,9 @@ struct Shard: ~Copyable {
         return other
     }
 
-    /// Continues a value.
+    /// Appends bytes to a value.
     ///
-    /// Room is left for as much again, up to a mebibyte, so that n appends copy O(n) bytes.
+    /// A reallocation reserves as much again, up to 1 MiB, so that n appends copy O(n) bytes.
     mutating func append(
         at position: KeyTable.Position, _ hash: KeyHash, _ bytes: ByteView, revision: UInt32
     ) {
@@ -133,7 +134,7 @@ struct Shard: ~Copyable {
         add(entry, hash)
     }
 
-    /// Replaces a part of a value, in place unless somebody needs it as it is.
+    /// Overwrites a part of a value. It copies the value first if a client or a snapshot needs the old one.
     mutating func overwrite(
         at position: KeyTable.Position, _ hash: KeyHash, from offset: Int, _ bytes: ByteView,
         revision: UInt32
@@ -169,8 +170,8 @@ struct Shard: ~Copyable {
         return other
     }
 
-    /// Gives a key a deadline, another one, or none.
-    /// - Parameter entry: One to be changed, see ``changeableEntry(at:_:canExpire:)``.
+    /// Sets, changes or removes the expiry time of a key.
+    /// - Parameter entry: A result of ``changeableEntry(at:_:canExpire:)``.
     mutating func setDeadline(
         of entry: Entry, _ hash: KeyHash, to deadline: Int64?, revision: UInt32
     ) {
@@ -197,7 +198,7 @@ struct Shard: ~Copyable {
         release(entry, hash)
     }
 
-    /// Gives a key away, with its value; its deadline is forgotten.
+    /// Removes a key and returns its entry without freeing it. The entry loses its expiry time.
     mutating func take(at position: KeyTable.Position, _ hash: KeyHash) -> Entry {
         let entry = changeableEntry(at: position, hash)
         subtract(entry, hash)
@@ -207,7 +208,7 @@ struct Shard: ~Copyable {
         return entry
     }
 
-    /// Takes over a key that another shard has given away and that does not exist here.
+    /// Inserts an entry that no shard owns. Its key must not exist in this shard.
     mutating func adopt(_ entry: Entry, _ hash: KeyHash, deadline: Int64?, revision: UInt32) {
         entry.revision = revision
         entry.epoch = epoch
@@ -247,8 +248,9 @@ struct Shard: ~Copyable {
     /// Continues to resize the table, which otherwise only writes do.
     mutating func resizeTable(_ steps: inout Int) { table.resize(&steps) }
 
-    /// Frees some entries of a shard that was given up: nothing can be found in it any more.
-    /// - Parameter steps: How many at most, fewer if they are large; then how many are left over.
+    /// Frees some entries of a shard that is being discarded. Lookups no longer work afterwards.
+    /// - Parameter steps: The budget in entries, of which a large one counts as several. On return, it holds the unused
+    ///   steps.
     /// - Returns: Whether no entry is left.
     mutating func freeLast(_ steps: inout Int) -> Bool {
         while steps > 0 {
@@ -261,7 +263,7 @@ struct Shard: ~Copyable {
         return false
     }
 
-    /// Memory is given back page by page.
+    /// The number of freed bytes that count as one step. Memory is returned page by page, so large blocks take longer.
     static var bytesFreedPerStep: Int { 32 << 10 }
 
     mutating func replace(
@@ -304,7 +306,7 @@ struct Shard: ~Copyable {
 }
 
 extension Shard {
-    /// Stops the process if anything that is kept up to date is not what counting anew gives.
+    /// Stops the process if an incrementally maintained value differs from a recount.
     func checkInvariants(number: Int) {
         var count = 0
         var expiring = 0

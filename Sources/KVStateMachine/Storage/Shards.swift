@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The sixteen shards, in memory of their own.
+/// The sixteen shards of a database, in a separate allocation.
 ///
-/// Not an `InlineArray`: to read an element of one at an index that is only known later, Swift 6.3
-/// copies the whole array first, two kilobytes for each GET.
+/// This is not an `InlineArray`, because Swift 6.3 copies a whole such array to read an element at a dynamic index.
+/// That would copy two kilobytes for each `GET`.
 @safe struct Shards: ~Copyable {
     private let base: UnsafeMutablePointer<Shard>
-    /// Which database of the last capture these are, wherever they have got to since; nil if none, or if nothing is
-    /// older than that.
+    /// The section of the latest snapshot that these shards belong to, even if they were swapped or flushed since.
+    /// It is nil if they are not in the snapshot, or if the snapshot has visited all their entries.
     var place: Int?
-    /// What is left of large collections, to be freed bit by bit.
+    /// The nodes of removed collections, which are freed gradually.
     let removedNodes = RemovedNodes()
     let expiringHashes: ExpiringHashes = ExpiringHashes()
 
@@ -34,7 +34,7 @@
 
     /// The next key to expire, in the order of (deadline, key) over all shards.
     ///
-    /// Asked for twice for every entry: hence not by way of the subscripts, whose coroutines allocate.
+    /// It is called twice for every log entry. So it avoids the subscripts, whose coroutines allocate.
     var nextExpiry: (deadline: Int64, entry: Entry, shard: Int)? {
         var next: (deadline: Int64, entry: Entry, shard: Int)?
         for shard in 0..<Self.count {
@@ -48,7 +48,7 @@
         return next
     }
 
-    /// What they add to ``KVStore/Statistics/datasetBytes``.
+    /// The contribution of these shards to ``KVStore/Statistics/datasetBytes``.
     var datasetBytes: Int {
         var sum = KVStore.Statistics()
         for shard in 0..<Self.count {
@@ -75,8 +75,8 @@
         return sum
     }
 
-    /// Bytes that are only there for a capture.
-    /// - Parameter isRemoved: Whether nobody else needs the shards.
+    /// The memory that is retained only for a snapshot, in bytes.
+    /// - Parameter isRemoved: True if the database was flushed, so that only the snapshot needs these shards.
     func captureBytes(isRemoved: Bool) -> Int {
         guard place != nil else { return 0 }
         var sum = 0
@@ -91,7 +91,7 @@
         return sum
     }
 
-    /// Whether a capture has yet to write some of the keys.
+    /// True if a snapshot has yet to write some of the keys.
     var isCaptured: Bool {
         guard place != nil else { return false }
         for shard in indices {

@@ -2,24 +2,27 @@
 
 internal import CSwiftRaftChecksum
 
-/// Open addressing in the order of the places.
+/// An open-addressing hash table whose entries are sorted by place.
 ///
-/// A key's home is given by the top bits of its place; it stands there or, by linear probing, as
-/// little after it as the order allows (Amble & Knuth, "Ordered hash tables", 1974). So a search
-/// for an absent key ends at the first greater place; a removal closes the gap and leaves no
-/// tombstone; the table's content alone decides its order; and growing is one sweep from left to
-/// right, which can pause anywhere (``KeyTable``). A slot holds the whole place: neither probing nor
-/// moving looks at an entry that is not the one wanted.
+/// The top bits of a key's place give its home slot. With linear probing, the key is in that slot or as soon after it
+/// as the order allows (Amble & Knuth, "Ordered hash tables", 1974). This has four consequences:
 ///
-/// There is no wrapping round: behind the last home is a margin for what was pushed out, widened in
-/// the unlikely case that it fills up. Slots are initialised from the left as they are needed,
-/// because clearing a large table at once would take milliseconds.
+/// - A search for an absent key ends at the first greater place.
+/// - A removal closes the gap, and leaves no tombstone.
+/// - The order depends only on the table's contents.
+/// - Growing is one sweep from left to right, which can pause anywhere (``KeyTable``).
 ///
-/// Keys that all have one home stand in order, so that they are found by
-/// halving, and what their number costs is that a slot for each is moved when one comes or goes: with a hundred thousand
-/// 50 µs, which is why nobody is to know how to make them (``PlaceSecret``).
+/// A slot holds the whole place, so probing and moving never read an entry other than the wanted one.
 ///
-/// It owns its slots, not the entries in them.
+/// Probing does not wrap around. An overflow margin follows the last home slot, and is widened in the unlikely case
+/// that it fills up. Slots are initialized lazily from the left, because clearing a large table at once takes
+/// milliseconds.
+///
+/// Keys with the same home slot are sorted, so binary search finds them. But an insertion or a removal shifts one slot
+/// for each of them, which takes 50 µs for 100,000 keys. That is why clients must not be able to construct such keys
+/// (``PlaceSecret``).
+///
+/// The table owns its slots, but not the entries in them.
 @safe struct SlotTable: ~Copyable {
     struct Slot: BitwiseCopyable {
         var place: KeyPlace
@@ -32,12 +35,12 @@ internal import CSwiftRaftChecksum
 
     private var slots: UnsafeMutablePointer<Slot>
     private var capacity: Int
-    /// Slots that are initialised, of which the last is always empty, so that every walk ends.
+    /// The number of initialized slots. The last of them is always empty, so that every probe sequence ends.
     private(set) var prepared = 0
 
     static let fewestHomes = 16
     private static let preparedAtOnce = 64
-    /// How many slots are looked at one after the other: hardly ever as many.
+    /// The number of slots that are probed linearly before switching to binary search. It is rarely reached.
     private static let longestWalk = 32
     private static let fetchedAhead = 16
 
@@ -64,8 +67,8 @@ internal import CSwiftRaftChecksum
         return unsafe slots[position]
     }
 
-    /// Where a key stands.
-    /// - Complexity: O(1) expected; at most 7 of 8 homes are in use, which makes 4.5 slots.
+    /// The slot that holds a key; nil if the key is absent.
+    /// - Complexity: O(1) expected. At the maximum load factor of 7/8, a search probes 4.5 slots on average.
     @inline(__always)
     func position(of key: ByteView, at place: KeyPlace) -> Int? {
         var position = home(of: place)
@@ -87,17 +90,17 @@ internal import CSwiftRaftChecksum
         return position
     }
 
-    /// The first position where an entry may stand that does not come before a key.
+    /// The first slot that may hold an entry at or after a key, in (place, key) order.
     func start(notBefore place: KeyPlace, _ key: ByteView) -> Int {
         firstPosition(notBefore: place, key, from: home(of: place))
     }
 
-    /// The first position from `start` on where nothing stands, or something that does not come before a key.
-    /// - Parameter start: Not before the key's home.
+    /// The first slot from `start` on that is empty, or whose entry does not sort before the key.
+    /// - Parameter start: A slot at or after the key's home slot.
     private func firstPosition(
         notBefore place: KeyPlace, _ key: ByteView, from start: Int
     ) -> Int {
-        // Behind a gap nothing stands that comes before the key: it would have its home there.
+        // The predicate is monotonic: an entry after an empty slot has a later home slot, so it sorts after the key.
         func isBefore(_ position: Int) -> Bool {
             guard let entry = self[position].entry else { return false }
             return self[position].place < place
@@ -117,11 +120,11 @@ internal import CSwiftRaftChecksum
         return lower
     }
 
-    /// Visits the entries from a position on, until `body` wants no more.
-    /// - Returns: Whether it wanted all.
+    /// Visits the entries from a slot on, until `body` returns false.
+    /// - Returns: True if `body` never returned false.
     func visit(from start: Int, _ body: (KeyPlace, Entry) -> Bool) -> Bool {
         var position = start
-        // Whoever wants one only has no others fetched.
+        // Prefetching starts after the first slot, because many callers want only one entry.
         var fetched = start + 1
         while position < prepared {
             while position > start, fetched < min(position + Self.fetchedAhead, prepared) {
@@ -134,7 +137,7 @@ internal import CSwiftRaftChecksum
         return true
     }
 
-    /// Has the processor begin to fetch the slots where a key would stand.
+    /// Prefetches the home slot of a place and the slots that follow it.
     @inline(__always)
     func prefetchSlots(at place: KeyPlace) {
         unsafe cchecksum_prefetch(slots + home(of: place), 4 * MemoryLayout<Slot>.stride)
@@ -169,7 +172,7 @@ internal import CSwiftRaftChecksum
         count += 1
     }
 
-    /// Takes out the entry at `position`; those that gave way to it move up.
+    /// Removes the entry at `position`, and shifts the displaced entries after it back by one slot.
     mutating func remove(at position: Int) {
         precondition(self[position].entry != nil, "nothing at \(position) of \(prepared)")
         var end = position + 1
@@ -179,7 +182,7 @@ internal import CSwiftRaftChecksum
         count -= 1
     }
 
-    /// Takes out the last entry, unless it stands before `start`; no key can be found any more.
+    /// Removes the last entry, unless its slot is before `start`. Lookups no longer work afterwards.
     mutating func popLast(from start: Int) -> Entry? {
         while prepared > start {
             prepared -= 1
@@ -190,15 +193,15 @@ internal import CSwiftRaftChecksum
         return nil
     }
 
-    /// Lets the slot at `position` name another entry with the same key.
+    /// Replaces the entry at `position` with another entry for the same key.
     mutating func replace(at position: Int, with entry: Entry) {
         precondition(self[position].entry != nil, "nothing at \(position) of \(prepared)")
         unsafe slots[position].entry = entry
     }
 
-    /// Counts one entry less: it has moved away.
+    /// Decrements the count for an entry that has moved to the new table.
     ///
-    /// Its slot stays as it is, because those behind it are reached over it.
+    /// Its slot is not cleared, because probes for later entries must pass over it.
     mutating func countMovedAway() { count -= 1 }
 
     /// Makes the slots through `position` usable.
@@ -212,7 +215,7 @@ internal import CSwiftRaftChecksum
         prepared = end
     }
 
-    /// Moves to memory with a wider margin behind the last home.
+    /// Reallocates the slots with a wider overflow margin after the last home slot.
     private mutating func widen(to margin: Int) {
         let larger = homeCount + margin
         let moved = unsafe SystemPages.allocate(Slot.self, count: larger)

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A hash of a value that an append continues in the time of what it appends.
+/// An incremental hash of a value. Updating it after an append takes time proportional to the appended bytes.
 ///
-/// The wrapping sum, over blocks of 16 bytes, of the folded 128-bit product of the block's halves,
-/// each masked by a constant and the block's number: the multiplication of wyhash in the summation
-/// of UMAC's NH. Not for keeping secrets from, or for standing up to, someone who chooses the
-/// bytes: it compares members that ran the same commands.
+/// The hash is a wrapping sum over blocks of 16 bytes. The two halves of a block are each masked with a constant and
+/// the block's offset, and their 128-bit product is folded. This combines wyhash's multiplication with the summation of
+/// UMAC's NH.
+///
+/// It is not cryptographic: it hides nothing, and does not resist chosen input. It only serves to compare members that
+/// ran the same commands.
 struct ValueDigest: Equatable {
     private(set) var rawValue: UInt64 = 0
 
@@ -19,20 +21,20 @@ struct ValueDigest: Equatable {
     /// - Complexity: O(n), about 10 GB/s.
     init(_ value: ByteView) { add(value, from: 0) }
 
-    /// Takes a value's last block out, if it is not full, because more is about to follow.
+    /// Subtracts the value's last block if it is partial. Call this before appending to the value.
     mutating func reopen(_ value: ByteView) {
         let full = value.count & ~(Self.blockBytes - 1)
         if full < value.count { rawValue &-= Self.block(of: value, at: full) }
     }
 
-    /// Takes the blocks out in which these bytes lie, because they are about to change.
+    /// Subtracts the blocks that overlap `bytes`. Call this before those bytes change.
     mutating func remove(_ value: ByteView, _ bytes: Range<Int>) {
         var removed = ValueDigest()
         removed.add(value, from: bytes.lowerBound, to: bytes.upperBound)
         rawValue &-= removed.rawValue
     }
 
-    /// Adds the blocks of `value` from that on in which byte `offset` lies, up to all that begin before `end`.
+    /// Adds the blocks of `value` from the one that contains `offset` to the last one that starts before `end`.
     mutating func add(_ value: ByteView, from offset: Int, to end: Int = .max) {
         assert(WorkProbe.note(bytes: max(0, min(end, value.count) - offset)))
         var sum = rawValue
@@ -63,7 +65,7 @@ struct ValueDigest: Equatable {
             low ^ (place &* 0xA076_1D64_78BD_642F), high ^ (place &* 0xE703_7ED1_A0B4_28DB))
     }
 
-    /// Both halves of the product of two numbers, over each other.
+    /// The XOR of the high and low halves of the 128-bit product.
     @inline(__always)
     static func folded(_ a: UInt64, _ b: UInt64) -> UInt64 {
         let product = a.multipliedFullWidth(by: b)

@@ -8,7 +8,7 @@ struct WriteTrace {
     /// The ``Entry/typeNumber`` of the last value that was removed or replaced; 0 if there was none.
     var removedType: UInt8 = 0
 
-    /// What the key of an entry was before.
+    /// The state of the entry's key before the write.
     /// - Parameter wasPurged: Whether the write found the key expired.
     @inline(__always)
     func oldKey(of entry: Entry, wasPurged: Bool) -> Change.OldKey {

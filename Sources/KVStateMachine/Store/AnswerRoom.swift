@@ -7,7 +7,7 @@
 package final class AnswerRoom {
     @exclusivity(unchecked) package var bytes = Int.max
 
-    /// Whether there is room for an answer; short ones take none.
+    /// Reserves memory for a reply, and returns false if too little is left. A short reply needs no reservation.
     func take(_ answer: KVAnswer) -> Bool {
         let count = answer.byteCount
         guard count > 4096 else { return true }

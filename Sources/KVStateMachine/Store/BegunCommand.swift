@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A command on its way from one part to the next.
+/// The state of a command that is paused between two slices.
 struct BegunCommand {
     private enum Progress {
         case arguments(KVCommand, KeysProgress)
         case transaction(KVCommand, TransactionProgress)
         case work(any StoreWork)
-        /// A part of it is being carried out.
+        /// A placeholder while a slice of the command is running.
         case underWay
     }
 
     private var progress: Progress
-    /// Whether its reply may be the text of a script.
+    /// True if the reply may contain text from a script, which must not be reworded.
     let isScripting: Bool
 
     init(_ command: consuming KVCommand) {
@@ -32,9 +32,9 @@ struct BegunCommand {
         return !work.hasStarted
     }
 
-    /// - Returns: The answer, when all is done.
+    /// - Returns: The reply if the command has finished, otherwise nil.
     mutating func executePart(_ steps: Int, on store: inout KVStore) -> KVReply? {
-        // Taken out of here: what is in two places is copied with every change.
+        // Move the progress out of `self`. A second reference would cause a copy on every write.
         var taken = Progress.underWay
         swap(&taken, &progress)
         switch consume taken {

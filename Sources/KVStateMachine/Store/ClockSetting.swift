@@ -2,8 +2,8 @@
 
 /// How a store's clock relates to the other clocks, in milliseconds.
 ///
-/// Deadlines are in the store's time, which no correction moves. So a TTL keeps its remaining length. The store converts a time
-/// when it comes from a client, from the log or from another group, and when it goes there.
+/// Expiry times are stored in the store's time, which clock corrections never move. So a correction does not change a
+/// remaining TTL. The store converts each time that it exchanges with a client, the log or another group.
 package struct ClockSetting: Equatable, Sendable {
     /// How far the store's time is ahead of the time that clients see. Before machine version 17 it is never negative.
     package var lead: Int64 = 0
@@ -19,7 +19,7 @@ package struct ClockSetting: Equatable, Sendable {
     /// How far the log's timestamps are ahead of the time that clients see.
     package var logLead: Int64 { lead + skipped }
 
-    /// The sum or difference of such numbers and a cluster time cannot overflow.
+    /// The valid range of each field. Within it, sums and differences of the fields and a cluster time cannot overflow.
     static var range: Range<Int64> { -(1 << 52)..<1 << 52 }
 
     var isSound: Bool { skipped >= 0 && [lead, skipped, offset].allSatisfy(Self.range.contains) }
@@ -78,7 +78,7 @@ extension CommandCall {
 }
 
 extension Int64 {
-    /// Converts a time to a clock that is so many milliseconds ahead. The largest number stands for no time, so it is never the result.
+    /// Converts a time to a clock that is `milliseconds` ahead. It saturates below `Int64.max`, which means "never".
     package func shifted(by milliseconds: Int64) -> Int64 {
         guard milliseconds != 0 else { return self }
         return milliseconds > 0

@@ -2,8 +2,8 @@
 
 internal import Raft
 
-// A gateway lets a command in by its length. What adds more than that is stopped where it is applied, and as all members have
-// to stop the same commands, by a limit that stands in the log.
+// A gateway admits a command based on its length. A command that can add more data than its length is checked when it
+// is applied. All members must reject the same commands, so that check uses a limit that is recorded in the log.
 enum DataLimitCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .storeWrite(
@@ -35,13 +35,17 @@ enum DataLimitCommands: CommandFamily {
 
 /// The limits on memory that the log has recorded.
 struct DataLimits {
-    /// The most bytes of data; 0 for no limit. With ``StoreFeature/memberLimits``, it is the smallest limit of a member.
+    /// The limit on data in bytes; 0 for no limit. With ``StoreFeature/memberLimits``, it is the smallest limit of any
+    /// member.
     var data: Int = 0
     var members: MemberLimits = MemberLimits()
-    /// What the nodes of a group had room for when an entry was proposed. It ends with that entry, so it is not part of the state.
+    /// The limit that the free memory of the group's nodes allowed when an entry was proposed.
+    /// It applies only to that entry, so it is not part of the state.
     var entry: (index: LogIndex, bytes: Int) = (.zero, .max)
-    /// How far beyond ``data`` commands still begin, so that an admitted transaction or script can finish. It is the same on all
-    /// members, and never changes. Tests use less.
+    /// The number of bytes beyond ``data`` up to which commands still start.
+    ///
+    /// It lets an admitted transaction or script finish. It is the same on all members, and never changes. Tests use
+    /// less.
     var margin: Int = 64 << 20
 
     /// The contribution to the state hash.
@@ -69,7 +73,7 @@ struct DataLimits {
         return databases.read(Databases.staging) { ($0.shards.datasetBytes, $0.shards.keyBytes) }
     }
 
-    /// Whether a script must not add more, because the keys are far beyond the memory that a member has for them.
+    /// True if a script must not add keys, because the keys far exceed a member's memory limit for keys.
     func refusesKeys(in databases: borrowing Databases) -> Bool {
         guard let limit = members.keys.smallest() else { return false }
         let size: Int = databases.sum { $0.shards.keyBytes } - Self.exemptBytes(in: databases).keys

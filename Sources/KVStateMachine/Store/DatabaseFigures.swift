@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The size of what a store has of one database.
+/// The key counts and the size of one database in one store.
 package struct DatabaseFigures: Equatable, Sendable {
     package let database: Int
     package var keys: Int = 0

@@ -13,9 +13,9 @@ struct Databases: ~Copyable {
     }
 
     var first: Keyspace
-    /// By position. Element 0 is always nil.
+    /// The keyspaces other than database 0, indexed by position. Element 0 is always nil.
     private var others: [Box?] = []
-    /// Read in place of a keyspace that was never changed.
+    /// An empty keyspace that reads use in place of one that has not been created.
     private var vacant: Box
     /// The keys of flushed databases, until they are freed. They are not part of the state.
     var flushed: [RemovedShards] = []
@@ -30,7 +30,7 @@ struct Databases: ~Copyable {
     /// empty between commands.
     static var workspace: UInt8 { staging + 1 }
 
-    /// How much a database may hold for the command that flushes it to free it.
+    /// The maximum size of a database that a flush frees immediately. A larger one is freed in the background.
     private static var bytesFreedAtOnce: Int { 256 << 10 }
 
     init(first: consuming Keyspace = Keyspace()) {
@@ -43,7 +43,7 @@ struct Databases: ~Copyable {
     /// The positions of all keyspaces that may have keys.
     var positions: Range<UInt8> { 0..<UInt8(max(1, others.count)) }
 
-    /// Those of them that clients can use, and in which keys expire.
+    /// The positions of the keyspaces that clients can use. Keys expire only in these.
     @inline(__always)
     var visible: Range<UInt8> { 0..<min(Self.staging, UInt8(max(1, others.count))) }
 
@@ -95,7 +95,7 @@ struct Databases: ~Copyable {
         return sum
     }
 
-    /// What the keys count against the limit on data.
+    /// The size of the keys, as counted against the limit on data.
     var datasetBytes: Int { sum { $0.shards.datasetBytes } - duplicateBytes }
 
     /// The number and the size of the keys that clients can see.
@@ -160,7 +160,7 @@ struct Databases: ~Copyable {
         if held.allocatedBytes > Self.bytesFreedAtOnce || removed.isNeeded
             || !removed.shards.removedNodes.isEmpty
         {
-            // The pause that this causes is where earlier removals are freed.
+            // Force a pause, during which the earlier flushes are freed.
             if !flushed.isEmpty { first.lookups.handledBytes &+= held.allocatedBytes }
             flushed.append(removed)
         }

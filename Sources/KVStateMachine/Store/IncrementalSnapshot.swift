@@ -4,13 +4,14 @@ public import Raft
 
 /// A snapshot that is written in slices, while commands go on changing the state.
 struct IncrementalSnapshot {
-    /// The bytes before the keys of each database, and last those at the end; empty once written.
+    /// The encoded bytes that precede the keys of each database, and then the trailer. Each is emptied once written.
     private var outline: [[UInt8]]
-    /// The index of the next of them. The shards know which one they belong to (``Shards/place``).
+    /// The index of the current section in `outline`. Each set of shards stores its own section in ``Shards/place``.
     private var section: Int = 0
     private var shard: Int = 0
     private var cursor: Shard.CapturePlace = Shard.CapturePlace()
-    /// True if nothing more is to be written. The entries that are older than the snapshot still have to be passed.
+    /// True if the snapshot was abandoned. The entries that predate it must still be visited before the next one
+    /// begins.
     private(set) var isGivenUp: Bool = false
 
     /// Freezes the state.
@@ -45,7 +46,7 @@ struct IncrementalSnapshot {
         }
     }
 
-    /// - Returns: Whether there were enough steps for all keys of the database.
+    /// - Returns: True if all keys of the database have been visited; false if the steps ran out first.
     private mutating func pass(
         _ shards: inout Shards, _ steps: inout Int, to writer: inout ByteWriter
     ) -> Bool {
@@ -66,8 +67,8 @@ struct IncrementalSnapshot {
         isGivenUp = true
     }
 
-    /// Passes the entries that are older than a snapshot that was given up, so that the next one can begin.
-    /// - Returns: Whether none is left.
+    /// Visits the remaining entries of an abandoned snapshot, so that the next snapshot can begin.
+    /// - Returns: True if no entry is left.
     mutating func clear(_ steps: Int, in databases: inout Databases) -> Bool {
         var discarded: ByteWriter = ByteWriter()
         return write(steps, from: &databases, to: &discarded)
@@ -90,7 +91,7 @@ struct IncrementalSnapshot {
         return nil
     }
 
-    /// Whether a multiple of the memory that is kept only for the snapshot exceeds the limit.
+    /// True if the memory that is retained only for the snapshot, multiplied by `factor`, exceeds the limit.
     static func exceedsLimit(times factor: Int, in store: borrowing KVStore) -> Bool {
         var bytes: Int = store.databases.sum { $0.shards.captureBytes(isRemoved: false) }
         for removed in store.databases.flushed {
@@ -98,7 +99,7 @@ struct IncrementalSnapshot {
         }
         bytes *= factor
         guard let cache = store.allocator.cache else {
-            // The more there is to write, the more changes meanwhile.
+            // A larger data set takes longer to write, so more of it changes in the meantime.
             return bytes > KVStore.assuredCaptureBytes && bytes > store.datasetBytes / 4
         }
         return bytes > max(4 << 20, cache.files.budget.bytes / 8)
@@ -109,9 +110,9 @@ extension KVStore {
     /// How much memory may be kept only for a snapshot, however little data there is: 48 MiB.
     package static let assuredCaptureBytes = 48 << 20
 
-    /// Freezes the state to be written in parts, while commands go on changing it.
+    /// Freezes the state for a snapshot that is written in slices while commands continue to run.
     ///
-    /// Call it while ``canBeginCapture`` is true. Otherwise it first clears the snapshot that was given up, without a pause.
+    /// Call it while ``canBeginCapture`` is true. Otherwise it first clears the abandoned snapshot, without a pause.
     /// - Complexity: O(databases).
     public mutating func beginCapture() -> Bool {
         while snapshot?.isGivenUp == true {
@@ -123,9 +124,11 @@ extension KVStore {
     }
 
     /// Writes the next part of the state as it was at ``beginCapture()``.
-    /// - Parameter steps: About how many keys, fewer if they are long: a long value is written in parts.
-    /// - Returns: `overrun` if more than 48 MiB, and more than a quarter of what the data takes, are kept only for the
-    ///   snapshot: values that have been replaced since, and databases that were flushed.
+    /// - Parameter steps: The approximate number of keys to write. A long value counts as several, and is written in
+    ///   parts.
+    /// - Returns: `overrun` if the memory that is retained only for the snapshot exceeds both 48 MiB and a quarter of
+    ///   the data size. That memory holds the values that were replaced and the databases that were flushed since the
+    ///   snapshot began.
     public mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
     {
         if IncrementalSnapshot.exceedsLimit(times: 1, in: self) { return .overrun }
@@ -136,16 +139,16 @@ extension KVStore {
         return isDone ? .done : .more
     }
 
-    /// Whether the snapshot keeps more than half of the memory that would overrun it.
+    /// True if the snapshot retains more than half of the memory at which it overruns.
     public var isCaptureUrgent: Bool { IncrementalSnapshot.exceedsLimit(times: 2, in: self) }
 
-    /// Ends the snapshot. If it is not complete, ``proceed(_:)`` clears what it leaves over.
+    /// Ends the snapshot. If it is incomplete, later calls of ``proceed(_:)`` clean up after it.
     /// - Complexity: O(databases).
     public mutating func endCapture() {
         if snapshot?.isDone == false { snapshot?.giveUp(in: &databases) } else { snapshot = nil }
     }
 
-    /// True unless a snapshot that was given up is still being cleared. Deferred frees never delay a snapshot.
+    /// True unless an abandoned snapshot is still being cleared. Deferred frees never delay a snapshot.
     public var canBeginCapture: Bool { snapshot?.isGivenUp != true }
 
     /// Whether there is memory to free or to return to the system, an abandoned snapshot to clear, or an index to build.
@@ -154,6 +157,6 @@ extension KVStore {
             || search.mayHaveWork && BackgroundIndexing.hasWork(in: self)
     }
 
-    /// About how many bytes were removed and can be freed, but are not yet.
+    /// The approximate size of the deferred frees in bytes.
     package var deferredBytes: Int { Reclaimer.backlog(in: databases) }
 }

@@ -4,12 +4,12 @@ public import Raft
 
 // How the commands of the log run. Long ones run in slices: see ``StateMachine/begin(_:_:)``.
 extension KVStore {
-    /// Not if it reads: how long its answer may be is each member's own affair.
+    /// False for a read, because each member has its own limit on the size of a read's reply.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
 
     /// Executes one committed command.
     ///
-    /// Allocates nothing but what is stored and what is answered.
+    /// It allocates memory only for the stored data and the reply.
     /// - Complexity: O(bytes of the command and the answer), expected.
     public mutating func apply(
         _ command: consuming KVCommand, _ context: ApplyContext
@@ -69,7 +69,8 @@ extension KVStore {
             if search.hasChanges, !hasUnfinished {
                 unfinished = IndexUpdate.begin(before: reply, context.steps, in: self)
             }
-            // Each is short, but hundreds of them on long strings are not.
+            // Pause after enough work in total. Each command may be short, but hundreds of them on long strings take
+            // long.
             if lookups.handledSteps > context.steps, !hasUnfinished {
                 _ = lookups.takeHandledSteps()
                 unfinished = FinishedWork(reply: reply)
@@ -85,7 +86,7 @@ extension KVStore {
         return continueCommand(context.steps)
     }
 
-    /// Does some of what is left over, and executes the next slice of the command that was begun, if there is one.
+    /// Does one slice of background work, and executes the next slice of the paused command, if there is one.
     public mutating func proceed(_ steps: Int) -> KVReply? {
         guard let reply = continueCommand(steps) else { return nil }
         sharding?.finish(with: reply, in: self)
@@ -119,7 +120,8 @@ extension KVStore {
 
     /// - Parameters:
     ///   - isInTransaction: Whether the reply is part of one that has to be the same on all members.
-    ///   - steps: The length of the first slice of a long command. If ``unfinished`` is set afterwards, the result means nothing.
+    ///   - steps: The length of the first slice of a long command. If ``unfinished`` is set afterwards, ignore the
+    ///     result.
     mutating func execute(
         _ call: inout CommandCall, isInTransaction: Bool = false, steps: Int = .max
     ) -> KVReply {
@@ -205,11 +207,12 @@ extension KVStore {
     private mutating func proceed(_ work: consuming any StoreWork, _ steps: Int) -> KVReply {
         var work: any StoreWork = consume work
         var left: Int = steps
-        // A script begins its commands with no steps, which must happen on all members alike.
+        // A script starts its commands with 0 steps. That must behave the same on all members, so it never waits for
+        // values.
         let mayLackValues: Bool =
             isTiered && steps > 0 && steps < .max && allocator.cache?.gate.isPartlyLoaded == true
         if !mayLackValues || isReady(for: work, steps), let reply = work.proceed(&left, on: &self) {
-            // Many commands in a row that each fit one slice do not fit one together.
+            // Count the steps used, because many commands that each fit into a slice may exceed one together.
             lookups.handledBytes &+= (steps - left) &* Semantics.bytesPerStep
             return reply
         }
@@ -217,7 +220,8 @@ extension KVStore {
         return .null
     }
 
-    /// Why an answer is not copied, which may hold one long value any number of times; nil if there is memory for it.
+    /// Returns the error for a reply that is too large to copy, or nil. A reply can repeat one long value any number of
+    /// times.
     func refusal(of answer: KVAnswer, isInTransaction: Bool) -> KVError? {
         guard isInTransaction else {
             if isTooLong(answer) { return .replyTooLarge }

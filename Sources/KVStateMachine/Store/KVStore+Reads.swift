@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// Reads beside the log. `ColdReads` has those that must not wait for the disk.
+// Reads that bypass the log. The reads that must not wait for the disk are in `ColdReads`.
 extension KVStore {
     /// Answers a command that reads, as of ``clusterTime``.
     public borrowing func answer(_ query: borrowing KVCommand) -> KVReply {
@@ -45,8 +45,8 @@ extension KVStore {
 
     /// Answers a long read (``CommandID/isLong(_:steps:)``) for some of its keys.
     /// - Parameters:
-    ///   - position: The offset of the first of them in the arguments. It moves on to the next part.
-    ///   - steps: The most keys.
+    ///   - position: The offset of the first such key in the arguments. It is advanced to the next part.
+    ///   - steps: The maximum number of keys.
     package borrowing func answerPart(
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, from position: inout Int,
         steps: Int, at now: Int64

@@ -3,17 +3,21 @@
 internal import Raft
 
 extension KVStore {
-    /// Figures for INFO and metrics, all kept up to date with every change.
+    /// Statistics for `INFO` and metrics, which every write keeps up to date.
     public struct Statistics: Hashable, Sendable {
-        /// Keys, those included that are due but not purged yet.
+        /// The number of keys, including expired keys that are not purged yet.
         public var keys = 0
-        /// Keys that have a deadline.
+        /// The number of keys with a TTL.
         public var keysWithDeadline = 0
-        /// Bytes of keys and values, and the whole cost of indexes and of the keys that a slot move has staged. Those are not in ``keys``.
-        public var payloadBytes = 0
-        /// What all keys are taken to need, in bytes: their own, and what it costs to keep one at all.
+        /// The size of all keys and values in bytes.
         ///
-        /// The same on all members at the same place in the log, whatever their allocators do, once their indexes are complete.
+        /// It includes the whole cost of indexes and of the keys that a slot move has staged. Those are not counted in
+        /// ``keys``.
+        public var payloadBytes = 0
+        /// The accounted size of the data in bytes: the payload, plus a fixed overhead for each key and each TTL.
+        ///
+        /// It does not depend on the allocator. It is the same on all members at the same log index, once their search
+        /// indexes are complete.
         public var datasetBytes: Int { payloadBytes + 64 * keys + 16 * keysWithDeadline }
         /// Bytes of memory that the store uses: entries, collections, tables, and what is not freed yet.
         public var allocatedBytes = 0
@@ -24,11 +28,11 @@ extension KVStore {
         /// Keys that were evicted since this process created the store; not part of the state.
         public var evicted = 0
 
-        /// Creates figures that are all zero.
+        /// Creates statistics that are all zero.
         public init() {}
     }
 
-    /// Figures for INFO and metrics, of all databases.
+    /// The statistics of all databases, for `INFO` and metrics.
     /// - Complexity: O(1).
     public var statistics: Statistics {
         var sum: Statistics = databases.visibleData
@@ -41,8 +45,9 @@ extension KVStore {
         return sum
     }
 
-    /// How many keys database 0 has; those that are due but not purged yet do not count.
-    /// - Complexity: O(1), and O(n) while n keys are due: they are counted in the heaps.
+    /// The number of keys in database 0, excluding expired keys that are not purged yet.
+    /// - Complexity: O(1), or O(n) while n expired keys are not purged yet, because those are counted in the expiry
+    ///   heaps.
     public var count: Int { databases.first.count }
 
     /// ``count`` for all databases.
@@ -57,7 +62,7 @@ extension KVStore {
     /// How many keys have expired since this process created the store.
     package var expiredCount: Int { databases.sum { $0.expired.keys } }
 
-    /// The same for the fields of hashes.
+    /// How many hash fields have expired since this process created the store.
     package var expiredFieldCount: Int { databases.sum { $0.expired.fields } }
 
     /// The figures of each database that has keys.
@@ -75,21 +80,26 @@ extension KVStore {
         }
     }
 
-    /// How many hashes of a database have fields with a TTL, and how many such fields there are. Due fields are included.
+    /// The number of hashes in a database that have fields with a TTL, and of those fields, including unpurged expired
+    /// ones.
     package func fieldExpiryStatistics(in database: UInt8) -> (hashes: Int, fields: Int) {
         databases.read(database) {
             ($0.shards.expiringHashes.heap.count, $0.shards.expiringHashes.fieldCount)
         }
     }
 
-    /// A hash of the applied state: the cluster time, the newest entry with a command, every key with its
-    /// value, deadline and revision, the users, the definitions of indexes, the limit on data, the scripts that are kept, and what decides about the keys' places.
+    /// A hash of the applied state, which is equal on all members at the same log index.
     ///
-    /// Equal on all members at equal index. Keys that are due but not purged yet are in it, because
-    /// purging is part of applying; the cluster time is, because the future depends on it; options,
-    /// statistics and the layout of memory are not. The mix (of 64-bit products, see `ValueDigest`)
-    /// tells members apart that went different ways; it is no defence against forgers.
-    /// - Complexity: O(1): the digests of the keys are summed up as they come and go.
+    /// It covers the cluster time, the index of the newest entry with a command, and every key with its value, expiry
+    /// time and revision. It also covers the users, the index definitions, the limit on data, the cached scripts and
+    /// the hash secret.
+    ///
+    /// Expired keys that are not purged yet are included, because purging is part of applying. The cluster time is
+    /// included, because later results depend on it. Options, statistics and the memory layout are not included.
+    ///
+    /// The hash mixes 64-bit products (see `ValueDigest`). It detects members that have diverged, but not deliberate
+    /// forgery.
+    /// - Complexity: O(1), because the sum of the keys' digests is updated with every write.
     public var stateHash: UInt64? {
         var sum: UInt64 = databases.sum { $0.digest } &+ databases.first.secret.digest
         sum &+= scripting.scripts.digest &+ scripting.libraries.digest &+ users.digest
@@ -103,7 +113,7 @@ extension KVStore {
         return ValueDigest.folded(sum ^ 0xA5CB_9243_9E5B_4A1D, 0xC2B2_AE3D_27D4_EB4F) ^ time
     }
 
-    /// Stops the process if anything that is kept up to date is not what counting anew gives.
+    /// Stops the process if an incrementally maintained value differs from a recount.
     /// - Complexity: O(bytes of all keys and values).
     public func _checkInvariants() {
         for position in databases.positions where databases.exists(position) {

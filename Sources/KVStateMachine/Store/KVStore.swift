@@ -2,7 +2,7 @@
 
 public import Raft
 
-/// What kvd replicates: keys and values, and when keys expire.
+/// The state machine that kvd replicates: keys, their values and their TTLs.
 ///
 /// ```swift
 /// var store = KVStore()
@@ -10,28 +10,29 @@ public import Raft
 /// store.answer(try KVCommand("GET", "greeting"))   // .bytes of "hello"
 /// ```
 ///
-/// Each database has sixteen shards, routed by FNV-1a. A shard is a table in the order of a keyed hash, and a heap of
-/// deadlines. Shards keep the steps small in which tables grow. They are not units of locking: the store has one owner.
+/// Each database has sixteen shards, chosen by FNV-1a. A shard is a table that is ordered by a keyed hash, and a heap
+/// of expiry times. Shards keep each resize of a table small. They are not units of locking: the store has one owner.
 ///
-/// **Time** is that of the log. A key whose deadline is not after the cluster time does not exist,
-/// for any command or query, whether or not it has been purged. Every call of ``advance(to:)``
-/// purges at most ``purgeBound`` keys, in the order of (deadline, key); while more are due,
-/// ``nextDeadline`` is now. What is purged when is thus a function of the log alone. The same holds
-/// for the fields of hashes.
+/// **Time** comes from the log. A key whose expiry time is at or before the cluster time does not exist for any command
+/// or query, whether or not it has been purged. Each call of ``advance(to:)`` purges at most ``purgeBound`` keys, in
+/// (deadline, key) order. While more expired keys remain, ``nextDeadline`` is the current time. So the log alone
+/// determines which keys are purged when. The same holds for hash fields.
 ///
 /// **Equality.** Members that have applied the same entries have the same ``stateHash`` and write
 /// the same snapshot, whether they got their state from the log or from a snapshot.
 public struct KVStore: StateMachine, ~Copyable {
-    /// What clients ask for.
+    /// A client's command.
     public typealias Command = KVCommand
-    /// What they get back.
+    /// The reply to a command.
     public typealias Output = KVReply
     /// A store needs nothing from its process.
     public typealias Environment = Void
 
     var databases: Databases
-    /// What is added to log indexes, so that revisions are above those of the keys that have arrived from other groups,
-    /// or from the cluster that this one has followed.
+    /// An offset that is added to log indexes to form revisions.
+    ///
+    /// It keeps new revisions above those of the keys that came from other groups, or from a cluster that this one
+    /// followed.
     var revisionOffset: UInt64 = 0
     var scripting: ScriptEngine
     /// The ACL users.
@@ -47,9 +48,9 @@ public struct KVStore: StateMachine, ~Copyable {
     var begun: BegunCommand?
     /// What the last command has left to do in slices, until its caller takes it.
     var unfinished: (any StoreWork)? { didSet { hasUnfinished = unfinished != nil } }
-    /// Checked after every command. Looking at the work itself would copy it.
+    /// True if `unfinished` is set. Every command checks this flag, because reading `unfinished` would copy it.
     private(set) var hasUnfinished: Bool = false
-    /// The snapshot that is being written, or that was given up and has yet to be cleared.
+    /// The snapshot that is being written, or that was abandoned and has yet to be cleared.
     var snapshot: IncrementalSnapshot?
     var reclaimer: Reclaimer = Reclaimer()
     /// The memory that the replies of logged reads may take.
@@ -58,7 +59,7 @@ public struct KVStore: StateMachine, ~Copyable {
     package let loans: Loans
     /// The counters of reads.
     package let lookups: Lookups
-    /// What the last entry has for this member's clients.
+    /// The changes and messages that the last entry has produced for this member's clients.
     package let news: News
 
     /// How many databases there are.
@@ -85,7 +86,8 @@ public struct KVStore: StateMachine, ~Copyable {
         self.databases = databases
     }
 
-    /// Has places in tables depend on the secret from now on, unless an older program is among the members.
+    /// Adopts the secret that determines the positions of keys in the hash tables, unless the machine version predates
+    /// it.
     public mutating func take(secret: UInt64, in version: MachineVersion) {
         guard Semantics(version).has(.secretPlacement) else { return }
         precondition(
@@ -111,9 +113,9 @@ public struct KVStore: StateMachine, ~Copyable {
     /// nil unless the store is part of a sharded cluster.
     @inline(__always) var sharding: ShardState? { databases.first.sharding }
 
-    /// Lets time pass and purges what has expired, at most ``purgeBound`` keys and as many hash fields of each database.
+    /// Advances the clock, and purges at most ``purgeBound`` expired keys and as many hash fields of each database.
     ///
-    /// The order is that of (deadline, key), so that a bound that is reached leaves the same keys on every member.
+    /// Keys are purged in (deadline, key) order, so every member purges the same keys when the bound is reached.
     /// - Complexity: O(p log n) for p purged of n keys with a deadline.
     public mutating func advance(to now: ClusterTime) {
         clock.time = max(clock.time, clock.storeTime(at: now))
@@ -121,6 +123,6 @@ public struct KVStore: StateMachine, ~Copyable {
         sharding?.transactions.chains.removeExpired(at: self.now)
     }
 
-    /// When the next key or hash field expires; now, if more were due than one call purges.
+    /// The time at which the next key or hash field expires; the current time if expired ones remain to be purged.
     public var nextDeadline: ClusterTime? { databases.nextDeadline.map { clock.logTime(at: $0) } }
 }

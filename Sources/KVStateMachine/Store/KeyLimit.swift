@@ -19,7 +19,7 @@ enum KeyLimitCommands: CommandFamily {
     ]
 }
 
-/// The terms of ``KVStore/keyBytes``. They depend only on the contents of a key, and never on where its value is.
+/// The components of ``KVStore/keyBytes``. They depend only on a key's contents, never on whether its value is on disk.
 enum KeyCost {
     /// The entry's header, the address of its value and its slot in the table.
     static var perKey: Int { 88 }

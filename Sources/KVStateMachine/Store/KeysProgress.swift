@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How far a command has come that does the same to each of its keys or elements.
+/// The progress of a command that applies the same operation to each of its keys or elements, and runs in parts.
 struct KeysProgress {
     /// Where in the arguments the next part begins.
     private var position = 0
-    // What the parts have answered so far.
+    // The combined replies of the parts so far.
     private var sum: Int64 = 0
     private var list: [KVReply] = []
     private var listBytes = 0
@@ -13,7 +13,7 @@ struct KeysProgress {
     /// Set while all parts change one key, whose change is recorded once, at the end.
     private var watchedKey: NamedKeys?
 
-    /// - Returns: The answer, when all is done.
+    /// - Returns: The reply if the command has finished, otherwise nil.
     mutating func executePart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore, isInTransaction: Bool = false
     ) -> KVReply? {
@@ -70,7 +70,7 @@ struct KeysProgress {
         watchedKey = store.databases.read(command.database) { $0.hook.beginCommand(call) }
     }
 
-    /// - Returns: What all parts so far answer together.
+    /// - Returns: The combined reply of all parts so far.
     private mutating func add(_ reply: KVReply, isLast: Bool) -> KVReply {
         switch reply {
         case .integer(let number):

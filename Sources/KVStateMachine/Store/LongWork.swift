@@ -5,11 +5,13 @@ internal import Raft
 /// What a command has left to do in its database, if its cost depends on the data. It runs in slices.
 package protocol LongWork {
     /// Executes one slice.
-    /// - Parameter steps: The length of the slice. What is left of it remains.
-    /// - Returns: The reply, when all is done.
+    /// - Parameter steps: The budget of the slice. On return, it holds the unused steps.
+    /// - Returns: The reply if the work has finished, otherwise nil.
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply?
 
-    /// Has the cold values of the next slice loaded: see ``Keyspace/prepareSlice(keeping:_:)``.
+    /// Starts loading the cold values of the next slice, and returns true once they are in memory.
+    ///
+    /// See ``Keyspace/prepareSlice(keeping:_:)``.
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool
 
 }
@@ -31,7 +33,7 @@ extension StoreWork {
     func isReady(for _: Int, in _: borrowing KVStore) -> Bool { true }
 }
 
-/// The reply of a command that could have taken longer.
+/// Work that has already finished, and only holds the reply.
 struct FinishedWork: LongWork, StoreWork {
     let reply: KVReply
 
@@ -79,7 +81,7 @@ struct KeyspaceWork: StoreWork {
     }
 }
 
-/// The arguments that a call has left, for work that goes on when it has ended.
+/// A copy of the remaining arguments of a call, for work that outlives the call.
 struct KeptArguments {
     private let command: CommandID
     private let now: Int64
@@ -93,10 +95,10 @@ struct KeptArguments {
 
     var isEmpty: Bool { position == bytes.count }
 
-    /// Begins again with the first.
+    /// Goes back to the first kept argument.
     mutating func rewind() { position = 0 }
 
-    /// Has `body` take some more.
+    /// Calls `body` to consume further arguments.
     mutating func take<Result>(_ body: (inout CommandCall) -> Result) -> Result {
         unsafe bytes.withUnsafeBytes {
             var call = CommandCall(command, unsafe ByteView($0), now: now)

@@ -3,7 +3,7 @@
 /// Frees large values in slices, between commands and between the slices of a command, and returns memory to the system.
 struct Reclaimer {
     private var pace: FreeingPace = FreeingPace()
-    /// The pass that is under way.
+    /// The compaction pass in progress.
     private var compaction: Compaction?
 
     /// Whether there is memory to free or to return to the system, or an abandoned snapshot to clear.
@@ -16,7 +16,7 @@ struct Reclaimer {
             || allocator.hasSurplusSlabs || wantsCompaction(allocator) && snapshot == nil
     }
 
-    /// About how many bytes were removed and can be freed, but are not yet.
+    /// The approximate size of the deferred frees in bytes.
     static func backlog(in databases: borrowing Databases) -> Int {
         var sum: Int = databases.sum { $0.shards.removedNodes.byteCount }
         for removed in databases.flushed where !removed.isNeeded {
@@ -26,7 +26,7 @@ struct Reclaimer {
     }
 
     /// Does one slice of the work.
-    /// - Parameter isIdle: False while a command has paused, which may point into entries and pages.
+    /// - Parameter isIdle: False while a command is paused. Such a command may hold pointers into entries and pages.
     /// - Returns: Whether commands may go on; false while freeing has to catch up with them.
     mutating func proceed(
         _ steps: Int, in databases: inout Databases, _ snapshot: inout IncrementalSnapshot?,

@@ -2,7 +2,7 @@
 
 public import Raft
 
-// What the store does about a command at which members crash.
+// Support for skipping a command that crashes the members.
 extension KVStore {
     /// Returns the command's name. Only the commands of clients may be skipped.
     public static func label(of command: borrowing KVCommand) -> CommandLabel {

@@ -5,8 +5,9 @@ internal import SwiftRaftSearch
 
 /// Writes and reads the snapshots of a store. ``KVStore/write(_:to:)`` describes the format.
 enum SnapshotCodec {
-    /// The first byte is the sum, modulo 256, of this and of the flags for the optional sections. A section appears only under a machine
-    /// version that all members know.
+    /// The base of a snapshot's first byte, to which the flags of the optional sections are added modulo 256.
+    ///
+    /// A section appears only under a machine version that all members support.
     static var format: UInt8 { 2 }
     static var scriptsInFormat: UInt8 { 1 }
     static var secretInFormat: UInt8 { 2 }
@@ -23,7 +24,7 @@ enum SnapshotCodec {
     static var databaseCountBits: UInt8 { 31 }
     /// The number of database 1 in a sharded store, where 1 is ``Databases/stagingNumber``.
     static var shardedDatabase1: UInt8 { 16 }
-    /// What a key takes at least: a flag, a revision and two lengths.
+    /// The minimum encoded size of a key: a flag byte, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
     /// Writes a whole snapshot at once.
@@ -69,14 +70,14 @@ enum SnapshotCodec {
         return group == .directory && keyspace.statistics.keys == 0 ? 1 : shardedDatabase1
     }
 
-    /// The position in ``Databases`` for such a number; nil if it is invalid.
+    /// The position in ``Databases`` for a keyspace's number in a snapshot; nil if the number is invalid.
     static func position(ofNumber number: UInt8, isSharded: Bool) -> UInt8? {
         if isSharded, number == Databases.stagingNumber { return Databases.staging }
         if isSharded, number == shardedDatabase1 { return 1 }
         return number < KVStore.databaseCount ? number : nil
     }
 
-    /// The bytes besides the keys: those before the keys of each keyspace, and last those at the end.
+    /// Encodes everything except the keys: the bytes that precede the keys of each keyspace, and then the trailer.
     static func outline(of store: borrowing KVStore, _ positions: [UInt8]) -> [[UInt8]] {
         let (scripts, libraries): (ScriptCache, FunctionLibraries) = (
             store.scripting.scripts, store.scripting.libraries
@@ -327,7 +328,7 @@ extension KVStore {
     /// - Complexity: O(bytes of all keys and values).
     public mutating func capture() -> Capture { Capture(bytes: SnapshotCodec.bytes(of: self)) }
 
-    /// Writes a capture's bytes.
+    /// Writes the bytes of a snapshot.
     ///
     /// | bytes | |
     /// | --- | --- |
@@ -350,17 +351,19 @@ extension KVStore {
     /// | 24 | the limits of scripts, unless they are those of a new store |
     /// | 8 | the state's hash |
     ///
-    /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the
-    /// order of (place, key): 1 and the deadline in 8, or 0; the revision in 4; the key; the value. Where that is no string,
-    /// the first byte is greater by twice the type's number, and the value is what its elements have in 8 bytes, and
-    /// they themselves (``Element``). The first byte of a hash may also have ``HashFlags``.
+    /// The keys of a database start with the log index of its last swap in 8 bytes, and the number of keys in 8. The
+    /// keys follow in (place, key) order. Each has a flag byte, the expiry time in 8 bytes if bit 0 of the flag byte is
+    /// set, the revision in 4, the key and the value.
+    ///
+    /// For a type other than string, twice the type's number is added to the flag byte. The value is then the size of
+    /// the elements in 8 bytes, followed by the elements
+    /// (``Element``). The flag byte of a hash may also have ``HashFlags``.
     public static func write(_ capture: Capture, to writer: inout ByteWriter) {
         writer.write(raw: capture.bytes)
     }
 
-    /// Creates the store that a capture was made of.
-    /// - Throws: If the bytes are not those of a capture, down to the order of the keys and the
-    ///   hash.
+    /// Restores a store from a snapshot.
+    /// - Throws: If the bytes are not a valid snapshot. The order of the keys and the state hash are checked too.
     public init(restoring reader: inout ByteReader, _: Void) throws(DecodingFailure) {
         self.init()
         try SnapshotCodec.restore(&self, from: &reader, isManifest: false)

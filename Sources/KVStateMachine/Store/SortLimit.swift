@@ -17,7 +17,7 @@ final class SortLimit {
         bytes = limits.keys.smallest().map { max(Self.minimumBytes, $0 / 2) } ?? .max
     }
 
-    /// - Returns: The bytes that are left for sort weights, beside `count` elements of average size.
+    /// - Returns: The bytes that are left for sort weights after `count` elements of average size.
     /// - Throws: If the elements do not fit.
     @discardableResult
     func admit(_ count: Int, of elements: Elements) throws(KVError) -> Int {

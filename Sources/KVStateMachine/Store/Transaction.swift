@@ -3,29 +3,30 @@
 package import Raft
 internal import SwiftRaftLua
 
-/// Commands that take effect together or not at all, and on which condition: one command of the log.
+/// A `MULTI`/`EXEC` transaction with its watched keys, encoded as one log command.
 ///
-/// Its arguments are the keys that were watched, then the commands. Of either the first two bytes say what it is: the number 0
-/// stands before a revision of 8 bytes and a key, that of a command before its arguments.
+/// Its arguments are the watched keys, followed by the commands. The first two bytes of each argument give its kind.
+/// Command number 0 is followed by an 8-byte revision and a watched key. Any other command number is followed by that
+/// command's arguments.
 package struct Transaction: Sendable {
     private var items = ByteWriter()
-    /// How many commands it has.
+    /// The number of commands.
     package private(set) var count = 0
-    /// Whether all of them leave everything as it is.
+    /// True if all commands are reads.
     package private(set) var onlyReads = true
-    /// Whether one of them runs a script.
+    /// True if a command runs a script.
     package private(set) var hasScripts = false
-    /// Whether one of them defines or reads an index.
+    /// True if a command defines or reads an index.
     package private(set) var usesIndexes: Bool = false
-    /// Whether one of them may make the data grow.
+    /// True if a command may make the data grow.
     package private(set) var makesDataGrow = false
-    /// Whether one of them may add far more than its own length.
+    /// True if a command may add far more data than its own length.
     package private(set) var expands = false
 
-    /// Creates an empty one.
+    /// Creates an empty transaction.
     package init() {}
 
-    /// The one that carries out all.
+    /// The command that represents a transaction in the log: `EXEC`.
     package static let command: CommandID = {
         guard let command = CommandID(named: Array("exec".utf8)) else {
             preconditionFailure("there is no 'exec'")
@@ -33,18 +34,18 @@ package struct Transaction: Sendable {
         return command
     }()
 
-    /// Its arguments, as they stand in the log.
+    /// The arguments in their log format.
     package var arguments: [UInt8] { items.bytes }
 
-    /// Writes it as it stands in the log.
+    /// Writes the transaction in its log format.
     package func write(to writer: inout ByteWriter) {
         writer.write(Self.command.logged)
         writer.write(raw: items.bytes)
     }
 
-    /// Makes it depend on a key that is to have this revision still: see ``Keyspace/revision(of:)``.
+    /// Makes the transaction run only if `key` still has this revision. See ``Keyspace/revision(of:)``.
     ///
-    /// To be called before there are commands.
+    /// Call this before adding any command.
     package mutating func watch(
         _ key: UnsafeRawBufferPointer, in database: UInt8, revision: UInt64
     ) {
@@ -56,8 +57,7 @@ package struct Transaction: Sendable {
     }
 
     /// Adds a command.
-    /// - Parameter bytes: As it would stand in the log by itself: see
-    ///   ``KVCommand/encode(_:count:extent:at:to:argument:)``.
+    /// - Parameter bytes: The command in its log format. See ``KVCommand/encode(_:count:extent:at:to:argument:)``.
     package mutating func append(_ command: CommandID, _ bytes: [UInt8]) {
         items.write(counted: bytes)
         count += 1
@@ -82,7 +82,7 @@ enum TransactionCommands: CommandFamily {
 }
 
 extension CommandCall {
-    /// What stands before a key that is watched.
+    /// The size of the header before a watched key: the command number with the database, and the revision.
     fileprivate static let watchBytes = 2 + 8
 
     /// An argument of a transaction.
@@ -117,7 +117,7 @@ extension CommandCall {
         return item
     }
 
-    /// Whether the arguments, whose lengths are right, are those of a transaction.
+    /// True if the arguments form a valid transaction. Their length prefixes must already have been validated.
     func isSoundTransaction() -> Bool {
         guard command.kind == .transaction else { return false }
         var rest = self
@@ -140,7 +140,7 @@ extension CommandCall {
     }
 }
 
-/// How far a transaction has come.
+/// The progress of a transaction that runs in slices.
 struct TransactionProgress {
     enum Scope {
         case whole
@@ -153,9 +153,9 @@ struct TransactionProgress {
     /// Where in the arguments the next item begins.
     private var position = 0
     private var replies: [KVReply] = []
-    /// Bytes of the values that were answered with.
+    /// The total size of the values in the replies so far.
     private var readBytes = 0
-    /// How far the command there has come, if it is a long one.
+    /// The progress of the command at `position`, if it runs in parts.
     private var keys: KeysProgress?
     private var work: (any StoreWork)?
     private let scope: Scope
@@ -168,12 +168,15 @@ struct TransactionProgress {
 
     init(_ scope: Scope = .whole) { self.scope = scope }
 
-    /// As outside a transaction: so many bytes may be dozens of short elements.
+    /// The number of argument bytes that count as one step, as outside a transaction. They may be dozens of short
+    /// elements.
     private static let argumentBytesPerStep = 128
 
-    /// Carries out the next commands, unless a watched key has changed; one that fails stops no other, unless it meets a limit of kvd.
-    /// - Parameter steps: How many, about; fewer if they are long.
-    /// - Returns: The answer, when all is done.
+    /// Executes the next commands, unless a watched key has changed.
+    ///
+    /// A command that fails does not stop the others, unless it has hit one of kvd's limits.
+    /// - Parameter steps: The approximate number of commands to run. A long command counts as several.
+    /// - Returns: The reply if the transaction has finished, otherwise nil.
     mutating func executePart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {
@@ -196,11 +199,12 @@ struct TransactionProgress {
         return nil
     }
 
-    /// The error of the last command, if that has met a limit of kvd.
+    /// The error of the last command, if that command has hit one of kvd's limits.
     private func limitError(of command: CommandID, in store: inout KVStore) -> KVError? {
         if let error = store.scripting.limitError.take() { return error }
         guard case .error(let error) = replies.last else { return nil }
-        // The replies may be those of several clients, which get them all if they run one by one.
+        // The part may batch the transactions of several clients. Fail it, because run one by one they get all their
+        // replies.
         if hasDroppedReply, scope != .whole, store.semantics.has(.transactionBatches) {
             return .replyTooLarge
         }
@@ -285,7 +289,8 @@ struct TransactionProgress {
     }
 
     private mutating func add(_ reply: KVReply, to command: CommandID, _ semantics: Semantics) {
-        // Whether a read is found too large before it is copied, or only here, depends on the parts that it is done in.
+        // The slicing decides whether an oversized read is refused before it is copied or only here. Both must count
+        // alike.
         let isRefused = command.kind == .read && reply == .error(.replyTooLarge)
         let bytes = isRefused ? KVStore.maximumReplyBytes + 1 : reply.valueBytes
         readBytes += bytes
@@ -293,7 +298,7 @@ struct TransactionProgress {
             return replies.append(command.isScripting ? reply : semantics.worded(reply))
         }
         if command.kind != .read { hasDroppedReply = true }
-        // What was read may be refused: it has changed nothing.
+        // A read can be reported as refused, because it has changed nothing. A write has run, and only loses its reply.
         replies.append(
             semantics.worded(.error(command.kind == .read ? .replyTooLarge : .replyGone)))
     }

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How far a transaction has come that only reads.
+/// The progress of a read-only transaction.
 struct TransactionReading {
     private var items: KeptArguments
-    /// Those that have not been taken.
+    /// The answers that the caller has not taken yet.
     private var answers: [KVAnswer] = []
     private var valueBytes: Int = 0
-    /// What is not found yet of the newest answer.
+    /// The unfinished part of the newest answer.
     private var rest: LongAnswer?
     /// The newest item, if it is answered a few values at a time.
     private var values: TransactionValues?
     /// True if the newest item reads an index.
     private var isQuery: Bool = false
-    /// With value files, the most items of the next slice. It follows the last slice, so that few are probed in vain.
+    /// With value files, the maximum number of items in the next slice. It adapts to the last slice, to avoid wasted
+    /// probes.
     private var window: Int = .max
     /// True once the caller has shown that it takes a ``DetachedRead``.
     private var detachesItems: Bool = false
@@ -27,7 +28,7 @@ struct TransactionReading {
 
     private init(_ items: KeptArguments) { self.items = items }
 
-    /// Answers a transaction that only reads, beside the log.
+    /// Answers a read-only transaction without going through the log.
     static func answer(_ call: CommandCall, in store: borrowing KVStore) -> KVAnswer {
         guard call.command.kind == .transaction else {
             return .reply(
@@ -131,7 +132,8 @@ struct TransactionReading {
         }
     }
 
-    /// The slice after the last values only ends the item, so that those can be taken first.
+    /// Runs the next slice of `values`. The item ends one slice after its last values, so that the caller can take
+    /// those first.
     private mutating func continueValues(_ steps: inout Int, in store: borrowing KVStore) {
         guard let done = values, done.isDone else {
             return values?.proceed(&steps, in: store) ?? ()

@@ -4,7 +4,7 @@
 struct TransactionValues {
     /// What the whole answer counts against the limit on replies.
     let valueBytes: Int
-    /// Those that have not been taken.
+    /// The answers that the caller has not taken yet.
     private(set) var answers: [KVAnswer] = []
     /// True once ``takePrefix()`` has been called.
     private(set) var isTaken: Bool = false
@@ -15,7 +15,7 @@ struct TransactionValues {
 
     private static var sliceBytes: Int { 1 << 20 }
 
-    /// - Returns: nil if the command is another, or is answered at once.
+    /// - Returns: nil if the call is not such an `MGET`, or if its reply is short enough to be answered at once.
     init?(_ call: CommandCall, in store: borrowing KVStore) {
         guard let cache = store.allocator.cache, call.command.spec.keys.areIndependent,
             call.command.spec.loads.isTrial
@@ -35,7 +35,7 @@ struct TransactionValues {
 
     var isDone: Bool { position == end }
 
-    /// Reaches for the values of the next slice.
+    /// Dry-runs the next slice, to find the cold values that it needs.
     func probe(_ steps: Int, in store: borrowing KVStore) {
         var (trial, left): (TransactionValues, Int) = (self, steps)
         trial.answers = []

@@ -29,9 +29,9 @@ extension KVError {
 }
 
 extension Semantics {
-    /// A reply of the store in the words of the machine version in force.
+    /// Rewords an error reply of the store as the active machine version requires.
     ///
-    /// Not for what a script returns: that text is the user's.
+    /// Do not use it for a script's result, whose text belongs to the user.
     func worded(_ reply: KVReply) -> KVReply {
         guard lacks(.plainErrorTexts), case .error(let error) = reply,
             let wording = KVError.legacyWordings.first(where: { $0.current == error })

@@ -56,7 +56,7 @@ extension CommandCall {
 }
 
 extension Range<Int> {
-    /// What is left without a slice at one end.
+    /// The range that remains after removing `slice` from one end.
     func removing(_ slice: Range<Int>, at end: ListEnd) -> Range<Int> {
         end == .first ? slice.upperBound..<upperBound : lowerBound..<slice.lowerBound
     }

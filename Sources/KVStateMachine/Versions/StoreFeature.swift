@@ -11,7 +11,7 @@ package enum StoreFeature: Sendable {
     /// Hashes, lists, sets and sorted sets, and the string and key commands that came with them.
     case collections
     case scripts
-    /// A secret decides where keys are in their tables.
+    /// A secret hash key determines the positions of keys in the tables.
     case secretPlacement
     /// `SORT`, `SETBIT`, `MEMORY`, the `…MPOP` commands and the options of `EXPIRE`.
     case redis7Commands
@@ -33,7 +33,7 @@ package enum StoreFeature: Sendable {
     case memoryEstimates
     /// The new commands, the new options of older commands, and the replies of Redis 8.8 and Valkey 9.1.
     case redis8Commands, redis8Options, redis8Replies
-    /// Their Lua libraries, conversions and ACL subcommands.
+    /// The Lua libraries, conversions and ACL subcommands of Redis 8.8 and Valkey 9.1.
     case redis8Scripting
     /// Small hashes keep the order in which their fields were added.
     case hashInsertionOrder
@@ -83,7 +83,7 @@ package enum StoreFeature: Sendable {
     case nodeMemory
     /// The log records subscriptions and polling consumers, so that every member knows of them.
     case clusterWideClients
-    /// The home of a transaction can publish to the shard channels of the other groups.
+    /// The home group of a transaction can publish to the shard channels of the other groups.
     case forwardedShardMessages
     /// The commands that are new in release 0.4.0, and the replies and notifications that it corrects.
     case release4Commands, release4Replies
@@ -96,7 +96,7 @@ package enum StoreFeature: Sendable {
     /// The JSON paths and replies that release 0.4.0 adds or corrects.
     case release4JSON
     case bloomFilters
-    /// The map records which data directory is that of an initial member.
+    /// The cluster map records which data directory belongs to an initial member.
     case replicaTags
     /// Corrections of the clock, moves and transactions across groups keep the remaining length of every TTL.
     case steadyTTLs
