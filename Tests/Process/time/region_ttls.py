@@ -158,6 +158,10 @@ class PausingRelay(Relay):
         self.is_hostile, self.before_merge = True, before_merge
         self.addresses = [f"127.0.0.1:{port}"]
 
+    def _pass(self, source, sink):
+        source.settimeout(None)
+        super()._pass(source, sink)
+
     def _altered(self, data, sent):
         if b"KV.FORWARD" in data:
             self.before_merge()
