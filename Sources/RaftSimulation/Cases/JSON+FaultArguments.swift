@@ -60,10 +60,15 @@ extension CrashKind: JSONConvertible {
 extension CrashPolicy: JSONConvertible {
     init(json: JSON) throws(JSONError) {
         var object = try JSONObject(json)
+        let unit: Int = SimulatedDisk.sectorLength
+        let sectorLength: Int = try object.readIfPresent("sectorLength") ?? unit
+        guard sectorLength > 0, sectorLength.isMultiple(of: unit) else {
+            throw json.error(
+                "invalid sector length \(sectorLength): expected a multiple of \(unit)")
+        }
         self.init(
             try object.read("survival"), tornSectors: try object.readIfPresent("tornSectors"),
-            sectorLength: try object.readIfPresent("sectorLength")
-                ?? SimulatedDisk.sectorLength,
+            sectorLength: sectorLength,
             growsLengths: try object.readIfPresent("growsLengths") ?? false)
         try object.finish()
     }

@@ -123,7 +123,7 @@ struct OmittedCalls: JSONConvertible {
         first = try object.read("first")
         last = try object.read("last")
         try object.finish()
-        guard client >= 0, 0...last ~= first, last - first < Self.longest else {
+        guard client >= 0, first >= 0, first <= last, last - first < Self.longest else {
             throw json.error("invalid range: calls \(first) to \(last) of client \(client)")
         }
     }

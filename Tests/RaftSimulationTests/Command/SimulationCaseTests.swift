@@ -121,6 +121,16 @@ import Testing
         ] + FaultBudget.named.map(\.json)
     }
 
+    @Test func `numbers that are out of range in a case are errors`() throws {
+        let head = #"{"format": 1, "seed": 1, "profile": {}, "schedule": [], "#
+        let calls = #""omittedCalls": [{"client": 0, "first": 0, "last": -1}]}"#
+        #expect(error(head + calls).hasSuffix("invalid range: calls 0 to -1 of client 0"))
+        for length in [0, 100] {
+            let json: JSON = ["survival": .string("nothing"), "sectorLength": .integer(length)]
+            #expect(throws: JSONError.self) { try CrashPolicy(json: json) }
+        }
+    }
+
     @Test func `what is unknown or missing in a case is an error with its place`() {
         let head = "{\"format\": 1, \"seed\": 1, \"schedule\": [], \"profile\": {"
         #expect(error(head + "}}") == "1 was read")
