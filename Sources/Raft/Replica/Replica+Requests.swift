@@ -102,6 +102,11 @@ extension Replica {
     package mutating func limitClockStart(to time: ClusterTime?, at now: Moment) {
         timekeeper.limitStart(to: time, at: now.monotonic)
         core.allowCampaigns(at: now.monotonic)
+        guard timekeeper.reviseStart(core, options, at: now, events: &output.clockEvents) else {
+            return
+        }
+        output.request(.appendUrgentTick)
+        performActions(at: now)
     }
 
     /// See ``RaftNode/advanceClock(to:)``.

@@ -92,7 +92,8 @@ package struct Replica: Sendable {
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
         core.keepEarlierPromise(lasting: recovered.promise, at: now.monotonic)
-        if core.log.lastIndex > .zero {
+        if options.clockStartTimeout > .seconds(0), core.log.lastIndex > .zero {
+            timekeeper.limitStart(to: recovered.time, at: now.monotonic)
             core.campaignsFrom = now.monotonic + options.clockStartTimeout
         }
         containment = ContainmentHandler(recovered, crashes: crashes, inspector: inspector, options)

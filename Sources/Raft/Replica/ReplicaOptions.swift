@@ -68,6 +68,8 @@ public struct ReplicaOptions: Sendable, Hashable {
     /// Turn it off if several groups must keep the same time, and call ``RaftNode/correctClock()`` on all of them.
     public var correctsClock: Bool = true
     /// How long a restarted member waits for ``RaftNode/limitClockStart(to:)`` before it campaigns, unless it hears from a leader.
+    ///
+    /// If this is not zero, the limit is the last log timestamp until you call that method.
     public var clockStartTimeout: Interval = .seconds(0)
     /// How far this machine's wall clock may be from cluster time before an alarm is raised.
     public var clockAlarmOffset: Interval = .seconds(10)

@@ -85,6 +85,21 @@ package struct Timekeeper: Sendable {
         clock.startLimit = time.map { SteeredClock(showing: min(max(.zero, $0), latest), at: now) }
     }
 
+    /// Moves a leader's clock forward if it has started under an earlier limit.
+    ///
+    /// It does so only until the first command is logged, so the jump expires nothing early.
+    /// - Returns: Whether the clock moved.
+    mutating func reviseStart(
+        _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
+    ) -> Bool {
+        guard core.mayAppend, !hasCommandsSinceStart else { return false }
+        if case .log = beginning { return catchUp(core, options, at: now, &events) }
+        guard let time = clock.takeRevisedStart(at: now.monotonic), time > clusterTime(at: now)
+        else { return false }
+        jump(to: time, at: now, events: &events)
+        return true
+    }
+
     /// Starts a new leader's clock.
     mutating func lead(
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
@@ -161,18 +176,17 @@ package struct Timekeeper: Sendable {
     ) -> Bool {
         guard clock.awaitsMajority, !hasCommandsSinceStart else { return false }
         var time: ClusterTime? = agreedTime(core, options, at: now)
-        let limit: ClusterTime? = clock.startLimit?.time(at: now.monotonic)
         if time != nil {
-            // Keep trying while there is a start limit. The limit comes from another group, and rises if that group
-            // catches up.
-            clock.awaitsMajority = limit != nil
+            // A start limit may still rise.
+            clock.awaitsMajority = clock.startLimit != nil
         } else if case .log = beginning {
             // After a stop of weeks, the clocks may have drifted apart.
             time = clock.agreedTime(
                 as: core.id, in: core.configuration, within: .seconds(3600), at: now,
                 recent: Self.recent(core))
         }
-        guard let time = time.map({ min($0, limit ?? $0) }), mayJump(to: time, options, at: now)
+        guard let time = time.map({ clock.limited($0, at: now.monotonic) }),
+            mayJump(to: time, options, at: now)
         else { return false }
         jump(to: time, at: now, events: &events)
         return true

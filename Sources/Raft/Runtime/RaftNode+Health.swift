@@ -68,6 +68,7 @@ extension RaftNode where Machine: ~Copyable {
     ///
     /// Without a limit, the group resumes at its wall clocks, and fast ones make its timers fire early. Set
     /// ``ReplicaOptions/clockStartTimeout``, and call this method on the event loop once the node has loaded its state.
+    /// A leader that was elected before the call then moves its clock forward, unless it has logged a command.
     /// - Parameter time: The latest time that the group can have now; nil to rely on the wall clocks.
     public func limitClockStart(to time: ClusterTime?) {
         precondition(

@@ -59,6 +59,8 @@ package struct ClusterClock: Sendable {
     var awaitsMajority = false
     /// Wall clocks do not start cluster time later than this. See ``RaftNode/limitClockStart(to:)``.
     var startLimit: SteeredClock?
+    /// The time at which this leader's clock would have started without the limit.
+    private var unlimitedStart: SteeredClock?
 
     /// Returns the current cluster time, or nil if this member has not known it since it started.
     func estimate(at now: MonotonicTime) -> ClusterTime? {
@@ -165,6 +167,7 @@ extension ClusterClock {
         let theirs = others.compactMap { $0.estimate?.time(at: now.monotonic) }.max()
         var time = max(stamp, own ?? .zero, theirs ?? .zero)
         var beginning: Beginning = theirs ?? .zero > max(stamp, own ?? .zero) ? .others : .own
+        unlimitedStart = nil
         if own == nil, theirs == nil {
             awaitsMajority = true
             let walls = (others.map { $0.wall.time(at: now.monotonic) } + [now.wall]).sorted()
@@ -176,11 +179,22 @@ extension ClusterClock {
                 beginning = .log(ahead: ahead)
             } else {
                 beginning = .wallClocks
-                time = max(stamp, min(median, startLimit?.time(at: now.monotonic) ?? median))
+                unlimitedStart = SteeredClock(showing: median, at: now.monotonic)
+                time = max(stamp, limited(median, at: now.monotonic))
             }
         }
         state = .leading(SteeredClock(showing: time, at: now.monotonic))
         return beginning
+    }
+
+    /// Returns a time, or ``startLimit`` if that is earlier.
+    func limited(_ time: ClusterTime, at now: MonotonicTime) -> ClusterTime {
+        min(time, startLimit?.time(at: now) ?? time)
+    }
+
+    /// Returns the time that this leader's clock would show if it had started under the present limit. It does so only once.
+    mutating func takeRevisedStart(at now: MonotonicTime) -> ClusterTime? {
+        unlimitedStart.take().map { limited($0.time(at: now), at: now) }
     }
 
     /// The latest time that the wall clocks of a majority of the voters show to within `tolerance`; nil if they disagree.

@@ -46,6 +46,9 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     package func limitClockStart(to time: ClusterTime?) {
         guard let member = calls.member else { return }
         let now: Moment = member.moment(member.group.now)
+        if member.standing?.role == .leader {
+            member.group.checks.times.startLimited(at: member.group.now)
+        }
         member.replica?.limitClockStart(to: time, at: now)
         calls.wake()
     }

@@ -66,6 +66,8 @@ struct TimeJudge {
     var onReading: ((_ error: Int64, _ mayStep: Bool) -> Void)?
     /// Until when the newest leader may set its clock. After a restart of all, it first waits for a majority of wall clocks.
     private var startEnd: MonotonicTime = .zero
+    /// True if the newest leader was elected without a known time, and no server has limited its start since.
+    private var awaitsLimit: Bool = false
     private let docket: Docket
 
     init(docket: Docket) { self.docket = docket }
@@ -137,7 +139,13 @@ struct TimeJudge {
             }
         }
         newest = (term, Bound(shown, at: now), clock)
-        startEnd = now + .seconds(isSet ? 3 : 0)
+        (startEnd, awaitsLimit) = (now + .seconds(isSet ? 3 : 0), isSet)
+    }
+
+    /// Records that a leader's server has limited its start. A leader that started without that limit may now set its clock.
+    mutating func startLimited(at now: MonotonicTime) {
+        guard exchange(&awaitsLimit, with: false) else { return }
+        startEnd = max(startEnd, now + .milliseconds(100))
     }
 
     /// A leader has appended a promotion, which has the source's time if that is ahead.

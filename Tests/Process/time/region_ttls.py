@@ -5,7 +5,7 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 70
+# seconds = 80
 # cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
@@ -68,6 +68,25 @@ def step_on_a_standby():
         new.start().wait_for(old)
         old.end()
         step_and_restart(new, clocks)
+        new.promote()
+        locks.check(new, "after the promotion")
+
+
+def restart_of_a_standby_group():
+    """All replicas of a standby's group restart on a fast clock, when the primary is gone."""
+    with Region(1, 2) as old, standby_of(old.addresses, replicas=1) as new:
+        clocks = clocks_of(new)
+        for member in new.members:
+            member.environment["KVD_GROUPS"] = "2"
+        old.start()
+        with old.proxy() as connection:
+            locks = Locks(connection, names_in(old))
+        new.start().wait_for(old)
+        old.end()
+        (node,) = new.groups()[-1].members
+        clocks[node - 1].set(HOUR)
+        new.node(node).kill()
+        new.restart(new.node(node))
         new.promote()
         locks.check(new, "after the promotion")
 
@@ -198,6 +217,7 @@ def step_on_a_former_primary():
 
 CHECKS = [
     step_on_a_standby,
+    restart_of_a_standby_group,
     step_on_a_former_primary,
     promotion_during_a_copy,
     merge_with_wrong_clocks,

@@ -5,7 +5,7 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries", "last-release"]
-# seconds = 90
+# seconds = 105
 # cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
@@ -15,7 +15,7 @@ from functools import partial
 import _harness  # noqa: F401
 import wire
 from cluster import Cluster, binary, expect, wait_until
-from mishaps import call
+from mishaps import await_log, call
 from releases import LAST_RELEASE, older_program
 from script import run
 from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
@@ -134,6 +134,26 @@ def restart_of_one_group():
             cluster.settle()
             with cluster.proxy() as connection:
                 locks.check(connection, f"after a restart {hours} hours ahead")
+
+
+def restart_before_the_directory():
+    """A group that starts long before the directory counts the stop, and not its fast clock."""
+    with Sharded(groups=3, replicas=1, election_timeout=300) as cluster:
+        clocks = clocks_of(cluster)
+        names = names_in(cluster.start())
+        with cluster.proxy() as connection:
+            locks = Locks(connection, names)
+        cluster.end()
+        for clock, seconds in zip(clocks, (300, 300, HOUR), strict=True):
+            clock.set(seconds)
+        locks.start -= 300
+        early = cluster.node(3)
+        early.start()
+        await_log(early, "became leader")
+        cluster.restart(cluster.node(1), cluster.node(2))
+        cluster.settle()
+        with cluster.proxy() as connection:
+            locks.check(connection, "after the restart")
 
 
 def new_groups_with_one_wrong_clock():
@@ -265,6 +285,7 @@ CHECKS = [
     old_lead,
     restart_with_one_wrong_clock,
     restart_of_one_group,
+    restart_before_the_directory,
     new_groups_with_one_wrong_clock,
     retries_in_a_new_group,
     mistaken_step,

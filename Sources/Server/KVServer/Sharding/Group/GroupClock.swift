@@ -9,6 +9,10 @@ internal import Synchronization
 /// Groups can have very different times, for example after a start with a wrong wall clock. Every node has a replica of the
 /// directory. So a group's leader can read both clocks at one moment, and log the difference as its `ClockSetting.offset`.
 struct GroupClock {
+    /// True until a data group's replica has been told the limit for its start. See ``limitStart(of:by:)``.
+    private(set) var awaitsLimit: Bool = true
+    /// Whether the cluster's machine version relates the groups' clocks, and whether the cluster is a standby; nil before the first status.
+    private var cluster: (hasOffsets: Bool, isStandby: Bool)?
     /// The directory's origin that was published last, and its log index then.
     private var published: (origin: Int64, index: LogIndex)?
     /// Since when the clocks have not been as expected, and the directory's commit index then.
@@ -50,36 +54,35 @@ struct GroupClock {
         if shared.origin.map({ abs(origin - $0) > 10 }) ?? true { shared.origin = origin }
     }
 
+    mutating func observe(_ status: NodeStatus, version: MachineVersion, isStandby: Bool) {
+        cluster = (version >= StoreFeature.steadyTTLs.version, isStandby)
+        // A replica that has loaded another state has forgotten the time and the limit.
+        if status.wallClockOffset == nil { awaitsLimit = true }
+    }
+
     /// Tells a restarted replica of a data group what time it is by the directory's clock, so that fast wall clocks end no TTL.
-    /// - Returns: False if that is not known yet.
-    static func limitStart(of member: MemberState, by shared: DirectoryClock, isEnabled: Bool)
-        -> Bool
-    {
-        // After a refused jump, the group follows the directory if that catches up with the wall clocks.
-        let isRefused: Bool =
-            if case .jumpRefused = member.status?.clockAlarm { true } else { false }
-        guard isRefused || member.status?.wallClockOffset == nil else { return true }
-        guard member.view.hasReplayedLog else { return false }
+    private mutating func limitStart(of member: MemberState, by shared: DirectoryClock) {
+        guard let cluster, member.view.hasReplayedLog else { return }
         var limit: ClusterTime?
         // A new group has no keys yet, and has not compared its clock with the directory's.
-        if isEnabled, member.status?.lastIndex != .zero,
-            member.view.supports(StoreFeature.steadyTTLs.version)
-        {
-            guard let origin = shared.origin else { return false }
+        if cluster.hasOffsets, member.status?.lastIndex != .zero {
+            guard let origin = shared.origin else { return }
             let setting: ClockSetting = member.node.inspect { $0.clockSetting }
-            limit = ClusterTime(
-                milliseconds: origin + Int64(member.now) + setting.offset + setting.skipped)
+            let skipped: Int64 = GroupNote(member.node.standby).clockLead ?? setting.skipped
+            limit = ClusterTime(milliseconds: origin + Int64(member.now) + setting.offset + skipped)
         }
         member.node.limitClockStart(to: limit)
-        return true
+        awaitsLimit = false
     }
 
     /// Call it in each iteration of a data group's back end, before the requests.
     ///
     /// While the logged setting is wrong, the member holds back what depends on it. It does so for at most 4 seconds,
     /// because a group has to serve without the directory.
-    mutating func align(_ backEnd: BackEnd, with shared: DirectoryClock, isEnabled: Bool) {
+    mutating func align(_ backEnd: BackEnd, with shared: DirectoryClock) {
         let member: MemberState = backEnd.member
+        if awaitsLimit { limitStart(of: member, by: shared) }
+        let isEnabled: Bool = cluster.map { $0.hasOffsets && !$0.isStandby } ?? false
         var isAligned: Bool = true
         if !isEnabled || !backEnd.hasCaughtUp || member.isStandby {
             backEnd.admin.clock.directoryLead = nil
@@ -87,6 +90,8 @@ struct GroupClock {
             isAligned = compare(backEnd, with: origin + Int64(member.now), shared)
         } else {
             (isAligned, candidate) = (false, nil)
+            // A correction by the group's own wall clocks would keep the stop from counting against TTLs.
+            if awaitsLimit { backEnd.admin.clock.directoryLead = 0 }
         }
         mismatch = isAligned ? nil : mismatch ?? (member.now, .zero)
         let waits: Bool = mismatch.map { member.now - $0.since < 4000 } ?? false
@@ -136,7 +141,7 @@ struct GroupClock {
 }
 
 extension ReplicaOptions {
-    /// Gives the directory time for an election before a restarted data group falls back on its wall clocks.
+    /// Gives the directory time for an election before a restarted data group resumes at its last log timestamp.
     package mutating func awaitDirectoryClock() {
         clockStartTimeout = max(.seconds(4), core.electionTimeoutMaximum * 4)
     }

@@ -22,7 +22,6 @@ final class GroupService {
     private var gate: ReplyGate
     private var clock: GroupClock = GroupClock()
     /// True once every node supports the offsets of ``GroupClock``.
-    private var hasClockOffsets: Bool = false
     private let memory: ReplicaMemory
     let victims: VictimChooser
     /// In the order in which they were opened.
@@ -99,7 +98,7 @@ final class GroupService {
         // After the messages are taken, so that the levels show every deletion that their senders have seen.
         memory.beginIteration()
         if group != .directory {
-            clock.align(backEnd, with: switchboard.directoryClock, isEnabled: hasClockOffsets)
+            clock.align(backEnd, with: switchboard.directoryClock)
         } else if backEnd.member.view.routing != nil {
             clock.publish(to: switchboard.directoryClock, from: backEnd)
         }
@@ -347,8 +346,8 @@ final class GroupService {
     func observe(_ status: NodeStatus) {
         let version: MachineVersion = max(
             backEnd.view.machineVersion, switchboard.machineVersion.withLock { $0 })
-        hasClockOffsets =
-            version >= StoreFeature.steadyTTLs.version && calls.table?.isStandby != true
+        let awaitsLimit: Bool = group != .directory && clock.awaitsLimit
+        clock.observe(status, version: version, isStandby: calls.table?.isStandby == true)
         publishIndexes()
         let isLeader: Bool = status.role == .leader
         if isLeader { ledTerm = status.term }
@@ -370,15 +369,8 @@ final class GroupService {
         backEnd.member.regions?.observe()
         retainer.observe(status, hasCaughtUp: backEnd.hasCaughtUp)
         backEnd.writes.stamper.isLogHeld = !status.retention.activeHolds.isEmpty
-        let hasTime: Bool =
-            group == .directory
-            || GroupClock.limitStart(
-                of: backEnd.member, by: switchboard.directoryClock, isEnabled: hasClockOffsets)
-        defer {
-            if backEnd.saves.isWaiting || !hasTime {
-                nextCheck = min(nextCheck, backEnd.member.now + 50)
-            }
-        }
+        let isWaiting: Bool = backEnd.saves.isWaiting || awaitsLimit
+        defer { if isWaiting { nextCheck = min(nextCheck, backEnd.member.now + 50) } }
         guard let table = calls.table else { return }
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
