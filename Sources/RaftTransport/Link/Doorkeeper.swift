@@ -68,6 +68,24 @@ package struct Doorkeeper: Sendable {
         }
     }
 
+    /// The answer to a knock: the address that this member has logged for the knocking member, and how recent it is.
+    func answer(to knock: Knock) -> String {
+        let logged: Peer? = book.members.first { $0.id == knock.peer }
+        return AddressClaim(address: logged?.address ?? "", version: book.version).encoded
+    }
+
+    /// Returns a refusal if the answer to this member's knock shows a move that its own log lacks, to an address that it does not advertise.
+    func move(in answer: Answer, toKnockAt peer: MemberID) -> Refusal? {
+        guard case .refused(let acceptor, let text) = answer,
+            refusal(ofAcceptor: acceptor, dialed: peer) == nil
+        else { return nil }
+        let logged: AddressClaim = AddressClaim(decoding: text)
+        guard let theirs = logged.version, let ours = book.version, theirs > ours,
+            logged.address != loggedElsewhere, logged.address != address
+        else { return nil }
+        return .wrongAddress(own.member, advertised: address, logged: logged.address)
+    }
+
     private func knockText(of member: MemberID) -> String {
         "knock \(own.cluster?.description ?? "") \(member)"
     }

@@ -184,7 +184,8 @@ package struct InboundLink: Sendable {
         state = .ended
         let contact =
             hello.receiver == .highest ? doorkeeper.contact : doorkeeper.contacts[hello.receiver]
-        let answer = Handshake.encode(.refused(by: doorkeeper.own, reason: contact ?? ""))
+        let text: String = knock.map(doorkeeper.answer) ?? contact ?? ""
+        let answer = Handshake.encode(.refused(by: doorkeeper.own, reason: text))
         guard let secret = doorkeeper.secret else { return .tell(answer) }
         let challenge = Challenge(drawnFrom: &random)
         let transcript = Transcript(

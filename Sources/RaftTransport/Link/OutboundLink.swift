@@ -180,7 +180,8 @@ extension OutboundLink {
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
         // If the peer's address for this member led to this process, the peer would have called well within 5 s.
-        isAbandoned = claim.version != nil && now - (refusedSince ?? now) > .seconds(5)
+        isAbandoned =
+            (isKnocking || claim.version != nil) && now - (refusedSince ?? now) > .seconds(5)
         hello = Handshake.encode(
             isKnocking
                 ? doorkeeper.knock(at: peer, challenge)
@@ -197,7 +198,7 @@ extension OutboundLink {
         switch state {
         case .idle, .backingOff, .dialing: return .none
         case .open: return ended(at: now)
-        case .greeting: if isKnocking { return ended(at: now) }
+        case .greeting: break
         }
         do throws(HandshakeFailure) {
             var start = 0
@@ -216,6 +217,13 @@ extension OutboundLink {
                 if transcript == nil {
                     return refused("the peer has a different cluster secret" + Self.advice, at: now)
                 }
+            }
+            if isKnocking {
+                guard let move = doorkeeper.move(in: decoded.record, toKnockAt: peer) else {
+                    return ended(at: now)
+                }
+                refusedSince = refusedSince ?? now
+                return refused(move.description, at: now)
             }
             let hasClaimed: Bool = exchange(&claimsVersion, with: false)
             switch decoded.record {

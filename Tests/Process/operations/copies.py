@@ -5,7 +5,7 @@
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 48
+# seconds = 58
 # cores = 0.5
 # settings = ["sharded"]
 # mode = "both"
@@ -172,6 +172,23 @@ def move_of_running_member():
         expect_equal(old.wait(30), 3, "the exit code after a restart at the old address")
 
 
+def move_of_an_alias():
+    """A process that advertises another name for its address serves, and stops after a move."""
+    with any_cluster() as cluster:
+        old = cluster.start().followers()[0]
+        old.terminate()
+        old.environment["KVD_ADVERTISE_PEER_ADDRESS"] = f"localhost:{old.peer_port}"
+        old.start()
+        old.wait_ready(30)
+        expect_equal(call(old, "INCR", "count"), 1, "a write through the member")
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        kvcli(cluster.leader(), "member", "move", str(old.id), address)
+        expect_equal(old.wait(30), 3, "the exit code at the old address")
+        await_log(old, f"was moved to {address}")
+        old.start()
+        expect_equal(old.wait(30), 3, "the exit code after a restart at the old address")
+
+
 def moves_keep_a_majority():
     """A member that has missed its move is cut off, and a second move is refused until it is back."""
     with any_cluster() as cluster:
@@ -297,7 +314,7 @@ CHECKS = [
     deleted_lock_file,
 ]
 CHECKS += [move_of_running_member, moves_keep_a_majority, move_over_closed_connections]
-CHECKS += [uncommitted_move, restart_after_move, moves_keep_groups]
+CHECKS += [move_of_an_alias, uncommitted_move, restart_after_move, moves_keep_groups]
 CHECKS += [wiped_initial_members, late_survivor, old_copy_wins]
 
 

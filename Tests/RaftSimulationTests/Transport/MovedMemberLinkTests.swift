@@ -12,6 +12,8 @@ import Testing
         var isCalled = true
         /// The address that the peer has taken from the last accepted hello.
         var claimed = ""
+        /// The refusals that would stop a serving member.
+        var reports: [TransportRefusal] = []
         private var now = MonotonicTime.zero
 
         init(advertising address: String, logging logged: String, index: UInt64 = 1) {
@@ -49,6 +51,7 @@ import Testing
             case .accept(_, _, let answer, _), .refuse(_, let answer?, _), .tell(let answer):
                 claimed = inbound.address
                 let action = unsafe link.received(answer.span.bytes, at: now)
+                if case .closeRefused(let refusal) = action { reports.append(refusal) }
                 if case .closeMisaddressed(let logged) = action,
                     callers.note(loggedAddress: logged, of: ids[1])
                 {
@@ -88,6 +91,16 @@ import Testing
         var process = Process(advertising: advertised, logging: "old:1")
         #expect(try process.isAccepted(byPeerLogging: "new:1", index: 2, callsAgain: true))
         #expect(process.claimed == "new:1")
+    }
+
+    @Test(arguments: [("new:1", 3, true), ("old:1", 3, false), ("older:1", 1, false)])
+    func `learns from a knock only of a move that its log lacks`(
+        logged: String, index: UInt64, isMoved: Bool
+    ) throws {
+        var process = Process(advertising: "alias:1", logging: "old:1", index: 2)
+        process.isCalled = false
+        #expect(try !process.isAccepted(byPeerLogging: logged, index: index, callsAgain: false))
+        #expect(process.reports.last?.loggedAddress == (isMoved ? "new:1" : nil))
     }
 
     @Test func `keeps its own address if the peer has missed the move`() throws {
