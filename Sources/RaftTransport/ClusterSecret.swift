@@ -16,13 +16,14 @@ public struct ClusterSecret: Sendable {
     /// Other keys that this member accepts in the proof of a peer that it dials.
     private(set) var others: [HMAC] = []
 
-    /// The key that earlier releases derived from the same file, if it differs from ``key``.
+    /// The key that earlier releases derived from the same secret file, if it differs from ``key``.
     private var formerKey: HMAC?
 
     /// All accepted keys, with this member's own first.
     var keys: [HMAC] { [key] + (formerKey.map { [$0] } ?? []) + others }
 
-    /// The key for the handshake with a dialer. A dialer of an earlier release knows only the former key.
+    /// Selects the key for the handshake with a dialer, by the dialer's challenge. A dialer of an earlier release
+    /// knows only the key that such releases derive from the secret file.
     func key(for challenge: Challenge?) -> HMAC {
         challenge?.isMarked == true ? key : formerKey ?? key
     }
@@ -65,9 +66,9 @@ public struct ClusterSecret: Sendable {
         try self.init(file.cleaned, formerly: file.literal)
     }
 
-    /// Takes a secret that earlier releases read as `former`, because its file has a byte-order mark, for example.
+    /// Creates a secret whose file earlier releases read as `former`, for example because it has a byte-order mark.
     ///
-    /// The member then agrees with members that have either form, whichever release they run.
+    /// The member can then authenticate with members that have either form of the secret, whichever release they run.
     package init(_ bytes: [UInt8], formerly former: [UInt8]) throws(RaftError) {
         guard bytes != former, bytes.count >= Self.minimumLength else {
             try self.init(former)

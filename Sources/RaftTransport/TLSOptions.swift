@@ -37,7 +37,7 @@ public struct TLSOptions: Sendable, Hashable {
         self.authorityFile = authorityFile
     }
 
-    /// Reads the files into credentials that can be reloaded. Blocks.
+    /// Reads the TLS files into credentials that can be reloaded. Blocks.
     /// - Throws: `.invalidConfiguration` if a file is unusable or OpenSSL 3 is missing.
     package func credentials() throws(RaftError) -> TLSCredentials {
         let files = TLSFiles(
@@ -48,7 +48,7 @@ public struct TLSOptions: Sendable, Hashable {
         }
     }
 
-    /// Reads the files once, for outgoing connections. Blocks.
-    /// - Throws: As ``credentials()``.
+    /// Reads the TLS files once, for outgoing connections. Blocks.
+    /// - Throws: `.invalidConfiguration` if a file is unusable or OpenSSL 3 is missing.
     package func context() throws(RaftError) -> TLSContext { try credentials().context }
 }

@@ -6,7 +6,7 @@ public struct TransportMetrics: Hashable, Sendable {
     public internal(set) var framesQueued: UInt64 = 0
     /// The number of bytes that the operating system accepted for sending, excluding handshakes.
     public internal(set) var bytesSent: UInt64 = 0
-    /// The number of system calls that sent those bytes. Batching lowers the number per frame.
+    /// The number of system calls that wrote frames to sockets. Batching lowers the number per frame.
     public internal(set) var writes: UInt64 = 0
     /// The number of frames delivered to this member.
     public internal(set) var framesReceived: UInt64 = 0

@@ -5,7 +5,7 @@ internal import RaftTransport
 
 /// Connects processes by their addresses, so that two of them can have the same member id.
 ///
-/// A partition holds packets back and breaks no connection, which is the worst case for a move.
+/// A partition holds packets back and breaks no connection, which is the worst case for a member's change of address.
 final class AddressedNetwork {
     /// A connection from a dialer to an address.
     final class Connection {
@@ -43,14 +43,14 @@ final class AddressedNetwork {
         (self.scheduler, self.random) = (scheduler, random)
     }
 
-    /// Replaces the partition. An empty list heals it.
+    /// Replaces the network partition with one that cuts these addresses off from the others. An empty list heals it.
     func separate(_ addresses: [String]) {
         scheduler.log("partition: \(addresses)")
         separated = Set(addresses)
         for (connection, end) in exchange(&held, with: []) { planArrival(at: end, of: connection) }
     }
 
-    /// Runs a closure at one end of a connection, after those that were sent there before.
+    /// Runs a closure at one end of a connection after a network delay. Closures for one end run in the order sent.
     func send(to end: ConnectionEnd, of connection: Connection, _ packet: @escaping () -> Void) {
         connection.packets[end == .dialer ? 0 : 1].append(packet)
         planArrival(at: end, of: connection)

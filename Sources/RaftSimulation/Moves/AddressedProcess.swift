@@ -7,17 +7,18 @@ internal import RaftTransport
 final class AddressedProcess {
     let peer: Peer
     let disk: SimulatedDisk
-    /// The options of its next start.
+    /// The replica options that the process uses from its next start on.
     var options: ReplicaOptions
     /// The address that the process advertises from its next start on.
     ///
     /// It can be an alias of ``peer``'s address, which appears in no log.
     var advertisedAddress: String
-    /// nil while the process does not run.
+    /// The running member; nil while the process is stopped.
     private(set) var member: Member?
     /// The error with which the process stopped itself, if it did.
     private(set) var exit: RaftError?
-    /// The last entry that it has applied since its start, and the members of the last configuration among those.
+    /// The index of the last entry that the process has applied since its start, and the members in the last
+    /// configuration that it has applied.
     private(set) var applied: (index: LogIndex, members: [Peer]) = (.zero, [])
 
     private unowned let network: AddressedNetwork
@@ -28,7 +29,7 @@ final class AddressedProcess {
     private var writer: LogWriter?
     private var reader: LogReader?
     private var writes: [LogWriter.Job] = []
-    /// Counts the starts, so that the events of an earlier one are ignored.
+    /// The incarnation number, with which events that were scheduled before a restart are ignored.
     private var life: Int = 0
     private var timer: MonotonicTime?
     private var isTurnPlanned: Bool = false
@@ -42,7 +43,7 @@ final class AddressedProcess {
     }
 
     /// Creates a stopped process.
-    /// - Parameter group: Provides only the options.
+    /// - Parameter group: The simulated group whose options the process uses. The process does not join it.
     init(
         _ peer: Peer, among initialMembers: [Peer], disk: SimulatedDisk,
         on network: AddressedNetwork,

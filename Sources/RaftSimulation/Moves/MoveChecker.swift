@@ -6,9 +6,9 @@ internal import Raft
 ///
 /// The dictionaries are never iterated, so their order cannot affect a run.
 final class MoveChecker {
-    /// Called when a process has new addresses in its log.
+    /// Called when the member addresses in a process's log change.
     var onAddresses: ((_ process: Peer, _ members: [Peer]) -> Void)?
-    /// The members after the last committed entry.
+    /// The members and their addresses, as of the last committed entry.
     private(set) var members: [Peer]
     private(set) var lastCommitted: LogIndex = .zero
     private(set) var moveCount: Int = 0
@@ -24,7 +24,7 @@ final class MoveChecker {
         (self.members, history, self.docket) = (members, members, docket)
     }
 
-    /// True if all these addresses have been committed at some time.
+    /// True if each of these members has had the given address in a committed configuration at some time.
     func hasHad(_ peers: [Peer]) -> Bool { peers.allSatisfy(history.contains) }
 
     func holdsLease(_ process: Peer, in term: Term) {

@@ -2,9 +2,10 @@
 
 internal import Raft
 
-/// Moves members to copies of their directories while the old processes go on running, under partitions and restarts.
+/// A simulation that moves members to copies of their data directories at new addresses. The old processes go on
+/// running, under partitions and restarts.
 ///
-/// The other runs have one process for each member, so this one has its own processes and network.
+/// The other simulations have one process for each member, so this one has its own processes and network.
 package final class MoveRun {
     private let group: SimulatedGroup
     private let scheduler: Scheduler
@@ -17,11 +18,11 @@ package final class MoveRun {
     private var counts: (oldProcessStopped: Int, moveOverwritten: Int) = (0, 0)
     /// For each process, the latest member addresses in its log. The dictionary is never iterated.
     private var books: [Peer: [Peer]] = [:]
-    /// The addresses that an entry has replaced in some log, whether or not it was committed. The set is never
-    /// iterated.
+    /// The member addresses that a configuration entry has replaced in some log, whether or not it was committed. The
+    /// set is never iterated.
     private var replaced: Set<Peer> = []
 
-    /// Creates a run.
+    /// Creates a simulation of member moves.
     /// - Parameter cluster: Provides the seed, the options and the scheduler. Its own members never start.
     package init<Machine: ~Copyable>(on cluster: SimulatedCluster<Machine>) {
         (group, scheduler) = (cluster.group, cluster.scheduler)
@@ -61,7 +62,7 @@ package final class MoveRun {
         return process
     }
 
-    /// Every 40 ms, checks the leases and writes through every process that considers itself the leader.
+    /// Every 40 ms, checks the leader leases and writes through every process that considers itself the leader.
     private func write() {
         for process in processes {
             if let term = process.leaseTerm() { checker.holdsLease(process.peer, in: term) }
@@ -127,7 +128,8 @@ package final class MoveRun {
                 process?.start()
             }
         }
-        // Put the processes of one member on alternating sides, so that each could complete a majority on its side.
+        // Put the processes that share a member id on alternating sides of the partition, so that each could complete
+        // a majority on its side.
         let sides: [Bool] = initialMembers.map { _ in random.next(below: 2) == 0 }
         network.separate(
             zip(initialMembers, sides).flatMap { member, side in
@@ -156,7 +158,7 @@ package final class MoveRun {
         processes.forEach(noteExit)
     }
 
-    /// Starts the processes at the logged addresses, and requires that all of them apply new entries.
+    /// Starts the processes at the members' committed addresses, and requires that all of them apply new entries.
     private func expectProgress() {
         let goal: LogIndex = checker.lastCommitted + 20
         func lagging() -> [AddressedProcess] {

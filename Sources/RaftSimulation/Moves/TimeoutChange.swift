@@ -13,7 +13,7 @@ struct TimeoutChange {
         (self.network, self.random) = (network, random)
     }
 
-    /// Performs both rolling restarts.
+    /// Raises the election timeout with one rolling restart, and lowers it again with another.
     /// - Parameter usual: The options that all processes have afterwards.
     mutating func run(on processes: [AddressedProcess], ending usual: ReplicaOptions) {
         var raised: ReplicaOptions = usual

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Connects the members of the primary group to the network.
+/// Connects the members of the primary Raft group, which has one member on each host, to the simulated network.
 final class HostTransports: GroupPart {
     func send(_ frame: Frame, from member: SimulatedMember) {
         member.host.sentFrames += 1
@@ -31,7 +31,7 @@ final class HostTransports: GroupPart {
             world.network.reached.removeAll(keepingCapacity: true)
         }
         guard !world.network.reports.isEmpty else { return }
-        // Impostors from another cluster have only a transport and no member, so their events are dropped.
+        // Simulated processes of another cluster have only a transport and no member, so their events are dropped.
         for report in world.network.reports
         where report.member < members.count && members[report.member].isUp {
             let member = members[report.member]

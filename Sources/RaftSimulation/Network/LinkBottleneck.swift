@@ -5,7 +5,7 @@ import Raft
 /// A fault of a link that lets heartbeats pass, but not entries.
 struct LinkBottleneck {
     enum Kind {
-        /// Longer writes do not arrive, as with a wrong MTU.
+        /// Writes of more than `limit` bytes do not arrive while the fault lasts, as with a wrong MTU.
         case size(limit: Int)
         case rate(bytesPerSecond: Int)
     }

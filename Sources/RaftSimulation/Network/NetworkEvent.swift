@@ -12,9 +12,9 @@ enum NetworkEvent {
     case opened(Int)
     /// The dialer learns that the connection was refused, because no process is listening.
     case turnedAway(Int)
-    /// The dialer's bytes have reached the acceptor, up to this position.
+    /// The dialer's bytes have reached the acceptor, up to this stream position.
     case bytes(Int, through: Int)
-    /// The acceptor's bytes have reached the dialer, up to this position.
+    /// The bytes of the acceptor's handshake answer have reached the dialer, up to this stream position.
     case answer(Int, through: Int)
     /// The dialer learns that the acceptor has read from a full connection, so there is buffer space again.
     case room(Int)

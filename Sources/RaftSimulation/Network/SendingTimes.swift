@@ -4,7 +4,7 @@ internal import Raft
 
 /// The send times of a connection's frames that have not arrived yet.
 struct SendingTimes {
-    /// Sorted by stream position. The list is short, so a linear search is enough.
+    /// Each frame's end position and send time, sorted by position. The list is short, so a linear search is enough.
     private var times: [(end: Int, time: MonotonicTime)] = []
 
     /// Records the send time of a queued frame that ends at the given stream position.

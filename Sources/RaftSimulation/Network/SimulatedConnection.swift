@@ -16,7 +16,7 @@ final class SimulatedConnection {
         case connected
         /// The acceptor has closed the connection, or the connection is broken.
         case over
-        /// The dialer has closed it.
+        /// The dialer has closed the connection.
         case closed
     }
 
@@ -27,7 +27,7 @@ final class SimulatedConnection {
         /// The connection is in the listen backlog: the process has not accepted it yet.
         case waiting
         case accepted
-        /// The acceptor has closed it.
+        /// The acceptor has closed the connection.
         case closed
     }
 
@@ -35,21 +35,21 @@ final class SimulatedConnection {
     let from: Int
     let to: Int
     let channel: Frame.Channel
-    /// The index of this connection's dialer in the dialing endpoint's `dialers`.
+    /// The index of this connection's outbound link in the dialing endpoint's `dialers`.
     let index: Int
     var dialer = DialerState.connecting
     var acceptor = AcceptorState.unaware
-    /// The acceptor's side of the protocol, once it was accepted.
+    /// The acceptor's side of the transport protocol, once its process has accepted the connection.
     var inbound: InboundLink?
     /// True once the acceptor's machine knows that no more bytes will arrive from the dialer.
     var isOverAtAcceptor = false
     /// True if the connection is broken and carries no new data, whether or not either end knows that yet.
     var isSevered = false
-    /// The dialer's greeting and frames.
+    /// The byte stream from the dialer to the acceptor: the handshake, and then the frames.
     var bytes = SimulatedStream()
     /// When the frames were sent.
     var sent = SendingTimes()
-    /// The acceptor's answer.
+    /// The byte stream from the acceptor to the dialer, which carries only the handshake answer.
     var answer = SimulatedStream()
     /// The stream position up to which the acceptor's process has read. `acknowledged` is the part of that which the
     /// dialer's machine knows about.

@@ -7,10 +7,10 @@ internal import RaftTransport
 ///
 /// This class only holds state. The behavior is in ``SimulatedNetwork``.
 final class SimulatedEndpoint {
-    /// The simulated counterpart of `OutboundConnection`.
+    /// One outbound connection to a peer: the simulated counterpart of `OutboundConnection`.
     struct Dialer {
         var link: OutboundLink
-        /// The connection that takes the place of the socket.
+        /// The simulated TCP connection that stands in for the socket; nil while there is none.
         var connection: SimulatedConnection?
         var isScheduled = false
     }
@@ -20,18 +20,18 @@ final class SimulatedEndpoint {
     let life: Int
     let peers: [MemberID]
     var doorkeeper: Doorkeeper
-    /// Two for every peer: control, then bulk.
+    /// The outbound connections, two for every peer: control, then bulk.
     var dialers: [Dialer] = []
-    /// In the order in which they were accepted.
+    /// The inbound connections, in the order in which they were accepted.
     var inbound: [SimulatedConnection] = []
     /// The indexes of the dialers whose queues are flushed at the end of the event-loop iteration.
     var scheduled: [Int] = []
     var refusals = RefusalLog()
-    /// Ghost state about the peers that this endpoint has met. Only the checkers read it.
+    /// Which real peers and which impostors from another cluster this endpoint has met. Only the checkers read it.
     var acquaintances = Acquaintances()
-    /// True for an impostor that accepts every connection, and then answers with its real identity.
+    /// True for a process of another cluster that accepts every connection, and then answers with its real identity.
     var isCredulous = false
-    /// True if it runs on a copy of a member's directory, at another address.
+    /// True if the process runs on a copy of a member's data directory, at another address.
     let isClone: Bool
     /// The time until which the process is paused. Its machine keeps receiving packets meanwhile.
     var pausedUntil = MonotonicTime.zero
@@ -52,7 +52,7 @@ final class SimulatedEndpoint {
         var doorkeeper = Doorkeeper(
             own: own, peers: peers, secret: secret,
             address: "\(isClone ? "clone" : "member")-\(own.member)")
-        // Every other clone does not check its own address, like a release before 0.4.0.
+        // Every other process on a copied directory does not check its own address, like a release before 0.4.0.
         if !isClone || life % 2 == 0 {
             doorkeeper.book = AddressBook(
                 members: (peers + [own.member]).map { Peer(id: $0, address: "member-\($0)") },

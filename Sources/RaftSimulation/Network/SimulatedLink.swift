@@ -23,8 +23,8 @@ struct SimulatedLink {
     /// A limit on the link's write size or rate. Only an ordered network applies it.
     var bottleneck: LinkBottleneck?
 
-    /// Whether a connection is open. An unordered network uses this with `connection`, the number of connections so
-    /// far, and `flights`, the number of frames in flight.
+    /// Whether a connection is open on this link of an unordered network. `connection` is the number of connections
+    /// so far, and `flights` the number of frames in flight.
     var isOpen = false
     var connection = 0
     var flights = 0
@@ -39,7 +39,7 @@ struct SimulatedLink {
     /// The factor by which slowdowns currently multiply the latency.
     var slowness: UInt64 { slownesses.max() ?? 1 }
 
-    /// Adds one cut.
+    /// Adds one fault that cuts the link.
     /// - Returns: True if the link was not cut before.
     mutating func cut(at now: MonotonicTime) -> Bool {
         cuts += 1
@@ -49,12 +49,12 @@ struct SimulatedLink {
         return true
     }
 
-    /// Heals one cut.
+    /// Removes one of the faults that cut the link.
     mutating func heal() { cuts = max(0, cuts - 1) }
 
     mutating func clog() { clogs += 1 }
 
-    /// Removes one clog.
+    /// Removes one of the faults that hold the link's packets back.
     mutating func unclog() { clogs = max(0, clogs - 1) }
 
     mutating func slow(by factor: UInt64) { slownesses.append(factor) }
@@ -64,7 +64,7 @@ struct SimulatedLink {
         if let index = slownesses.firstIndex(of: factor) { slownesses.remove(at: index) }
     }
 
-    /// Removes all cuts, clogs and slowdowns.
+    /// Removes all faults that cut the link, hold its packets back or slow it down.
     mutating func healAll() {
         cuts = 0
         clogs = 0

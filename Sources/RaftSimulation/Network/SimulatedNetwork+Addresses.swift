@@ -9,10 +9,11 @@ internal import RaftTransport
 //
 // An impostor has only a transport. Its index in `endpoints` (its "place") comes after those of the real members.
 extension SimulatedNetwork {
-    /// Returns the endpoint index of the impostor that has this member's id.
+    /// Returns the endpoint index of this member's impostor: a process of another cluster that has the same member id.
     func stranger(_ member: Int) -> Int { count + member }
 
-    /// Returns the index of the member whose links an endpoint uses. An impostor uses those of the member it imitates.
+    /// Returns the index of the member whose links an endpoint uses. A process of another cluster uses those of the
+    /// member with the same id.
     func site(_ place: Int) -> Int { place < count ? place : place - count }
 
     func id(at place: Int) -> MemberID { ids[site(place)] }
@@ -49,8 +50,8 @@ extension SimulatedNetwork {
 
     /// Returns the doorkeeper that decides whether to accept an incoming connection.
     ///
-    /// About half of the impostors accept every connection. The dialer must then detect by itself that it has reached
-    /// the wrong process.
+    /// About half of the impostors, which are processes of another cluster, accept every connection. The dialer must
+    /// then detect by itself that it has reached the wrong process.
     func doorkeeper(
         for connection: SimulatedConnection, _ endpoint: SimulatedEndpoint
     ) -> Doorkeeper {
@@ -82,7 +83,8 @@ extension SimulatedNetwork {
         return ours != theirs
     }
 
-    /// Checks a handshake that one end has accepted: the other end must not be a clone or the wrong process.
+    /// Checks a handshake that one end has accepted. The other end must not be the wrong member, belong to another
+    /// cluster, or run on a copy of a member's directory.
     func judgeAcquaintance(_ connection: SimulatedConnection, by end: ConnectionEnd) {
         if end == .acceptor, endpoints[connection.from]?.isClone == true {
             docket.note(
@@ -91,7 +93,7 @@ extension SimulatedNetwork {
                     "\(describe(connection.to)) accepted a copy of member \(id(at: connection.from))",
                 expected: "a refusal")
         }
-        // Only real members are checked. An impostor may accept any connection.
+        // Only real members are checked. A simulated process of another cluster may accept any connection.
         guard (end == .acceptor ? connection.to : connection.from) < count, isAstray(connection)
         else { return }
         let sides = "\(describe(connection.from)), which dialed \(describe(intended(connection)))"
@@ -104,7 +106,7 @@ extension SimulatedNetwork {
     }
 
     /// Checks that a dialer which closes a connection to the wrong process reports which member it reached.
-    /// - Parameter refusal: The dialer's report, or nil if it reported nothing.
+    /// - Parameter refusal: The refusal that the dialer reported, or nil if it reported nothing.
     func judgeParting(_ connection: SimulatedConnection, _ refusal: TransportRefusal?) {
         guard connection.answer.damage.isEmpty, connection.bytes.damage.isEmpty,
             connection.from < count, isAstray(connection)
@@ -135,10 +137,10 @@ extension SimulatedNetwork {
             expected: refusal.text)
     }
 
-    /// Whether a member may stop on the grounds that impostors leave it no majority.
+    /// Whether a member may stop on the grounds that too many peers belong to another cluster to leave it a majority.
     ///
-    /// That is allowed if, at any time since the previous call, it had met only impostors for so many of its peers that
-    /// the remaining members were not a majority.
+    /// That is allowed if, at any time since the previous call, it had met only processes of another cluster for so
+    /// many of its peers that the remaining members were not a majority.
     func mayDespair(_ member: Int) -> Bool {
         guard let strangers = endpoints[member]?.acquaintances.takeStrangers() else { return false }
         return strangers > 0 && count - strangers <= count / 2
@@ -153,9 +155,11 @@ extension SimulatedNetwork {
     }
 }
 
-/// Ghost state: for each peer id, whether this incarnation may have met an impostor or has met the real peer.
+/// Records for the checkers, for each peer id, whether this incarnation of a member has met the real peer, or may
+/// have met an impostor from another cluster.
 struct Acquaintances {
-    /// The peers for which the member may have met an impostor, and has not yet connected to the real one.
+    /// The peers for which the member may have met an impostor from another cluster, and has not yet reached the real
+    /// one.
     private(set) var strangers: [MemberID] = []
     private var mostStrangers = 0
     private var friends: [MemberID] = []
@@ -170,18 +174,18 @@ struct Acquaintances {
         return true
     }
 
-    /// Whether a peer has caused more distinct reasons than `RefusalLog` keeps, so that further ones may go unreported.
+    /// Whether a peer has caused more distinct refusal reasons than `RefusalLog` keeps, so that more may go unreported.
     func hasHeardMuch(of peer: MemberID?) -> Bool {
         reasons.count { $0.peer == peer } > RefusalLog.capacity
     }
 
-    /// Records that the member may have met an impostor with this id.
+    /// Records that the member may have met a process of another cluster that has this member id.
     mutating func met(_ stranger: MemberID) {
         if !friends.contains(stranger), !strangers.contains(stranger) { strangers.append(stranger) }
         mostStrangers = max(mostStrangers, strangers.count)
     }
 
-    /// Returns the largest size that `strangers` has had since the previous call.
+    /// Returns the largest number of peers that were known only as impostors at one time, since the previous call.
     mutating func takeStrangers() -> Int {
         defer { mostStrangers = strangers.count }
         return mostStrangers

@@ -144,7 +144,7 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Times out the connections in both directions across a link, if the cut with this number is still in effect.
+    /// Times out the connections in both directions across a link, if the link's cut with this number has not healed.
     func silence(
         _ index: Int, _ cut: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {

@@ -11,7 +11,7 @@ extension SimulatedNetwork {
     ) {
         let back = path(to: .dialer, of: connection)
         if !connection.isSevered, !links[back].isCut { connection.acknowledged = connection.read }
-        // After healing, a deliberately tiny socket buffer is enlarged so that it does not slow down convergence.
+        // Once all faults have healed, enlarge a deliberately tiny socket buffer, so that it does not slow convergence.
         let socketBytes = isCalm ? max(profile.socketBytes, 256 << 10) : profile.socketBytes
         let room = socketBytes - (connection.bytes.written - connection.acknowledged)
         let isGreeting = connection.bytes.written == 0

@@ -5,7 +5,7 @@ internal import RaftTransport
 
 // The members' transports. This code mirrors what `TCPEndpoint` does with its connections, in the same order.
 extension SimulatedNetwork {
-    /// Starts the transport of a member or an impostor, and dials its peers.
+    /// Starts the transport of a member, or of an impostor from another cluster, and dials its peers.
     func start(
         _ member: Int, as introduction: Introduction, isClone: Bool = false, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -16,8 +16,8 @@ extension SimulatedNetwork {
             peers: ids.filter { $0 != id(at: member) }, secret: secret, isClone: isClone,
             random: random.split("endpoint", UInt64(lives)))
         endpoints[member] = endpoint
-        // With a cluster secret, impostors do not accept everyone: a dialer rightly trusts any peer that proves the
-        // secret.
+        // With a cluster secret, no process of another cluster accepts every connection, because a dialer rightly
+        // trusts any peer that proves the secret.
         endpoint.isCredulous = member >= count && lives % 2 == 0 && secret == nil
         greetStrangers(endpoint)
         if isSilent[member] { answerForThePast(of: member, at: now, into: &heap) }
@@ -28,7 +28,8 @@ extension SimulatedNetwork {
         }
     }
 
-    /// Records that an endpoint which has met no peer yet may meet any impostor that is running.
+    /// Records for the checkers that an endpoint which has met no peer yet may meet any running process of another
+    /// cluster.
     private func greetStrangers(_ endpoint: SimulatedEndpoint) {
         for peer in ids.indices
         where peer != endpoint.position && endpoints[stranger(peer)] != nil {

@@ -69,7 +69,7 @@ extension SimulatedNetwork {
 
     // MARK: Connections
 
-    /// A member's transport starts.
+    /// Marks a member's transport as running in an unordered network.
     func startUnordered(_ member: Int) { isUp[member] = true }
 
     /// Stops a member's transport and closes its connections in both directions.
@@ -93,7 +93,7 @@ extension SimulatedNetwork {
         return true
     }
 
-    /// Breaks a connection.
+    /// Breaks the connection on a link of an unordered network.
     /// - Returns: True if the connection was open.
     func closeUnordered(_ index: Int) -> Bool {
         defer { links[index].isOpen = false }

@@ -35,11 +35,13 @@ final class SimulatedNetwork {
     /// Whether each member's transport is running. Only an unordered network uses this.
     var isUp: [Bool]
     var random: SplitMix64
-    /// True if loss, corruption, outlier delays and slowdowns are turned off. Cuts and clogs still apply.
+    /// True if loss, corruption, outlier delays and slowdowns are turned off. Links can still be cut or hold packets
+    /// back.
     var isCalm = false
-    /// True if an unordered network lets only a few frames overtake others, and none while it is calm.
+    /// True if an unordered network lets only a few frames overtake others, and none while `isCalm` turns faults off.
     ///
-    /// A script's nodes resend a whole window after each such frame, so constant reordering would leave them no progress.
+    /// The nodes of a simulation script resend a whole window after each reordered frame, so constant reordering
+    /// would let them make no progress.
     var reordersRarely: Bool = false
     /// The arrival time of the last frame that an unordered network has delayed by seconds.
     var lastStrayArrival: MonotonicTime = .zero
@@ -49,7 +51,8 @@ final class SimulatedNetwork {
     var reached: [SimulationMark] = []
     let docket: Docket
 
-    /// The members' transports, followed by those of the impostors, with nil for a process that is not running.
+    /// The members' transports, followed by those of impostors from another cluster. An element is nil if its process
+    /// is not running.
     ///
     /// Only an ordered network uses this.
     var endpoints: [SimulatedEndpoint?]
@@ -115,7 +118,7 @@ final class SimulatedNetwork {
             .network(.silence(link: index, cut: links[index].cutCount)), at: now + drawPatience())
     }
 
-    /// Heals one cut.
+    /// Removes one of the faults that cut a link. After the last one, the packets that were held back are released.
     func heal(_ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
         let wasCut = links[index].isCut
         links[index].heal()
@@ -125,7 +128,7 @@ final class SimulatedNetwork {
     /// Clogs a link: its packets are held back, and all arrive at once when the last clog is removed.
     func clog(_ index: Int) { links[index].clog() }
 
-    /// Removes one clog.
+    /// Removes one of the faults that hold a link's packets back. The packets arrive once no fault blocks the link.
     func unclog(_ index: Int, at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
         links[index].unclog()
         if links[index].isBlocked { return }
@@ -133,7 +136,7 @@ final class SimulatedNetwork {
         release(index, at: now, into: &heap)
     }
 
-    /// Heals all links and addresses, and makes the network calm.
+    /// Heals all links, points every address at its real member again, and turns off random network faults.
     func healAll(at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>) {
         isCalm = true
         correctAll(at: now, into: &heap)

@@ -23,7 +23,7 @@ struct SimulatedStream {
     /// The positions of the bytes that were corrupted in transit.
     private(set) var damage: [Int] = []
 
-    /// Where the sender's queue ends.
+    /// The stream position after the last byte that the sender has queued.
     var end: Int { base + bytes.count }
     /// How many bytes wait in the sender's queue.
     var queued: Int { end - written }
@@ -61,7 +61,7 @@ struct SimulatedStream {
     /// Drops what is still in the sender's queue.
     mutating func dropQueue() { bytes.removeLast(queued) }
 
-    /// Bytes reach the receiver's machine.
+    /// Records that the bytes up to a stream position have reached the receiver's machine.
     mutating func arrive(through position: Int) {
         arrived = max(arrived, min(position, limit, written))
     }

@@ -22,12 +22,12 @@ final class RemoteCallChecker {
         let output: [UInt8]
     }
 
-    /// The attempts and the results of one call.
+    /// The attempts and the results of one remote client call.
     final class History {
         fileprivate let name: String
-        /// For a linearizable query, the lowest index at which it may read.
+        /// For a linearizable query, the lowest log index at which it may read.
         fileprivate let minimumIndex: LogIndex
-        /// All stamps under which each command was sent.
+        /// For each command, every session id and sequence number under which it was sent.
         fileprivate var stamps: [[Stamp]]
         fileprivate var claims: [Claim] = []
 
@@ -37,7 +37,7 @@ final class RemoteCallChecker {
             stamps = Array(repeating: [], count: count)
         }
 
-        /// Records the call's current stamps. Call it after each poll of the engine.
+        /// Records the current session id and sequence number of each command. Call it after each poll of the engine.
         func noteStamps(of call: RemoteCall) {
             for (ordinal, item) in call.items.enumerated() {
                 guard let (session, sequence) = item.stamp else { continue }
@@ -49,7 +49,7 @@ final class RemoteCallChecker {
 
     private var executions: [Stamp: [Execution]] = [:]
     private var proposals: [History] = []
-    /// The highest index of any result that a client has received.
+    /// The highest log index of any result that a client has received.
     private var observedIndex = LogIndex.zero
     private var staleRead: SimulationFailure?
 

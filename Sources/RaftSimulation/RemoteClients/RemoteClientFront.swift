@@ -3,7 +3,7 @@
 internal import Raft
 internal import RaftTransport
 
-/// The services, the remote clients and the checker of one run.
+/// The client services, the remote clients and the checker of their results in one simulation run.
 final class RemoteClientFront<Machine: StateMachine & ~Copyable>: SimulatedFront<Machine> {
     /// The closures of the reads in progress. A query's argument is its closure's key.
     private final class Reads: @unchecked Sendable {

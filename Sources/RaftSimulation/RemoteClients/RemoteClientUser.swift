@@ -9,7 +9,7 @@ final class RemoteClientUser: SimulatedUser {
     struct Request {
         let call: RemoteCall
         var isLinearizableRead = false
-        /// Frees what the call needed, when it has ended.
+        /// Frees the state that was kept for the call, such as a query's closure. It runs when the call has ended.
         var release: () -> Void = {}
     }
 
@@ -20,7 +20,7 @@ final class RemoteClientUser: SimulatedUser {
     private let checker: RemoteCallChecker
     private let generate: Generate
     private var random: SplitMix64
-    /// The engine is created at the first event, because the number of members is not known earlier.
+    /// The client's logic. It is created at the first event, because the number of members is not known earlier.
     private var engine: ClientEngine?
     private var pending: [(request: Request, history: RemoteCallChecker.History)] = []
 

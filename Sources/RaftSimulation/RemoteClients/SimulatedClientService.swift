@@ -16,7 +16,7 @@ final class SimulatedClientService<Machine: StateMachine & ~Copyable>: Simulated
 
     init(queries: QueryTable<Machine>, random: SplitMix64, at now: MonotonicTime) {
         var nonces = random
-        // With a limit of one byte, every answer makes the other queries wait.
+        // With a batch limit of one byte, each batch answers one query, and the others must wait.
         self.queries = QueryScheduler(queries, batchBytes: nonces.next(below: 2) == 0 ? 1 : 1 << 20)
         let version: UInt16 = nonces.next(below: 4) == 0 ? 1 : ClientWire.version
         self.now = now

@@ -9,12 +9,12 @@ internal import SwiftRaftPlatform
 /// responses, but can still read them unless you also use TLS. It must differ from the members'
 /// ``ClusterSecret``.
 public struct ClientSecret: Sendable {
-    /// The key that a client proves, followed by the other keys that a service accepts.
+    /// The key with which a client authenticates, followed by the other keys that a service accepts.
     private(set) var keys: [HMAC]
-    /// The name of each key.
+    /// For each key, the name that identifies its clients in ``ClientIdentity/secretName``.
     private(set) var names: [String?] = [nil]
 
-    /// The key of connections without a secret, whose codes detect only accidental corruption.
+    /// The key of connections without a secret, whose HMACs detect only accidental corruption.
     static let absent = HMAC(key: [])
 
     /// Creates a secret.
@@ -71,7 +71,7 @@ public struct ClientSecret: Sendable {
         return codes.indices.contains { names[codes.firstIndex(of: codes[$0]) ?? $0] != names[$0] }
     }
 
-    /// Whether members would accept any of these keys from a peer.
+    /// Whether any of this client secret's keys is also a cluster secret key, so that a client could act as a member.
     func overlaps(_ secret: ClusterSecret) -> Bool {
         let codes: [HMAC.Code] = secret.keys.map { $0.code(of: []) }
         return keys.contains { codes.contains($0.code(of: [])) }

@@ -20,7 +20,7 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
     private let node: RaftNode<Machine>
     private let tls: TLSCredentials?
     private let latestMetrics: Locked<ClientServiceMetrics>
-    /// The driver, until `run()` takes it.
+    /// The service's event loop and sockets, until `run()` takes them.
     private let driver: Locked<ServiceDriver<Machine>?>
 
     /// Creates a service and opens its listener. It accepts no connections until you call ``run()``.
@@ -94,7 +94,7 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
             throw RaftError(.invalidConfiguration, "a client service can be run only once")
         }
         driver.start()
-        // The owner of the node learns from `RaftNode.run()` why it did not become ready.
+        // Ignore the error: the node's owner learns from `RaftNode.run()` why the node did not become ready.
         if (try? await node.readyOrStalled()) != nil {
             driver.markReady()
             for await _ in node.roles {}
@@ -132,7 +132,8 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
         guard let tls, !tls.isOptional else {
             return "requiresClientCertificate needs TLS options whose isOptional is false"
         }
-        // Two CA files can lead to the same root, so comparing them would not be enough.
+        // Require a cluster secret even if clients and members have different CA files, because two files can lead to
+        // the same root.
         if let peers, peers.usesTLS, peers.secret == nil {
             return
                 "the members authenticate each other only by certificate, so a client's certificate might let it "

@@ -8,7 +8,7 @@ public struct ClientServiceEvent: Hashable, Sendable, CustomStringConvertible {
     public let client: ClientIdentity
     /// The category of the refusal.
     public let refusal: ClientRefusal
-    /// The details. They are not escaped, and may contain text from the client.
+    /// The details of the refusal. They are not escaped, and may contain text from the client.
     public let message: String
 
     /// One line for a log: a fixed message, followed by escaped `name=value` fields.

@@ -14,7 +14,7 @@ public struct ClusterStatus: Hashable, Sendable {
         public let clientAddress: String?
     }
 
-    /// The form on the wire. Later releases may add optional properties.
+    /// The cluster status as it is encoded on the wire. Later releases may add optional properties.
     struct Record: Hashable, Codable {
         let member: MemberID
         let term: UInt64
@@ -44,9 +44,9 @@ public struct ClusterStatus: Hashable, Sendable {
 
     let record: Record
 
-    /// The member that answered.
+    /// The member that answered the status request.
     public var member: MemberID { record.member }
-    /// That member's term.
+    /// The current term of the member that answered.
     public var term: Term { Term(record.term) }
     /// The leader of the term, if known.
     public var leader: MemberID? { record.leader }

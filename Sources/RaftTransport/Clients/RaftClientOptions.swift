@@ -13,7 +13,7 @@ public struct RaftClientOptions: Sendable, Hashable {
     public var sessionLifetime: Duration = .seconds(60)
     /// The maximum number of commands and queries that await their results. Further calls fail as overloaded.
     public var maximumPendingRequests = 65_536
-    /// The maximum encoded size of those requests, in bytes.
+    /// The maximum total encoded size of the commands and queries that await their results, in bytes.
     public var maximumPendingBytes = 256 << 20
 
     /// Creates the default options.

@@ -80,13 +80,13 @@ public struct NoQueryArgument: Codable, Sendable {}
 
 /// A ``RaftQuery`` with any argument and answer types.
 public class AnyRaftQuery<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
-    /// A query with its argument, which runs on the state at an index.
+    /// A query that is bound to its argument. It runs on the state machine, given the applied index.
     package typealias Read = @Sendable (borrowing Machine, LogIndex) -> ServiceReply
     typealias Prepared = (read: Read, argument: any Sendable)
 
     /// The name that identifies the query on the wire.
     public let name: String
-    /// Decodes an argument.
+    /// Decodes a client's argument, and binds the query to it.
     let prepare: @Sendable ([UInt8]) throws(DecodingFailure) -> Prepared
 
     init(name: String, prepare: @escaping @Sendable ([UInt8]) throws(DecodingFailure) -> Prepared) {

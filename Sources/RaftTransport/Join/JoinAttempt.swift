@@ -12,9 +12,11 @@ struct JoinAttempt: Sendable {
     let tls: TLSContext?
 
     private static let handshakeMilliseconds = 1000
-    /// Longer than a member waits for a membership change with the default options.
+    /// The timeout for the reply to a join request. It is longer than a member waits for a membership change with the
+    /// default options.
     private static let replyMilliseconds = 5000
 
+    /// Sends the join request, and returns the member's invitation.
     /// - Throws: `.invalidConfiguration` if a retry cannot help, otherwise `.transport`.
     func run() throws(RaftError) -> Invitation {
         do {
@@ -61,7 +63,8 @@ struct JoinAttempt: Sendable {
         }
     }
 
-    /// Checks the member's proof and answer, and returns the joiner's proof; nil if more bytes are needed.
+    /// Checks the member's proof of the secret and its handshake answer, and returns the joiner's proof; nil if more
+    /// bytes are needed.
     private func authenticate(_ bytes: [UInt8], after hello: [UInt8]) throws -> (Proof, FrameSeal)?
     {
         guard let proof = try Handshake.decodeProof(unsafe bytes.span.bytes) else { return nil }
@@ -81,7 +84,8 @@ struct JoinAttempt: Sendable {
         )
     }
 
-    /// Reads until `decode` returns a value. Both decoders reject an oversized record by its header.
+    /// Reads until `decode` returns a value. The buffer stays bounded, because the handshake and reply decoders
+    /// reject an oversized record by its header.
     private func receive<Value>(
         from socket: Socket, within milliseconds: Int, _ decode: ([UInt8]) throws -> Value?
     ) throws -> Value {

@@ -24,7 +24,7 @@ extension Hello {
             address: request.address)
     }
 
-    /// The request, if the dialer asks to join.
+    /// The dialer's request to join the cluster; nil if this hello is not one.
     package var joinRequest: JoinRequest? {
         guard isInquiry, contact == Self.joinAsVoter || contact == Self.joinAsLearner else {
             return nil
@@ -53,7 +53,7 @@ enum JoinReply {
         return frame.bytes
     }
 
-    /// Returns nil while the frame is incomplete.
+    /// Verifies and decodes the reply to a join request. Returns nil while the frame is incomplete.
     static func decode(
         _ bytes: [UInt8], seal: FrameSeal
     ) throws -> Result<Invitation, MembershipError>? {

@@ -78,7 +78,8 @@ extension TCPTransport {
             throw invalid("other members cannot dial \(address); pass advertise: to the transport")
         }
         guard !contacts.isEmpty else { throw invalid("no address of another member was given") }
-        // A contact does not check the host. The members check it only when they dial the new member.
+        // Check the certificate's host now. The member that takes the join request does not check it, and the members
+        // do so only when they dial the new member.
         do throws(TLSError) {
             try endpoint.tls?.context.checkCertificate(isValidFor: joinAddress)
         } catch {
@@ -119,7 +120,7 @@ extension TCPTransport {
 }
 
 extension TCPEndpoint {
-    /// Passes an authenticated request to the node, sends the result and closes the connection.
+    /// Passes an authenticated join request to the node, sends the result and closes the connection.
     func join(_ request: JoinRequest, from connection: InboundConnection) {
         guard let handler = joinHandler.withLock({ $0 }) else { return ended(connection) }
         guard PeerTarget.isValid(request.address) else {
@@ -131,7 +132,8 @@ extension TCPEndpoint {
     }
 }
 
-/// Carries a connection through the node's callback. It is used only on the event loop, and may close meanwhile.
+/// Carries a joiner's connection through the node's callback. The connection is used only on the event loop, and may
+/// close before the node replies.
 private struct PendingJoin: @unchecked Sendable {
     weak var connection: InboundConnection?
 }

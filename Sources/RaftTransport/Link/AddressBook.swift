@@ -13,7 +13,8 @@ package struct AddressBook: Sendable {
         (self.members, self.version) = (members, version)
     }
 
-    /// Returns a member's logged address if the claim names a different one, unless the claim comes from a newer log.
+    /// Returns the address that this member's log has for a dialer, if the dialer claims a different one and its log
+    /// is not newer. Otherwise returns nil.
     func conflict(with claim: AddressClaim, of member: MemberID) -> String? {
         guard let logged = members.first(where: { $0.id == member })?.address,
             !claim.address.isEmpty, claim.address != logged
@@ -25,11 +26,12 @@ package struct AddressBook: Sendable {
 
 /// The address field of a ``Hello``: `HOST:PORT`, or `HOST:PORT TERM INDEX` after a refusal for a wrong address.
 ///
-/// Releases before 0.4.0 never refuse for that reason, so they never get the long form.
+/// Releases before 0.4.0 never refuse a dialer for its address, so they never get the long form.
 struct AddressClaim {
-    /// Empty if the dialer has no address to advertise. A dialer of release 0.4.0 also leaves it empty if the acceptor calls it.
+    /// The address that the dialer claims as its own; empty if it has none to advertise. A dialer of release 0.4.0
+    /// also leaves it empty if the acceptor calls it.
     let address: String
-    /// The ``AddressBook/version`` in which the dialer has that address.
+    /// The ``AddressBook/version`` of the dialer's log, in which the dialer has the claimed address.
     var version: LogEnd?
 
     var encoded: String {

@@ -2,20 +2,23 @@
 
 package import Raft
 
-/// Tracks whether peers call a member that does not run at its logged address. A moved member is called, and a copy is not.
+/// Tracks whether peers connect to a member that does not run at the address that the log has for it.
+///
+/// Peers dial only logged addresses. So they call a member that was moved, but never a mere copy of its directory.
 package struct CallerWatch {
-    /// When to report that no peer has called.
+    /// When to report that no peer has connected to this member, which does not run at its logged address.
     private(set) var deadline: MonotonicTime?
-    /// The last knock of each peer. It is never iterated, so its order does not matter.
+    /// For each peer, the address at which it last said that it reaches this member, and when. The dictionary is
+    /// never iterated, so its order does not matter.
     private var knocks: [MemberID: (address: String, time: MonotonicTime)] = [:]
-    /// The address for this member that each peer named in its last refusal. It is never iterated either.
+    /// The address for this member that each peer named when it last refused a handshake. It is never iterated.
     private var loggedAddresses: [MemberID: String] = [:]
     private var hasBegun: Bool = false
 
     package init() {}
 
-    /// Starts the wait, unless it has been started or a peer has called.
-    /// - Returns: Whether it has started now.
+    /// Starts to wait for a peer to connect, unless the wait has already started or a peer has connected.
+    /// - Returns: Whether this call has started the wait.
     mutating func begin() -> Bool { !exchange(&hasBegun, with: true) }
 
     mutating func postpone(at now: MonotonicTime) { deadline = now + .seconds(30) }
@@ -27,8 +30,10 @@ package struct CallerWatch {
         end()
     }
 
-    /// Records the address that a peer has for this member. Only the peer's later calls can show that it leads to this process.
-    /// - Returns: Whether the address is new. The caller must then close the peer's connections, and those that are not identified yet.
+    /// Records the address that a peer's log has for this member. Only the peer's later connections can show that the
+    /// address leads to this process.
+    /// - Returns: Whether the address is new. The caller must then close the inbound connections from the peer, and
+    ///   all inbound connections whose dialer is not identified yet.
     package mutating func note(loggedAddress address: String, of peer: MemberID) -> Bool {
         guard loggedAddresses.updateValue(address, forKey: peer) != address else { return false }
         knocks[peer] = nil
@@ -38,7 +43,7 @@ package struct CallerWatch {
     /// The address at which a peer reaches this member; nil if it does not call, and empty if the address is not known.
     ///
     /// A connection can be left over from before a move, and a knock can come from a copy with outdated addresses.
-    /// So the member claims this address in its hello, where the peer compares it with its current log.
+    /// So this member claims the returned address in its hello, and the peer compares it with its current log.
     package func address(calledBy peer: MemberID, isConnected: Bool, at now: MonotonicTime)
         -> String?
     {
@@ -49,7 +54,7 @@ package struct CallerWatch {
     }
 }
 
-/// A call from a peer that does not run at its logged address.
+/// A handshake in which a peer that does not run at its logged address only says where it reaches this member.
 package struct Knock: Sendable {
     package let peer: MemberID
     /// The address that the peer has dialed; empty if the knock names none.

@@ -10,11 +10,11 @@ package struct Doorkeeper: Sendable {
     package let peers: [MemberID]
     /// The secret that every peer must prove; nil if peers are not authenticated.
     package let secret: ClusterSecret?
-    /// The contact information that this member sends to the peers that it dials.
+    /// The contact string, such as a client address, that this member sends to the peers that it dials.
     package let contact: String
     /// The address that this member advertises; empty if it is unknown.
     package let address: String
-    /// The contact information that other members have sent.
+    /// The contact strings, such as client addresses, that other members have sent in their handshakes.
     package var contacts: [MemberID: String] = [:]
     /// Whether a dialer that proves the secret may ask to join.
     package var acceptsJoinRequests = false
@@ -23,8 +23,8 @@ package struct Doorkeeper: Sendable {
     /// Creates a doorkeeper.
     /// - Parameters:
     ///   - peers: Sorted by id, each once, without `own.member`.
-    ///   - contact: See ``Hello/contact``.
-    ///   - address: See ``Hello/address``.
+    ///   - contact: The application's text for the peers. See ``Hello/contact``.
+    ///   - address: The address that this member advertises. See ``Hello/address``.
     package init(
         own: Introduction, peers: [MemberID], secret: ClusterSecret? = nil, contact: String = "",
         address: String = ""
@@ -41,13 +41,14 @@ package struct Doorkeeper: Sendable {
         acceptsJoinRequests && secret != nil ? hello.joinRequest : nil
     }
 
-    /// This member's logged address, if it advertises another one and has peers. It is then a copy, or has been moved.
+    /// The address that the log has for this member, if the member advertises another one and has peers. The process
+    /// then runs on a copy of the member's directory, or has been moved.
     package var loggedElsewhere: String? {
         guard own.cluster != nil, book.members.count > 1 else { return nil }
         return book.conflict(with: AddressClaim(address: address), of: own.member)
     }
 
-    /// Creates a knock: an inquiry that only tells a peer at which address this member reaches it.
+    /// Creates a knock: a hello that only tells a peer at which address this member reaches it.
     ///
     /// No release opens a connection for frames in response to a knock.
     func knock(at peer: MemberID, _ challenge: Challenge?) -> Hello {
@@ -57,7 +58,7 @@ package struct Doorkeeper: Sendable {
             address: knockText(of: own.member))
     }
 
-    /// The peer that has sent a ``knock(at:_:)``, and the address that it has dialed; nil for any other hello.
+    /// If the hello is a ``knock(at:_:)``, returns the peer that sent it and the address at which it dialed this member.
     ///
     /// The address is empty if the peer runs release 0.4.0.
     func knock(in hello: Hello) -> Knock? {
@@ -111,8 +112,8 @@ package struct Doorkeeper: Sendable {
 
     /// The reason to reject an acceptor that has accepted the connection; nil if it is the member that was dialed.
     ///
-    /// The acceptor has made the same checks. The dialer repeats them, because only the answer, and not the address
-    /// book, shows which member it has reached.
+    /// The acceptor has made the same member and cluster checks. The dialer repeats them, because only the handshake
+    /// answer, and not the address book, shows which member it has reached.
     package func refusal(ofAcceptor acceptor: Introduction, dialed peer: MemberID) -> Refusal? {
         if acceptor.member != peer {
             return .wrongReceiver(intended: peer, actual: acceptor.member)
@@ -134,17 +135,18 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
     case otherVersion(theirs: UInt16, member: MemberID)
     /// The two members belong to different clusters.
     case otherCluster(MemberID, theirs: ClusterID, member: MemberID, ours: ClusterID)
-    /// The address points at another member.
+    /// The dialed address leads to another member than the intended one.
     case wrongReceiver(intended: MemberID, actual: MemberID)
-    /// The dialer is not one of the peers.
+    /// The dialer is not in the acceptor's list of peers.
     case unknownMember(MemberID, by: MemberID)
     /// The dialer belongs to a cluster in which the acceptor, which has no data, is a member.
     case earlierCluster(MemberID, theirs: ClusterID, member: MemberID)
-    /// The dialer is a copy of a member, or has moved without a logged change.
+    /// The dialer advertises another address than the acceptor's log has for it. It runs on a copy of a member's
+    /// directory, or has moved without a membership change.
     case wrongAddress(MemberID, advertised: String, logged: String)
-    /// The dialer claims to be the acceptor.
+    /// The dialer claims to have the acceptor's own member id.
     case ownID(MemberID)
-    /// One has the cluster's secret, the other has none.
+    /// The first member has no cluster secret, but the second has one.
     case noSecret(MemberID, unlike: MemberID)
     /// The dialer's handshake record cannot be decoded.
     case malformed(DecodingFailure, member: MemberID)
@@ -161,7 +163,7 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
         return PeerTarget.isValid(address) ? address : nil
     }
 
-    /// The cause that is reported to the member, which may have to act on it.
+    /// The category of the refusal that is reported to the member, which may have to act on it.
     package var cause: TransportRefusal.Cause {
         switch self {
         case .otherCluster(_, let theirs, _, _), .earlierCluster(_, let theirs, _):
@@ -172,7 +174,7 @@ package enum Refusal: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// One sentence without a full stop.
+    /// The reason for the refusal, as one sentence without a full stop.
     package var description: String {
         switch self {
         case .otherVersion(let theirs, let member):

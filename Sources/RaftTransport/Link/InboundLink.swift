@@ -10,7 +10,7 @@ package struct InboundLink: Sendable {
     package enum State: Hashable, Sendable {
         /// The dialer's hello is awaited.
         case greeting(until: MonotonicTime)
-        /// The dialer has been answered, and has to prove that it knows the secret.
+        /// The dialer's hello has been answered, and the dialer has to prove that it knows the cluster secret.
         case proving(until: MonotonicTime)
         /// The handshake is complete, and frames may arrive.
         case open(from: MemberID, Frame.Channel)
@@ -28,7 +28,7 @@ package struct InboundLink: Sendable {
         case accept(MemberID, Frame.Channel, answer: [UInt8], consuming: Int)
         /// Deliver the frame in this range, and call `received` again for the bytes after it.
         case receive(MemberID, Frame.Channel, Range<Int>)
-        /// Send these bytes and close the connection, which was only an inquiry.
+        /// Send these bytes and close the connection: the dialer only asked about a member, and sends no frames.
         case tell([UInt8])
         /// Send the answer if there is one, close the connection, and report the refusal.
         case refuse(MemberID?, answer: [UInt8]?, TransportRefusal)
@@ -43,7 +43,7 @@ package struct InboundLink: Sendable {
     package private(set) var state: State
     /// The total number of bytes that the partly received frame needs.
     package private(set) var awaitedBytes = 0
-    /// The peer's contact information, once the peer is accepted.
+    /// The contact string from the peer's hello, such as its client address, once the peer is accepted.
     package private(set) var contact = ""
     /// The address that the peer advertises.
     package private(set) var address = ""
@@ -51,7 +51,7 @@ package struct InboundLink: Sendable {
     package private(set) var isOutsider = false
     /// Set once a dialer that asks to join has proved the secret. Such a connection carries no frames.
     private(set) var joinRequest: JoinRequest?
-    /// Set if the connection was only a knock.
+    /// Set if the dialer connected only to say at which address it reaches this member.
     package private(set) var knock: Knock?
     /// The dialer, if it belongs to another cluster and has asked for this member. It has not proved the secret.
     private(set) var foreignCaller: Introduction?
@@ -66,14 +66,14 @@ package struct InboundLink: Sendable {
     /// Creates a link for a connection that was just accepted.
     /// - Parameters:
     ///   - doorkeeper: Decides which dialers are accepted.
-    ///   - random: For the challenge; every link needs its own.
+    ///   - random: The source of the handshake's challenge. Every link needs its own.
     package init(doorkeeper: Doorkeeper, random: SplitMix64, at now: MonotonicTime) {
         self.doorkeeper = doorkeeper
         self.random = random
         state = .greeting(until: now + Self.greetingTimeout)
     }
 
-    /// When `hasTimedOut` must be asked next.
+    /// The time at which the handshake times out; nil once the handshake is over. Call `hasTimedOut` then.
     package var deadline: MonotonicTime? {
         switch state {
         case .greeting(let until), .proving(let until): until
@@ -167,7 +167,7 @@ package struct InboundLink: Sendable {
         }
     }
 
-    /// The bytes that answer ``joinRequest``.
+    /// Encodes the authenticated frame that answers the dialer's request to join the cluster.
     func joinReply(_ result: Result<Invitation, MembershipError>) -> [UInt8] {
         seal.map { JoinReply.encode(result, seal: $0) } ?? []
     }
@@ -179,7 +179,8 @@ package struct InboundLink: Sendable {
         isOutsider = hello.sender.cluster == nil && doorkeeper.own.cluster != nil
     }
 
-    /// Answers an inquiry with this member's identity, and the contact information of itself or the requested member.
+    /// Answers a dialer that only asks who listens here. The answer has this member's identity, and the contact
+    /// string of this member or of the one that the dialer asks about.
     private mutating func tell(_ hello: Hello, _ bytes: [UInt8]) -> Action {
         state = .ended
         let contact =
@@ -198,7 +199,7 @@ package struct InboundLink: Sendable {
         _ hello: Hello, _ bytes: [UInt8], _ secret: ClusterSecret
     ) -> Action {
         var refusal = doorkeeper.refusal(of: hello)
-        // This refusal stops the member, so defer it until the dialer has proved the secret.
+        // An `earlierCluster` refusal stops this member, so defer it until the dialer has proved the secret.
         if case .earlierCluster = refusal { refusal = nil }
         let answer = Handshake.encode(
             refusal.map { .refused(by: doorkeeper.own, reason: $0.description) }
@@ -242,7 +243,7 @@ package struct InboundLink: Sendable {
     private mutating func refuse(_ member: MemberID?, _ refusal: Refusal) -> Action {
         state = .ended
         let reason = refusal.description
-        // Without an answer the dialer calls again soon, in time for this member's next start.
+        // Leave this refusal unanswered, so that the dialer redials soon, in time for this member's next start.
         if case .earlierCluster = refusal {
             return .refuse(member, answer: nil, TransportRefusal(refusal.cause, reason))
         }

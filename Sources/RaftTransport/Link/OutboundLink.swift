@@ -35,13 +35,14 @@ package struct OutboundLink: Sendable {
         case greet([UInt8])
         /// The handshake is complete: report the connection, and send the queued frames.
         case open
-        /// Like `open`, but send this proof first.
+        /// The handshake is complete: send this proof of the cluster secret, and then proceed as for `open`.
         case prove([UInt8])
         /// Close the socket, if there is one, and drop the queued frames.
         case close
-        /// Like `close`, and report the refusal, which a retry alone will not resolve.
+        /// Close the socket, drop the queued frames, and report the refusal, which a retry alone will not resolve.
         case closeRefused(TransportRefusal)
-        /// Close the socket, and call ``CallerWatch/note(loggedAddress:of:)``: the peer has this address for the member.
+        /// The peer has refused this member's address, because its log has `logged` instead. Close the socket, and
+        /// call ``CallerWatch/note(loggedAddress:of:)``.
         case closeMisaddressed(logged: String)
     }
 
@@ -49,12 +50,12 @@ package struct OutboundLink: Sendable {
     package static let dialTimeout = Interval.seconds(1)
     /// How long a peer may take to answer the handshake.
     package static let greetingTimeout = Interval.seconds(2)
-    /// The minimum lifetime of a connection that resets the backoff.
+    /// How long a connection must stay open for the redial backoff to be reset when it ends.
     ///
     /// Otherwise a peer that accepts and closes at once would be dialed a hundred times a second.
     package static let settledAge = Interval.seconds(1)
 
-    /// The other member.
+    /// The member that this link dials.
     package let peer: MemberID
     /// The channel whose frames the connection carries.
     package let channel: Frame.Channel
@@ -65,14 +66,15 @@ package struct OutboundLink: Sendable {
     private var random: SplitMix64
     /// The encoded hello that was sent last.
     private var hello: [UInt8] = []
-    /// True if the last hello was only a knock.
+    /// True if the last hello only told the peer at which address it was dialed, and did not ask to send frames.
     private var isKnocking: Bool = false
-    /// True from a refusal for a wrong address until the next answer. The hello then includes the address book's
-    /// version.
+    /// True from the peer's refusal of this member's address until the next handshake answer. The hello then includes
+    /// the address book's version, so that the peer can tell whose log is newer.
     private var claimsVersion: Bool = false
-    /// True if the peer has also refused the hello with that version, so the peer's log is not the older one.
+    /// True if the peer has refused this member's address even with the address book's version in the hello, so the
+    /// peer's log is not the older one.
     ///
-    /// The next such hello may then claim the address at which the peer calls this member.
+    /// The next hello that follows a refusal may then claim the address at which the peer dials this member.
     private var isOutdated: Bool = false
     /// Since when the peer has refused the address that this member advertises.
     private var refusedSince: MonotonicTime?
@@ -95,8 +97,8 @@ package struct OutboundLink: Sendable {
 
     /// Whether frames may be queued now.
     ///
-    /// Without a secret, that is possible during the handshake. With one, a frame's header needs the key that the
-    /// handshake yields.
+    /// Without a cluster secret, frames can be queued during the handshake. With one, a frame's header needs the key
+    /// that the handshake yields.
     @inline(__always)
     package var takesFrames: Bool {
         switch state {
@@ -115,7 +117,7 @@ package struct OutboundLink: Sendable {
         }
     }
 
-    /// When `timePassed` must be called next.
+    /// When the current backoff ends, or the dial or handshake times out. Call `timePassed` then.
     package var deadline: MonotonicTime? {
         switch state {
         case .idle, .open: nil
@@ -162,7 +164,8 @@ extension OutboundLink {
     /// Builds the hello when the socket has connected.
     /// - Parameters:
     ///   - current: The member's doorkeeper, if it may have changed.
-    ///   - calledAddress: See ``CallerWatch/address(calledBy:isConnected:at:)``.
+    ///   - calledAddress: The address at which the peer reaches this member. See
+    ///     ``CallerWatch/address(calledBy:isConnected:at:)``.
     package mutating func connected(
         at now: MonotonicTime, as current: Doorkeeper? = nil, calledAt calledAddress: String? = nil
     ) -> Action {
@@ -225,8 +228,8 @@ extension OutboundLink {
                     state = .backingOff(until: now + backoff.next())
                     return .closeMisaddressed(logged: logged)
                 }
-                // The reason is only text. The cause is derived from the member and cluster in the acceptor's
-                // introduction.
+                // The refusal's reason is only text, so derive its cause from the member id and cluster in the
+                // acceptor's answer.
                 let refusal = doorkeeper.refusal(ofAcceptor: acceptor, dialed: peer)
                 return refused(reason, refusal?.cause ?? .other, at: now)
             case .accepted(let acceptor):
@@ -279,7 +282,7 @@ extension OutboundLink {
         return .close
     }
 
-    /// Reconnects with a new handshake, because the member's introduction has changed.
+    /// Reconnects with a new handshake, because the identity that this member presents has changed.
     package mutating func introduce(by doorkeeper: Doorkeeper, at now: MonotonicTime) -> Action {
         self.doorkeeper = doorkeeper
         backoff.reset()
@@ -299,7 +302,7 @@ extension OutboundLink {
         return .dial
     }
 
-    /// Handles a refusal that persists until some configuration changes. It uses the long backoff.
+    /// Handles a refused handshake, which persists until some configuration changes, by waiting longer before redialing.
     package mutating func refused(
         _ reason: String, _ cause: TransportRefusal.Cause = .other, at now: MonotonicTime
     ) -> Action {

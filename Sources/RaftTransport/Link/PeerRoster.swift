@@ -2,7 +2,8 @@
 
 package import Raft
 
-/// Decides which addresses a member dials, and which connections a move ends. It does no I/O.
+/// Decides which peer addresses a member dials, and which connections to close when a peer's address changes. It does
+/// no I/O.
 package struct PeerRoster: Sendable {
     /// What to do with the connections to a peer.
     package enum Step: Sendable {
@@ -34,7 +35,7 @@ package struct PeerRoster: Sendable {
     }
 
     /// Whether an inbound connection may come from the process at a moved member's old address.
-    /// - Parameter peer: nil during the handshake, which is checked against the old addresses.
+    /// - Parameter peer: nil if the connection is still in its handshake, which is checked against the old addresses.
     package static func ends(from peer: MemberID?, at address: String, after moves: [Peer]) -> Bool
     {
         moves.contains { peer == nil || $0.id == peer && $0.address != address }
@@ -71,7 +72,8 @@ package struct PeerRoster: Sendable {
         return [dial(named)]
     }
 
-    /// Handles the end of a peer's last connection. A guest is dropped, and a member is dialed at its logged address.
+    /// Handles the end of a peer's last inbound connection. A peer outside the configuration is no longer dialed, and
+    /// a member is dialed at its logged address.
     package mutating func leave(_ id: MemberID) -> [Step] {
         if let index = guests.firstIndex(of: id) {
             guests.remove(at: index)

@@ -12,7 +12,7 @@ final class InMemoryInbox: Sendable {
     }
 
     private let state: Locked<State>
-    /// nil if events are delivered on the sending thread.
+    /// The thread that delivers events; nil if they are delivered on the sending thread.
     private let worker: Worker<Void>?
     private let deliver: @Sendable ([TransportEvent]) -> Void
 
@@ -38,7 +38,7 @@ final class InMemoryInbox: Sendable {
         }
     }
 
-    /// Queues events; frames beyond the limit are dropped.
+    /// Queues events for delivery. Frames that would exceed the inbox's byte limit are dropped.
     func post(_ events: [TransportEvent]) {
         guard let worker else { return deliver(events) }
         let wasEmpty = state.withLock { state in

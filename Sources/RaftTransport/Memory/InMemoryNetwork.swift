@@ -73,7 +73,7 @@ public final class InMemoryNetwork: Sendable {
         }
     }
 
-    /// Changes a member's introduction, and repeats its handshakes.
+    /// Changes the identity that a member presents, and repeats its handshakes.
     func introduce(_ introduction: Introduction) {
         state.withLock { state in
             guard let index = state.station(of: introduction.member) else { return }
@@ -129,7 +129,7 @@ public final class InMemoryNetwork: Sendable {
     }
 }
 
-/// A direction between two members.
+/// One direction of the connection between two members.
 private struct Link: Hashable {
     let sender: MemberID
     let receiver: MemberID
@@ -181,7 +181,7 @@ private struct State {
         else { return }
         let hello = Hello(channel: .control, sender: sender.own, receiver: link.receiver)
         if let refusal = receiver.refusal(of: hello) {
-            // Both sides get the same text. The dialer derives its cause from the acceptor's introduction.
+            // Report the same refusal text to both sides. The dialer derives the cause from the acceptor's identity.
             let text = refusal.description
             let cause = sender.refusal(ofAcceptor: receiver.own, dialed: link.receiver)?.cause
             stations[dialer].tell(TransportRefusal(cause ?? .other, text), about: link.receiver)

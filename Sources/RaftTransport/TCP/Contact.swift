@@ -5,7 +5,7 @@ import SwiftRaftPlatform
 
 /// A contact string as it is sent in a handshake: the application's text, followed by the member's start id.
 struct Contact: Equatable {
-    /// The application's part.
+    /// The part of the contact string that the application has set, such as a client address.
     var text: String
     var start: StartID?
 
@@ -17,14 +17,14 @@ struct Contact: Equatable {
         text = start == nil ? encoded : String(encoded[..<(space ?? encoded.startIndex)])
     }
 
-    /// The string to send. It omits the start if that does not fit.
+    /// The contact string to send in a handshake. It omits the start id if the string would be too long with it.
     var encoded: String {
         guard let start else { return text }
         let whole = text.isEmpty ? start.description : "\(text) \(start)"
         return whole.utf8.count <= Handshake.maximumContactLength ? whole : text
     }
 
-    /// The address in a `peer=HOST:PORT` field of the text, if there is a valid one.
+    /// The address in a `peer=HOST:PORT` field of the contact string, if there is a valid one.
     var peerAddress: String? {
         let prefix = "peer="
         return text.split(separator: " ").filter { $0.hasPrefix(prefix) }

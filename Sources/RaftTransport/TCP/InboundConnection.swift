@@ -3,7 +3,7 @@
 import Raft
 import SwiftRaftPlatform
 
-/// The socket of an ``InboundLink``; belongs to the event loop's thread.
+/// An accepted peer socket, which drives an ``InboundLink``. It belongs to the event loop's thread.
 final class InboundConnection: IOHandler {
     /// The host the connection comes from.
     let host: String
@@ -41,10 +41,10 @@ final class InboundConnection: IOHandler {
         }
     }
 
-    /// The peer's contact information.
+    /// The contact string from the peer's handshake, such as its client address.
     var contact: String { link.contact }
 
-    /// See ``InboundLink/isOutsider``.
+    /// True if the peer belongs to no cluster although this member does. The peer may have lost its disk.
     var isOutsider: Bool { link.isOutsider }
 
     /// The address that the peer advertises.
@@ -99,7 +99,8 @@ final class InboundConnection: IOHandler {
             input.consume(consumed)
             switch action {
             case .wait:
-                // Growing little by little would copy a long frame several times.
+                // Reserve space for the rest of a long frame at once. Growing the buffer in steps would copy it
+                // repeatedly.
                 let missing = link.awaitedBytes - input.count
                 if missing > 64 << 10 { _ = input.reserve(missing + 64 << 10) }
                 return

@@ -3,7 +3,8 @@
 import Raft
 import SwiftRaftPlatform
 
-/// The socket, and the queue, of an ``OutboundLink``; belongs to the event loop's thread.
+/// The socket and send queue of a connection to a peer, which drive an ``OutboundLink``. They belong to the event
+/// loop's thread.
 final class OutboundConnection: IOHandler {
     private let target: PeerTarget
     private unowned let endpoint: TCPEndpoint
@@ -44,7 +45,7 @@ final class OutboundConnection: IOHandler {
         perform(link.introduce(by: doorkeeper, at: endpoint.now))
     }
 
-    /// The peer has connected to this member.
+    /// Redials without waiting for the backoff, because the peer has connected to this member and so is up.
     func peerCame() { perform(link.peerCame(at: endpoint.now)) }
 
     func stop() {
@@ -90,7 +91,7 @@ final class OutboundConnection: IOHandler {
         unsafe withUnsafeBytes(of: words) { unsafe output.append($0) }
     }
 
-    /// Writes what has been queued.
+    /// Writes the queued frames, if the handshake is complete and the socket's send buffer is not full.
     func flush() {
         isScheduled = false
         if link.isOpen && !awaitsRoom { write() }
@@ -129,7 +130,7 @@ extension OutboundConnection {
                 calledAt: endpoint.address(calledBy: target.id)))
     }
 
-    /// Handles a TLS failure. It is a refusal, unless the connection was merely lost or TLS is optional.
+    /// Handles a TLS failure. It is reported as a refusal, unless the connection was merely lost or TLS is optional.
     private func failed(_ error: TLSError) {
         let isSettled = error.cause != .lost && endpoint.tls?.isOptional != true
         perform(
@@ -154,7 +155,8 @@ extension OutboundConnection {
             endpoint.awaitCall(from: target.id, at: logged)
         case .closeRefused(let refusal):
             closeSocket()
-            // Each distinct text is reported only once, so a lasting refusal needs a text of its own.
+            // Each distinct refusal text is reported only once. So extend the text when an address mismatch has
+            // proved to be lasting, or the member would not be told.
             let ending: String = refusal.isLasting ? ". The peer does not call this process" : ""
             var reported: TransportRefusal = failure(refusal.cause, refusal.text + ending)
             (reported.loggedAddress, reported.isLasting) = (
@@ -195,8 +197,8 @@ extension OutboundConnection {
     }
 
     private func resolved(_ result: Result<[SocketAddress], AddressError>) {
-        // A lookup that an earlier, timed-out attempt has started also serves the current one. Otherwise a name that
-        // takes longer to resolve than the dial timeout could never be reached.
+        // A name lookup that an earlier, timed-out dial has started also serves the current dial. Otherwise a name
+        // that takes longer to resolve than the dial timeout could never be reached.
         guard connection == nil, case .dialing = link.state else { return }
         switch result {
         case .failure(let error):

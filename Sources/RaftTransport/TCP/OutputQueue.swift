@@ -4,12 +4,12 @@ import SwiftRaftPlatform
 
 /// The bytes that wait to be written to a socket. Short frames are copied into one buffer, and long entries are not.
 ///
-/// The caller must keep the queue within its limit.
+/// The caller must keep the queue within the byte limit that it was created with.
 struct OutputQueue: ~Copyable {
     private var gathered: IOBuffer
-    /// Everything that follows ``gathered``: long entries, and the short frames after each of them.
+    /// The queued bytes that follow ``gathered``: long log entries, and the short frames after each of them.
     private var pieces: [Piece] = []
-    /// The number of bytes of the first piece that have been written.
+    /// The number of bytes of the first element of ``pieces`` that have been written to the socket.
     private var taken = 0
     private var pieceBytes = 0
 

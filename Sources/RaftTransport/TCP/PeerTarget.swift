@@ -44,14 +44,14 @@ struct PeerTarget: Sendable {
         }
     }
 
-    /// The peer.
+    /// The peer's member id.
     let id: MemberID
-    /// Its address, as it was given.
+    /// The peer's `host:port`, as it was given.
     let address: String
-    /// Its parsed address.
+    /// The peer's parsed address.
     let location: Location
 
-    /// Whether a member can have this address.
+    /// Whether the text is a well-formed `host:port` of at most 255 bytes, as a member's address must be.
     static func isValid(_ address: String) -> Bool {
         address.utf8.count <= 255 && (try? Location(address)) != nil
     }

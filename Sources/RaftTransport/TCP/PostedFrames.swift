@@ -4,8 +4,8 @@ import Raft
 
 /// The frames that other threads have sent, until the transport's event loop takes them.
 ///
-/// Each peer and channel has its own limit, so that a long entry for one follower cannot displace a heartbeat or an
-/// entry for another follower.
+/// Each peer and channel has its own byte limit, so that a long entry for one follower cannot displace a heartbeat or
+/// an entry for another follower.
 struct PostedFrames {
     private var frames: [Frame] = []
     private var queues: [(peer: MemberID, channel: Frame.Channel, byteCount: Int)] = []
@@ -30,7 +30,7 @@ struct PostedFrames {
         return true
     }
 
-    /// Moves the frames into an empty array, and keeps that array's storage for the next ones.
+    /// Moves the queued frames into an empty array, and reuses that array's storage for later frames.
     mutating func take(into taken: inout [Frame]) {
         swap(&frames, &taken)
         queues.removeAll(keepingCapacity: true)

@@ -21,14 +21,15 @@ extension TCPEndpoint {
         }
     }
 
-    /// Takes a new connection, whose dialer is not identified yet.
+    /// Starts the handshake on a newly accepted connection, whose dialer is not identified yet.
     func accepted(_ socket: Socket, from address: SocketAddress) {
         guard var doorkeeper else { return socket.close() }
         doorkeeper.contacts = shared.contacts
         doorkeeper.acceptsJoinRequests = joinHandler.withLock { $0 != nil }
         let greeting = inbound.filter { $0.origin == nil }
         if greeting.count >= Self.maximumGreetings {
-            // Members send their hello at once, so the oldest connection without one is least likely to be a member.
+            // Evict the oldest connection that has sent no hello. Members send theirs at once, so it is least likely
+            // to be a member.
             ended(greeting.first { !$0.hasSaidHello } ?? greeting[0])
         }
         do throws(SystemError) {
@@ -44,7 +45,7 @@ extension TCPEndpoint {
         }
     }
 
-    /// A connection's handshake succeeded.
+    /// Registers an inbound connection whose handshake has succeeded, and dials the peer back.
     ///
     /// Closes any older connection from the same peer on the same channel. The dialer has abandoned it, even if this
     /// end has not noticed yet.
@@ -114,17 +115,18 @@ extension TCPEndpoint {
         if let peer, !isConnected(peer) { perform(roster.leave(peer)) }
     }
 
-    /// Whether a member holds a connection open to this one.
+    /// Whether a peer has an open connection to this member.
     func isConnected(_ peer: MemberID) -> Bool { inbound.contains { $0.origin?.peer == peer } }
 
-    /// See ``CallerWatch/address(calledBy:isConnected:at:)``.
+    /// The address at which a peer reaches this member; nil if it does not connect, and empty if the address is unknown.
     func address(calledBy peer: MemberID) -> String? {
         callers.address(
             calledBy: peer,
             isConnected: inbound.contains { $0.origin?.peer == peer && !$0.isOutsider }, at: now)
     }
 
-    /// Makes a peer call again, which shows whether the address that it has logged leads to this process.
+    /// Closes a peer's connections to make it redial, which shows whether the address that its log has for this
+    /// member leads to this process.
     func awaitCall(from peer: MemberID, at address: String) {
         guard callers.note(loggedAddress: address, of: peer) else { return }
         for connection in inbound where connection.origin?.peer ?? peer == peer {
@@ -138,7 +140,7 @@ extension TCPEndpoint {
         if isNew, doorkeeper?.loggedElsewhere != nil { perform(roster.welcome(knock.peer, at: "")) }
     }
 
-    /// Tells the member that it does not run at its logged address.
+    /// Warns the member if it advertises another address than its log has for it, and no peer has connected to it.
     func reportOwnAddress() {
         callers.postpone(at: now)
         deadlineChanged()

@@ -12,25 +12,25 @@ final class TCPEndpoint: @unchecked Sendable {
     unowned let loop: EventLoop
     let shared: TCPSharedState
     let secret: ClusterSecret?
-    /// nil for connections without TLS.
+    /// The TLS credentials for peer connections; nil if TLS is off.
     let tls: TLSCredentials?
     /// Holds inbound connections until their TLS handshake is complete.
     private(set) var reception: TLSReception?
     /// Adds members on request; nil if the node refuses join requests. Thread-safe.
     let joinHandler = Locked<JoinRequest.Handler?>(nil)
     var metrics = TransportMetrics()
-    // Nil before the endpoint is opened and after it was closed.
+    // Decides which dialers are accepted. It is nil before the endpoint is opened and after it is closed.
     var doorkeeper: Doorkeeper?
     var listener: TCPListener?
     var callers: CallerWatch = CallerWatch()
-    // In the order in which they were accepted.
+    // The inbound connections, in the order in which they were accepted.
     var inbound: [InboundConnection] = [] { didSet { publishConnections() } }
 
     private var deliver: (@Sendable ([TransportEvent]) -> Void)?
     var roster: PeerRoster = PeerRoster()
-    /// The peers that are dialed. It is searched for every frame.
+    /// The ids of the peers that are dialed. The array is searched for every frame that is sent.
     private var peers: [MemberID] = []
-    // Two for every peer: control, then bulk.
+    // Two outbound connections for every element of `peers`: control, then bulk.
     private var outbound: [OutboundConnection] = []
     private var random = SplitMix64(seed: SystemRandom.uint64())
     private var scheduled: [OutboundConnection] = []
@@ -103,7 +103,7 @@ final class TCPEndpoint: @unchecked Sendable {
         shared.publish(metrics)
     }
 
-    /// Changes this member's introduction, and repeats the handshake with every peer.
+    /// Changes the identity that this member presents, and repeats the handshake with every peer.
     func introduce(as introduction: Introduction) {
         guard let own = doorkeeper?.own else { return }
         precondition(
@@ -114,7 +114,7 @@ final class TCPEndpoint: @unchecked Sendable {
             address: self.doorkeeper?.address ?? "")
         doorkeeper.book = self.doorkeeper?.book ?? AddressBook()
         self.doorkeeper = doorkeeper
-        // Report refusals again, because with the new introduction the same text may have a different cause.
+        // Forget the reported refusals, because under the new identity the same text may have a different cause.
         refusals = RefusalLog()
         metrics.connectionsEnded += UInt64(inbound.count { $0.origin != nil })
         for connection in inbound { connection.close() }
@@ -211,7 +211,7 @@ extension TCPEndpoint {
         wakeIfFlushed()
     }
 
-    /// Hands a frame that arrived to the member, with the next batch.
+    /// Queues a received frame for the next batch of events that is delivered to the member.
     func received(_ frame: Frame) {
         metrics.framesReceived += 1
         metrics.bytesReceived += UInt64(frame.byteCount)
@@ -219,7 +219,7 @@ extension TCPEndpoint {
     }
 
     /// Counts a refused handshake, and reports it to the member unless the same reason was reported before.
-    /// - Parameter member: The other side, as far as it is known.
+    /// - Parameter member: The member at the other end of the connection, if it is known.
     func reportRefusal(of member: MemberID?, _ refusal: TransportRefusal) {
         metrics.handshakesRefused += 1
         reportOnce(member, refusal)
@@ -227,12 +227,13 @@ extension TCPEndpoint {
 
     /// Reports a refusal to the member, unless the same reason was reported before.
     func reportOnce(_ member: MemberID?, _ refusal: TransportRefusal) {
-        // An unknown dialer can claim any id, so all unknown dialers share one limit.
+        // An unknown dialer can claim any id, so all unknown dialers share one limit on reported refusals.
         let peer = member.flatMap { peers.contains($0) ? $0 : nil }
         if refusals.isNews(refusal.text, about: peer) { report(.refused(member, refusal)) }
     }
 
-    // Another user of the loop may call the endpoint after its flush phase. The loop must not sleep then.
+    // Wakes the loop if this iteration's flush phase is over. Another user of the loop may call the endpoint after
+    // that phase, and the loop must not sleep while the new work waits.
     private func wakeIfFlushed() {
         if lastFlush == loop.turnCount { loop.wake() }
     }
@@ -251,7 +252,7 @@ extension TCPEndpoint {
         delivering.removeAll(keepingCapacity: true)
     }
 
-    /// Writes what connections have queued.
+    /// Writes the queued frames of the scheduled connections to their sockets.
     func writeScheduled() {
         guard !scheduled.isEmpty else { return }
         for connection in scheduled { connection.flush() }

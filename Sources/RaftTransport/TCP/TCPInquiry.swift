@@ -27,7 +27,7 @@ public enum TCPInquiry {
         return (member, Contact(decoding: contact).text)
     }
 
-    /// As ``member(at:about:secret:tls:timeoutMilliseconds:)``, with the contact as it was sent.
+    /// Asks which member listens at an address. The returned contact string is raw, so it may end with a start id.
     static func ask(
         at address: String, about subject: MemberID?, secret: ClusterSecret?, tls: TLSContext?,
         timeoutMilliseconds milliseconds: Int
@@ -58,7 +58,7 @@ public enum TCPInquiry {
         }
     }
 
-    /// Describes why a member's answer is unusable, and what to do.
+    /// Describes why a member's handshake answer is unusable, and what to do.
     static func explain(_ failure: HandshakeFailure, usesTLS: Bool) -> String {
         switch failure {
         case .notRaft:
@@ -109,7 +109,8 @@ public enum TCPInquiry {
             try !socket.descriptor.wait(for: .read, timeoutMilliseconds: max(0, left)).isEmpty
         {
             let result = try socket.read(appendingTo: &answer, maximum: Handshake.maximumLength)
-            // Otherwise keep reading. `wouldBlock` means that only a part of a TLS record has arrived.
+            // Stop only at the end of the stream or a full buffer. `wouldBlock` means that only a part of a TLS
+            // record has arrived.
             if result == .endOfFile || result == .bufferFull { break }
         }
         return answer

@@ -52,7 +52,7 @@ final class TCPListener: IOHandler, @unchecked Sendable {
         pausedUntil = nil
     }
 
-    /// Accepts again after a pause.
+    /// Resumes accepting connections, if the pause after a failure is over.
     func timePassed(at now: MonotonicTime) {
         guard let endpoint, let pausedUntil, pausedUntil <= now else { return }
         self.pausedUntil = nil

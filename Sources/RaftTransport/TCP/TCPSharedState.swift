@@ -20,25 +20,25 @@ final class TCPSharedState: Sendable {
         var boundAddress: SocketAddress?
         var metrics = TransportMetrics()
         var contacts: [MemberID: String] = [:]
-        /// The same without the suffixes that the transport adds.
+        /// Each peer's contact string without the start id that the transport appends.
         var contactTexts: [MemberID: String] = [:]
         var connected: [MemberID] = []
         var advertised: String?
         var foreignCall: (caller: Introduction, time: MonotonicTime)?
         var contact: Contact
-        /// Whether a start may be appended to ``contact``.
+        /// Whether this member's start id may be appended to its contact string.
         var announcesStart: Bool
     }
 
     private let state: Locked<State>
-    /// Whether the inbox may have frames. It lets most iterations skip the lock.
+    /// Whether other threads may have queued frames. It lets most event-loop iterations skip the lock.
     private let hasPosted: Atomic<Bool> = Atomic(false)
 
     init(contact: String) {
         state = Locked(State(contact: Contact(text: contact), announcesStart: contact.isEmpty))
     }
 
-    /// The encoded contact information that this member sends to its peers.
+    /// The encoded contact string that this member sends to its peers in handshakes.
     var contact: String { state.withLock { $0.contact.encoded } }
 
     func allowStartInContact() { state.withLock { $0.announcesStart = true } }
@@ -47,7 +47,7 @@ final class TCPSharedState: Sendable {
         state.withLock { if $0.announcesStart { $0.contact.start = start } }
     }
 
-    /// The address that the node has set, for a transport that was created without one.
+    /// The address to advertise that the node has set, for a transport that was created without one.
     var advertised: String? { state.withLock { $0.advertised } }
 
     func advertise(_ address: String) { state.withLock { $0.advertised = address } }
@@ -70,7 +70,7 @@ final class TCPSharedState: Sendable {
         }
     }
 
-    /// Undoes `begin` after a start has failed.
+    /// Marks the transport as not started again, after it has failed to start.
     func cancelBegin() {
         state.withLock { if $0.life == .started { $0.life = .created } }
     }
@@ -103,7 +103,8 @@ final class TCPSharedState: Sendable {
         }
     }
 
-    /// Moves the posted frames into `frames`, which must be empty. The inbox reuses that array's storage.
+    /// Moves the frames that other threads have queued into `frames`, which must be empty. The inbox reuses that
+    /// array's storage.
     func takeInbox(into frames: inout [Frame]) {
         guard hasPosted.load(ordering: .acquiring) else { return }
         state.withLock { state in
@@ -120,13 +121,13 @@ final class TCPSharedState: Sendable {
         state.withLock { $0.boundAddress = address }
     }
 
-    /// The contact information that each member sent when it last connected.
+    /// The contact string, such as a client address, that each member sent when it last connected.
     var contacts: [MemberID: String] { state.withLock { $0.contacts } }
 
-    /// The contact information without the suffixes that the transport adds.
+    /// Each peer's contact string without the start id that the transport appends.
     var contactTexts: [MemberID: String] { state.withLock { $0.contactTexts } }
 
-    /// Records a member's contact information.
+    /// Records the contact string that a member has sent in its handshake.
     func note(_ contact: String, of member: MemberID) {
         let text: String = Contact(decoding: contact).text
         state.withLock { ($0.contacts[member], $0.contactTexts[member]) = (contact, text) }

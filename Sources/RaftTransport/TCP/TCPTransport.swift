@@ -231,13 +231,13 @@ public final class TCPTransport: Transport {
         shared.contactTexts
     }
 
-    /// Lets ``announce(_:)`` append to a contact string that is not empty. Call it before the node runs.
+    /// Lets ``announce(_:)`` append the start id to a contact string that is not empty. Call it before the node runs.
     ///
     /// Peers remove the suffix from ``contacts``, except those that run an earlier release of this
     /// library. Their application sees a space and a word such as `start-7-3fa0c1d2` at the end.
     public func allowStartInContact() { shared.allowStartInContact() }
 
-    /// Sets the start that this member reports to its peers, as part of its contact string.
+    /// Sets the id of this start of the member, which peers receive as part of its contact string.
     ///
     /// This has no effect if you have set a contact string, unless you call
     /// ``allowStartInContact()``.
@@ -318,7 +318,7 @@ public final class TCPTransport: Transport {
         }
     }
 
-    /// Closes the connection that delivered a frame.
+    /// Closes the connection that delivered an invalid frame.
     public func refuse(_ frame: Frame, because reason: String) {
         let endpoint = endpoint
         if loop.isCurrent {

@@ -100,7 +100,7 @@ package enum FrameViolation: Error, Hashable, Sendable, CustomStringConvertible 
     /// A frame that fails authentication: it was made without the secret, altered, replayed or reordered.
     case forged
 
-    /// The end of a sentence that starts with the name of the sender.
+    /// The violation in words, as the end of a sentence that starts with the name of the sender.
     package var description: String {
         switch self {
         case .empty: "sent an empty frame"

@@ -17,7 +17,7 @@ package struct FrameSeal: Sendable {
     /// The sequence number of the next frame.
     private var count: UInt64 = 0
 
-    /// - Parameter key: A key that no other connection uses.
+    /// - Parameter key: The HMAC key for the frames, which no other connection may use.
     package init(_ key: HMAC) { self.key = key }
 
     /// The header of the next frame, as integers to be written in little-endian order.
@@ -64,7 +64,7 @@ package struct FrameSeal: Sendable {
         return .frame(start..<end)
     }
 
-    /// One of the integers of the header that begins at an offset.
+    /// Reads the 64-bit word with this index from the frame header that begins at `offset`.
     private static func word(_ index: Int, _ stream: RawSpan, _ offset: Int) -> UInt64 {
         UInt64(
             littleEndian: unsafe stream.unsafeLoadUnaligned(

@@ -4,7 +4,7 @@ internal import CSwiftRaftChecksum
 
 /// Computes message authentication codes with HMAC-SHA-256 (RFC 2104).
 package struct HMAC: Sendable {
-    /// The code of a message.
+    /// The 256-bit authentication code of a message.
     package struct Code: Hashable, Sendable {
         package let first: UInt64
         package let second: UInt64
@@ -29,7 +29,7 @@ package struct HMAC: Sendable {
 
     private let key: cchecksum_hmac
 
-    /// Prepares a key.
+    /// Precomputes the HMAC state for a key.
     /// - Parameter isPortable: Whether to use the portable code even if the CPU has SHA-256 instructions.
     package init(key: [UInt8], isPortable: Bool = false) {
         self.key = unsafe key.withUnsafeBytes { bytes in
@@ -38,7 +38,7 @@ package struct HMAC: Sendable {
         }
     }
 
-    /// The code of a message, optionally prefixed with the two numbers in `head` (little endian, 8 and 4 bytes).
+    /// The HMAC of a message, optionally prefixed with the two numbers in `head` (little endian, 8 and 4 bytes).
     /// - Parameter tail: The end of the message, if it is stored separately.
     /// - Complexity: O(n)
     package func code(
@@ -61,6 +61,6 @@ package struct HMAC: Sendable {
             UInt64(littleEndian: code.third), UInt64(littleEndian: code.fourth))
     }
 
-    /// The code of a message.
+    /// The HMAC of a message.
     package func code(of bytes: [UInt8]) -> Code { unsafe code(of: bytes.span.bytes) }
 }

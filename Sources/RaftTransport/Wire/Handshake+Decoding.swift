@@ -3,7 +3,7 @@
 package import Raft
 
 extension Handshake {
-    /// A record, and how many bytes of the stream it took.
+    /// A decoded handshake record, and how many bytes of the stream it took.
     package struct Decoded<Record: Sendable>: Sendable {
         /// The decoded record.
         package let record: Record
@@ -11,7 +11,7 @@ extension Handshake {
         package let length: Int
     }
 
-    /// Reads a dialer's record from the front of a stream; nil as long as it is incomplete.
+    /// Reads a dialer's hello from the front of a stream; nil as long as it is incomplete.
     /// - Throws: As soon as the bytes cannot be the start of a hello.
     package static func decodeHello(
         _ stream: RawSpan
@@ -38,7 +38,7 @@ extension Handshake {
         }
     }
 
-    /// Reads an acceptor's record from the front of a stream; nil as long as it is incomplete.
+    /// Reads an acceptor's handshake answer from the front of a stream; nil as long as it is incomplete.
     /// - Throws: As soon as the bytes cannot be the start of an answer.
     package static func decodeAnswer(
         _ stream: RawSpan
@@ -59,7 +59,7 @@ extension Handshake {
         }
     }
 
-    /// Reads a proof from the front of a stream; nil as long as it is incomplete.
+    /// Reads a proof of the cluster secret from the front of a stream; nil as long as it is incomplete.
     /// - Throws: As soon as the bytes cannot be the start of a proof; `unproven` if they start an answer instead.
     package static func decodeProof(
         _ stream: RawSpan
@@ -83,8 +83,8 @@ extension Handshake {
         }
     }
 
-    /// Checks the header and checksum that all protocol versions share, and returns the body; nil if it is
-    /// incomplete.
+    /// Checks a handshake record's header and checksum, which all protocol versions share, and returns its body; nil
+    /// if the record is incomplete.
     private static func envelope(
         _ kind: Kind, _ stream: RawSpan
     ) throws(HandshakeFailure) -> (body: ByteReader, length: Int)? {
@@ -158,6 +158,6 @@ package enum HandshakeFailure: Error, Hashable, Sendable {
     case version(UInt16)
     /// The other end answers without proof that it knows the secret.
     case unproven
-    /// The record is damaged, or was not written by this code.
+    /// The handshake record is damaged, or was not written by this library.
     case malformed(DecodingFailure)
 }

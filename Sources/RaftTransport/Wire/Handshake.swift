@@ -2,7 +2,7 @@
 
 package import Raft
 
-/// The first record that a dialer sends, with its own identity and the member that it wants to reach.
+/// The first handshake record that a dialer sends, with its own identity and the member that it wants to reach.
 package struct Hello: Hashable, Sendable {
     /// The channel whose frames the connection will carry.
     package let channel: Frame.Channel
@@ -10,14 +10,14 @@ package struct Hello: Hashable, Sendable {
     package let sender: Introduction
     /// The member that the dialer wants to reach. The dialed address may belong to another member by now.
     package let receiver: MemberID
-    /// The challenge that the acceptor's proof must cover; nil if the dialer has no secret.
+    /// The nonce that the acceptor's proof of the cluster secret must cover; nil if the dialer has no secret.
     package let challenge: Challenge?
-    /// The dialer's contact information, which the handshake passes on to the acceptor.
+    /// The dialer's contact string, such as its client address, which the handshake passes on to the acceptor.
     package let contact: String
     /// The address that the dialer advertises, for peers that do not know it yet; empty if it has none.
     package let address: String
 
-    /// Creates a record.
+    /// Creates a dialer's first handshake record.
     /// - Parameter contact: At most ``Handshake/maximumContactLength`` bytes.
     package init(
         channel: Frame.Channel, sender: Introduction, receiver: MemberID,
@@ -43,21 +43,21 @@ extension Hello {
 /// A record that proves knowledge of the cluster secret. It precedes the acceptor's answer and the dialer's first
 /// frame.
 package struct Proof: Hashable, Sendable {
-    /// The acceptor's challenge, in the proofs of both sides.
+    /// The acceptor's nonce, which the proofs of both the acceptor and the dialer carry.
     package let challenge: Challenge
     /// The HMAC of the handshake's transcript, keyed with the secret.
     package let code: HMAC.Code
 
-    /// Creates a record.
+    /// Creates a proof of the cluster secret.
     package init(challenge: Challenge, code: HMAC.Code) {
         self.challenge = challenge
         self.code = code
     }
 }
 
-/// The acceptor's reply to a hello. Apart from a proof, it is all that an acceptor sends.
+/// The acceptor's reply to a dialer's hello. Apart from a proof of the secret, it is all that an acceptor sends.
 package enum Answer: Hashable, Sendable {
-    /// Frames may follow.
+    /// The acceptor admits the dialer, which may now send frames.
     case accepted(by: Introduction)
     /// The acceptor closes the connection. The reason is human-readable text.
     case refused(by: Introduction, reason: String)
@@ -76,13 +76,13 @@ package enum Answer: Hashable, Sendable {
 /// (16), the body, CRC-32C of everything before it (32). Later versions may change only the body, so that members of
 /// different versions can still report why they cannot connect.
 package enum Handshake {
-    /// The transport format that this code speaks.
+    /// The version of the peer protocol that this release speaks.
     package static let version: UInt16 = 5
 
-    /// The bytes a reader must be able to hold: the longest record, and a proof.
+    /// The buffer size that reading a handshake needs: the longest record, plus a proof of the secret.
     package static let maximumLength = 2 * (headerLength + checksumLength) + maximumBodyLength + 48
 
-    /// The first bytes of every record; no line of text starts like this.
+    /// The first bytes of every handshake record; no line of text starts like this.
     static let magic: [UInt8] = [0xB7, 0x52, 0x61, 0x66, 0x74, 0x0D, 0x0A, 0x1A]
     static let headerLength = 13
     static let checksumLength = 4
@@ -96,7 +96,7 @@ package enum Handshake {
         case proof = 3
     }
 
-    /// The bytes of a dialer's record.
+    /// Encodes a dialer's hello as a handshake record.
     /// - Parameter version: The protocol version. Only tests pass another one than the default.
     package static func encode(_ hello: Hello, version: UInt16 = version) -> [UInt8] {
         var body = ByteWriter()
@@ -110,7 +110,7 @@ package enum Handshake {
         return record(.hello, version: version, body: body.bytes)
     }
 
-    /// The bytes of a dialer's or an acceptor's proof.
+    /// Encodes a dialer's or an acceptor's proof of the cluster secret as a handshake record.
     package static func encode(_ proof: Proof) -> [UInt8] {
         var body = ByteWriter()
         write(proof.challenge, to: &body)
@@ -119,7 +119,7 @@ package enum Handshake {
         return record(.proof, version: version, body: body.bytes)
     }
 
-    /// The bytes of an acceptor's record; a very long reason is cut.
+    /// Encodes an acceptor's answer as a handshake record. A very long refusal reason is truncated.
     package static func encode(_ answer: Answer) -> [UInt8] {
         var body = ByteWriter()
         switch answer {
@@ -129,7 +129,7 @@ package enum Handshake {
         case .refused(let introduction, let reason):
             false.write(to: &body)
             write(introduction, to: &body)
-            // Cutting may split a character: decoding repairs that.
+            // Truncating the reason may split a UTF-8 character, which `String(decoding:as:)` repairs.
             let text = String(decoding: reason.utf8.prefix(maximumReasonLength), as: UTF8.self)
             text.write(to: &body)
         }

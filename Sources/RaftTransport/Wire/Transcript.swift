@@ -2,17 +2,20 @@
 
 package import Raft
 
-/// A random nonce that the other end's proof must cover. It is new for every connection, and is not secret.
+/// A random nonce that the other end's proof of the secret must cover. It is new for every connection, and is not
+/// secret.
 package struct Challenge: Hashable, Sendable {
     package let high: UInt64
     package let low: UInt64
 
-    /// The upper half of ``high``, from a dialer that accepts the cleaned form of its secret file.
+    /// The upper half of ``high``, by which a dialer signals that it accepts the cleaned form of its secret file: the
+    /// text without a byte-order mark, quotes or surrounding white space.
     ///
     /// Earlier releases draw these bits at random and attach no meaning to them.
     private static let mark: UInt64 = 0x6b76_6432
 
-    /// True if the dialer accepts the cleaned form of its secret file: see ``ClusterSecret/key(for:)``.
+    /// True if the dialer accepts its secret file's text without a byte-order mark, quotes or surrounding white
+    /// space. See ``ClusterSecret/key(for:)``.
     var isMarked: Bool { high >> 32 == Self.mark }
 
     package init(drawnFrom random: inout SplitMix64) {
@@ -28,7 +31,7 @@ package struct Challenge: Hashable, Sendable {
 
 /// The records of one handshake, over which both ends compute their proofs and the key for the frames.
 struct Transcript {
-    /// A prefix that separates the uses of the key, so that a code for one purpose is never valid for another.
+    /// A prefix that separates the uses of the key, so that an HMAC for one purpose is never valid for another.
     private enum Purpose: UInt8 {
         case dialer = 1
         case acceptor = 2
@@ -40,8 +43,8 @@ struct Transcript {
     private let bytes: [UInt8]
 
     /// - Parameters:
-    ///   - hello: The dialer's record, which holds its challenge.
-    ///   - answer: The acceptor's record.
+    ///   - hello: The dialer's encoded hello, which holds its challenge.
+    ///   - answer: The acceptor's encoded answer.
     ///   - challenge: The acceptor's challenge.
     init(_ key: HMAC, hello: [UInt8], answer: [UInt8], challenge: Challenge) {
         self.key = key
@@ -64,12 +67,12 @@ struct Transcript {
         return nil
     }
 
-    /// The code in the dialer's proof.
+    /// The HMAC with which the dialer proves that it knows the cluster secret.
     var dialerCode: HMAC.Code { code(.dialer) }
-    /// The code in the acceptor's proof.
+    /// The HMAC with which the acceptor proves that it knows the cluster secret.
     var acceptorCode: HMAC.Code { code(.acceptor) }
 
-    /// The authenticator of the frames that follow, with a key that is unique to this connection.
+    /// The authenticator of the frames that follow the handshake, with a key that is unique to this connection.
     var seal: FrameSeal {
         let code = code(.frames)
         var writer = ByteWriter(capacity: 32)

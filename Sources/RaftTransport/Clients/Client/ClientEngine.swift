@@ -7,7 +7,7 @@ package import Raft
 /// A driver reports events, and then performs the actions of `poll(at:)`. Sockets and the simulator both drive it.
 package struct ClientEngine {
     package enum Action {
-        /// Connect, and report `connected` or `disconnected`. It is the last action of a poll.
+        /// Connect to this address, and call `connected` or `disconnected`. It is the last action that a poll returns.
         case connect(String)
         case send([UInt8])
         /// Close the connection or stop connecting, and report nothing more about it.
@@ -22,7 +22,7 @@ package struct ClientEngine {
         case ready(MemberID, frameLimit: Int)
     }
 
-    /// A reason to give up a connection. It has a code if retrying will not help.
+    /// A reason to give up a connection. It has an error code if retrying will not help.
     private struct Failure: Error {
         let message: String
         var code: RaftClientError.Code?
@@ -47,10 +47,11 @@ package struct ClientEngine {
     private var waitingSince = MonotonicTime.zero
     /// The client neither connects nor sends before this time.
     private var pausedUntil: MonotonicTime?
-    /// The number of backoffs since the last result, and the latest cause.
+    /// The number of backoffs since the last successful request. `lastFailure` is the cause of the latest one.
     private var backoffs: UInt64 = 0
     private var lastFailure: String?
-    /// The number of failed connections since the last welcome, and the latest permanent failure among them.
+    /// The number of failed connections since the last completed handshake. `refusal` is the latest permanent failure
+    /// among them.
     private var failedConnections = 0
     private var refusal: Failure?
 
@@ -96,7 +97,7 @@ package struct ClientEngine {
 
     package mutating func cancel(_ call: RemoteCall) { requests.cancel(call) }
 
-    /// Ends all calls.
+    /// Fails all pending calls, because the client is closed.
     mutating func close() { requests.abandonAll(.closed, "the client is closed") }
 
     /// Returns the calls that have all their results.

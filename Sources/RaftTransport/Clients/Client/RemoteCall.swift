@@ -12,15 +12,15 @@ package final class RemoteCall: @unchecked Sendable {
         package let index: LogIndex
     }
 
-    /// One command, or the query.
+    /// One command of a call, or the call's query, with its retry state and its result.
     package struct Item {
         /// The request's bytes in the call's payload.
         package let range: Range<Int>
         /// The session and sequence number of all attempts, from the first attempt on.
         package var stamp: (session: SessionID, sequence: UInt64)?
-        /// True while an attempt awaits its response.
+        /// True while the request has been sent and awaits its response.
         var isInFlight = false
-        /// True if an attempt that is no longer in flight may have been executed.
+        /// True if an earlier send of the request, which is no longer in flight, may have been executed.
         var isInDoubt = false
         package var result: Result<Reply, RaftClientError>?
     }
@@ -31,11 +31,11 @@ package final class RemoteCall: @unchecked Sendable {
     package let payload: [UInt8]
     package var items: [Item] = []
     let deadline: MonotonicTime
-    /// The number of items without a result, once the call is submitted.
+    /// The number of the call's commands or queries that have no result yet, once the call is submitted.
     var unfinished = 0
     /// True if the call was cancelled, which can happen before it is submitted.
     var isCancelled = false
-    /// Tells the caller that every item has a result. Only the driver uses it.
+    /// Resumes the caller once all of the call's results are there. Only the driver uses it.
     var continuation: CheckedContinuation<Void, Never>?
 
     /// Creates a call that proposes commands.
@@ -88,7 +88,7 @@ package final class RemoteCall: @unchecked Sendable {
         return item
     }
 
-    /// Decodes the result of an item of a finished call, and frees it: the engine may retain the call for a while.
+    /// Decodes one result of a finished call, and frees its bytes, because the engine may retain the call for a while.
     func decode<Value>(
         _ ordinal: Int, _ read: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws(RaftClientError) -> Applied<Value> {

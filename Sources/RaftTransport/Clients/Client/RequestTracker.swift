@@ -4,15 +4,15 @@ internal import Raft
 
 /// The requests of a client, from submission to result, and the session that makes retries safe.
 ///
-/// A command keeps its stamp in all attempts, so the members execute it at most once. It gets a new
-/// stamp only if its session has ended and no attempt with the old stamp can have been executed.
+/// A command keeps its stamp (session id and sequence number) in all attempts, so the members execute it at most
+/// once. It gets a new stamp only if its session has ended and no attempt with the old stamp can have been executed.
 struct RequestTracker {
     private struct Request {
         let call: RemoteCall
         let ordinal: Int
 
-        /// Whether the request still needs a result. It tests the call first, because the caller may be reading a
-        /// finished one.
+        /// Whether the request still needs a result. It checks `unfinished` first, because the caller's thread may be
+        /// reading the items of a finished call.
         var isOpen: Bool { call.unfinished > 0 && call.items[ordinal].result == nil }
     }
 
@@ -22,23 +22,23 @@ struct RequestTracker {
         case answered
     }
 
-    /// The most bytes that a record has besides its payload: type, id, stamp and length.
+    /// The most bytes that a request record has besides its payload: type, id, session stamp and length.
     private static let recordOverhead = 1 + 8 + 24 + 4
 
     private let options: RaftClientOptions
-    /// The calls in submission order. Finished ones are removed lazily, as in the other queues.
+    /// The calls in submission order. Finished calls are removed lazily, as are finished requests in the other queues.
     private var calls = Queue<RemoteCall>()
-    /// Commands that need a stamp.
+    /// Commands that have no session id and sequence number yet.
     private var unstamped = Queue<Request>()
-    /// Queries, and commands to retry.
+    /// The requests that can be sent as they are: queries, and commands to retry.
     private var sendable = Queue<Request>()
-    /// The attempts on the current connection, from the oldest unanswered one, whose id is `firstID`.
+    /// The requests that were sent on the current connection, from the oldest unanswered one, whose id is `firstID`.
     private var attempts = Queue<Attempt>()
     private var firstID: UInt64 = 1
     private var bytesInFlight = 0
     private var session: ClientSession?
     private var isOpeningSession = false
-    /// The number of items without a result.
+    /// The number of commands and queries that have no result yet.
     private var pendingCount = 0
     private var pendingBytes = 0
     private var nextExpiry: MonotonicTime?
@@ -51,7 +51,7 @@ struct RequestTracker {
 
     var hasCalls: Bool { pendingCount > 0 }
     var awaitsResponse: Bool { !attempts.isEmpty }
-    /// The time at which to call `expire`.
+    /// The time at which to check for timed-out calls with `expire`.
     var deadline: MonotonicTime? { hasCalls ? nextExpiry : nil }
 
     // MARK: Calls
@@ -97,7 +97,7 @@ struct RequestTracker {
                 next = min(next ?? call.deadline, call.deadline)
             }
         }
-        // Each scan visits all calls, so calls that expire close together share one.
+        // Each scan for timeouts visits all calls, so wait at least 2 ms to let calls that expire together share a scan.
         nextExpiry = next.map { max($0, now + .milliseconds(2)) }
         removeFinished()
     }
@@ -144,7 +144,7 @@ struct RequestTracker {
         finished.append(call)
     }
 
-    /// Keeps the queues proportional to the number of pending requests.
+    /// Drops finished calls and requests, to keep the queues proportional to the number of pending requests.
     private mutating func removeFinished() {
         while calls.first?.unfinished == 0 { calls.removeFirst(1) }
         let limit = 2 * pendingCount + 16
@@ -290,7 +290,7 @@ struct RequestTracker {
         return attempts[Int(id - firstID)]
     }
 
-    /// Marks an attempt as answered, and returns its request if that still needs a result.
+    /// Marks the sent request with this id as answered, and returns it if it still needs a result.
     private mutating func take(_ id: UInt64) throws(DecodingFailure) -> Request? {
         let attempt = try attempt(id)
         attempts[Int(id - firstID)] = .answered

@@ -5,9 +5,9 @@ internal import Raft
 /// The addresses that a client knows, and the choice of the one to dial next.
 struct ServiceAddresses {
     private let seeds: [String]
-    /// The seeds, followed by the other members' addresses in the latest directory.
+    /// The addresses that the client was created with, followed by the other addresses in the latest member list.
     private(set) var all: [String]
-    /// The addresses at which members have answered. They take precedence over a directory's.
+    /// The addresses at which members have answered. They take precedence over those in a service's member list.
     private var confirmed: [MemberID: String] = [:]
     private var position = 0
     /// The leader's address, if the client should dial it next.
@@ -15,13 +15,13 @@ struct ServiceAddresses {
     /// The highest term whose leader the client has tried, so that an unreachable leader is tried once.
     private var followedTerm: UInt64 = 0
 
-    /// - Parameter seeds: At least one address.
+    /// - Parameter seeds: The service addresses to start with, at least one.
     init(_ seeds: [String]) {
         self.seeds = seeds
         all = seeds
     }
 
-    /// Returns the leader's address if it is new, and otherwise each address in turn.
+    /// Returns the address to dial: that of a newly learned leader, and otherwise each known address in turn.
     mutating func next() -> String {
         if let address = preferred.take() {
             position = (all.firstIndex(of: address) ?? position) + 1
@@ -37,8 +37,8 @@ struct ServiceAddresses {
     /// Allows another attempt at the current leader, after an established connection has closed.
     mutating func retryLeader() { followedTerm = max(followedTerm, 1) - 1 }
 
-    /// Takes the directory of the connected member.
-    /// - Returns: Whether the client should move to the leader.
+    /// Updates the known addresses from the member list and leader that the connected member has sent.
+    /// - Returns: Whether the client should reconnect to the leader.
     mutating func update(_ directory: ServiceDirectory, from member: MemberID) -> Bool {
         all = seeds
         var leader: String?

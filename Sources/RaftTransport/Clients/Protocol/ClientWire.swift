@@ -8,7 +8,7 @@ package enum ClientWire {
     package enum Request: UInt8 {
         case authenticate = 1
         case openSession, command, query
-        /// Since version 2.
+        /// Asks for the cluster's status. It exists since protocol version 2.
         case status
     }
 
@@ -28,16 +28,16 @@ package enum ClientWire {
         case unknown
         /// This attempt was not executed, and a retry would fail too.
         case invalid, tooLarge
-        /// The session has ended, and no attempt with this stamp has taken effect.
+        /// The session has ended, and no attempt with this session id and sequence number has taken effect.
         case sessionEnded
-        /// The session has ended. An earlier attempt with this stamp may have taken effect.
+        /// The session has ended. An earlier attempt with this session id and sequence number may have taken effect.
         case sessionEndedInDoubt
-        /// The command took effect at the record's index, but its output is not available.
+        /// The command took effect at the log index in the `failure` record, but its output is not available.
         case outputLost
-        /// Since version 2. These are kinds of `invalid`, which a client of version 1 gets instead.
+        /// More specific kinds of `invalid`, since protocol version 2. A client of version 1 gets `invalid` instead.
         case unauthorized, unsupportedRequest, versionNotActive, rejectedByCluster
 
-        /// The reason for a kind of `invalid`; nil for the codes of version 1.
+        /// The public refusal reason for the failure codes that refine `invalid`; nil for those of protocol version 1.
         var refusal: ClientRefusal? {
             switch self {
             case .unauthorized: .unauthorized
@@ -52,13 +52,13 @@ package enum ClientWire {
     }
 
     static let magic: [UInt8] = Array("RAFTCLNT".utf8)
-    /// The highest version. Both ends also support all earlier ones.
+    /// The highest client protocol version. Both ends also support all earlier ones.
     package static let version: UInt16 = 2
-    /// The magic, the version and a 16-byte nonce.
+    /// The length of the hello that each end sends first: the magic, the protocol version and a 16-byte nonce.
     package static let helloLength = 26
-    /// A sender starts a new frame when it has about this many bytes. No frame limit is lower.
+    /// A sender starts a new frame when the current one has about this many bytes. No receiver may limit frames to less.
     static let frameBytes = 64 << 10
-    /// The maximum size of an output or an answer.
+    /// The maximum size of a command's output or a query's answer, in bytes.
     static let resultBytes = 16 << 20
     /// The maximum number of unanswered requests on a connection.
     package static let requestsInFlight = 2048

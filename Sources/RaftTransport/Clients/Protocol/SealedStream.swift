@@ -4,13 +4,13 @@ package import Raft
 
 /// The authenticated frames of one client connection, in both directions.
 package struct SealedStream {
-    /// The records of the next frame.
+    /// The encoded requests or responses that go into the next outgoing frame.
     package var records = ByteWriter()
     private var sealed = ByteWriter()
     private var sender: FrameSeal
     private var receiver: FrameSeal
 
-    /// Derives a key for each direction.
+    /// Creates the stream, and derives an HMAC key for each direction from the secret's key and the handshake.
     /// - Parameter hellos: The client's hello, followed by the service's.
     package init(key: HMAC, hellos: [UInt8], isClient: Bool) {
         func seal(_ direction: UInt8) -> FrameSeal {

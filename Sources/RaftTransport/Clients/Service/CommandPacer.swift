@@ -16,27 +16,28 @@ struct CommandPacer {
     private final class Lane {
         let id: Int
         var waiting: Queue<Command> = Queue()
-        /// Rises at once with a large output, and falls gradually with smaller ones.
+        /// The expected output size of the connection's next command, in bytes. It rises at once with a large output,
+        /// and falls gradually with smaller ones.
         var estimate: Int
         var reservedBytes: Int = 0
 
         init(_ id: Int, estimate: Int) { (self.id, self.estimate) = (id, estimate) }
     }
 
-    /// An estimate that limits a new connection to 16 running commands.
+    /// The initial estimate of a command's output size. It limits a new connection to 16 running commands.
     static let cautiousEstimate: Int = 1 << 20
     private static let connectionBytes: Int = 16 << 20
     private static let serviceBytes: Int = 128 << 20
 
     private let firstEstimate: Int
     private var lanes: [Int: Lane] = [:]
-    /// The lanes with waiting commands, least recently served first.
+    /// The connections with held-back commands, least recently served first.
     private var held: [Lane] = []
     private var reservedBytes: Int = 0
 
     init(firstEstimate: Int) { self.firstEstimate = firstEstimate }
 
-    /// Adds a command to the work, or holds it back.
+    /// Adds a client's command to the batch that is proposed next, or holds it back to limit unread outputs.
     mutating func add(_ command: Command, to work: inout ServiceWork, _ backlog: ResponseBacklog) {
         let id: Int = command.ticket.connection
         let lane: Lane = lanes[id] ?? open(id)
@@ -47,7 +48,7 @@ struct CommandPacer {
 
     func canRelease(_ backlog: ResponseBacklog) -> Bool { held.contains { hasRoom($0, backlog) } }
 
-    /// Adds the held commands that have room now to the work.
+    /// Adds held-back commands to the batch that is proposed next, as far as the limits on unread outputs now allow.
     mutating func release(to work: inout ServiceWork, _ backlog: ResponseBacklog) {
         var (passed, served): ([Lane], [Lane]) = ([], [])
         for lane in held {
@@ -60,6 +61,7 @@ struct CommandPacer {
         held = passed + served.filter { !$0.waiting.isEmpty }
     }
 
+    /// Releases the bytes that a finished command had reserved, and updates its connection's output size estimate.
     /// - Parameter outputBytes: nil if the command has failed.
     mutating func finish(_ ticket: ServiceWork.Ticket, outputBytes: Int?) {
         reservedBytes -= ticket.reservedBytes

@@ -11,7 +11,8 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         let ticket: ServiceWork.Ticket
         let consistency: ReadConsistency
         let read: AnyRaftQuery<Machine>.Read
-        /// The position of its name among all names.
+        /// The index of the query's name among the sorted names of the service's queries. It identifies the query
+        /// after a crash.
         let number: Int
     }
 
@@ -21,7 +22,8 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         fileprivate let queries: [Query]
         fileprivate let byteLimit: Int
 
-        /// Answers the first queries, at least one.
+        /// Runs the batch's queries in order, until the answers reach the byte limit or time runs out. At least one
+        /// runs.
         package func run(
             on machine: borrowing Machine, at index: LogIndex, hasTime: () -> Bool = { true },
             watching: (_ query: Int, () -> ServiceReply) -> ServiceReply = { $1() }
@@ -37,7 +39,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
             return replies
         }
 
-        /// The replies if the read has failed.
+        /// Returns an error reply for every query of the batch, after the node's read has failed.
         package func failing(_ error: ReadError) -> [ServiceReply] {
             Array(repeating: ServiceReply(error), count: queries.count)
         }
@@ -47,7 +49,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
     private struct Level {
         /// The unanswered queries of each connection, including those of the running batch. No queue is empty.
         var waiting: [Int: Queue<Query>] = [:]
-        /// The keys of `waiting`, least recently served first.
+        /// The ids of the connections with unanswered queries, least recently served first.
         var order: [Int] = []
         var isRunning: Bool = false
 
@@ -75,7 +77,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
     private let names: [String]
     private var levels: [Level] = [Level(), Level(), Level()]
 
-    /// - Parameter batchBytes: A batch ends with the answer that reaches this size.
+    /// - Parameter batchBytes: A batch of queries ends when its answers total this many bytes.
     package init(_ table: QueryTable<Machine>, batchBytes: Int = 1 << 20) {
         self.table = table
         names = table.names
@@ -109,7 +111,7 @@ package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
         return batches
     }
 
-    /// Sends the replies to the first queries of a batch.
+    /// Sends the replies to those queries of a batch that have run. The others wait for the next batch.
     package mutating func finish(
         _ batch: Batch, _ replies: [ServiceReply], _ engine: inout ServiceEngine
     ) {

@@ -18,7 +18,7 @@ struct RequestRefusal: Error {
 struct RefusalReporter {
     private(set) var counts: [ClientRefusal: Int] = [:]
     private let observe: (ClientServiceEvent) -> Void
-    /// The number of events of each reason in the second that ends at `periodEnd`.
+    /// The number of refusals that were reported for each reason, in the second that ends at `periodEnd`.
     private var reported: [ClientRefusal: Int] = [:]
     private var periodEnd: MonotonicTime = .zero
 

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// A command as it is proposed.
+/// A client's command that has passed the checks, in the encoding in which it is proposed.
 struct AdmittedCommand {
     let bytes: [UInt8]
     let requiredVersion: MachineVersion

@@ -4,10 +4,10 @@ internal import Raft
 
 /// The responses that clients have not read yet, and the limits on them.
 struct ResponseBacklog {
-    /// A connection with more unsent bytes is not read, and its requests wait.
+    /// Above this many unsent response bytes, a connection is not read, and its requests wait.
     static let pauseBytes: Int = 1 << 20
-    /// A connection with more unsent bytes is closed if it stalls. Only unexpectedly large outputs can add up to
-    /// this.
+    /// Above this many unsent response bytes, a connection is closed if its client stops reading. Only unexpectedly
+    /// large outputs can add up to this.
     private static let connectionBytes: Int = 64 << 20
     /// While all connections together have this many unsent bytes, all requests wait and stalled connections are
     /// closed.
@@ -17,7 +17,8 @@ struct ResponseBacklog {
     /// For each connection with unsent bytes, their number and when the connection counts as stalled.
     private var unsent: [Int: (byteCount: Int, stallsAt: MonotonicTime)] = [:]
     private(set) var totalBytes: Int = 0
-    /// The bytes above `connectionBytes`. They do not count, so that one client cannot make all others wait.
+    /// The sum of each connection's unsent bytes above `connectionBytes`. They do not count toward the service's
+    /// limit, so that one client cannot make all others wait.
     private var excessBytes: Int = 0
 
     private var isFull: Bool { totalBytes - excessBytes >= Self.serviceBytes }

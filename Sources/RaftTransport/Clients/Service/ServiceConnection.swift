@@ -7,19 +7,19 @@ final class ServiceConnection {
     enum State {
         /// The client's hello is incomplete.
         case greeting
-        /// The client has yet to prove a secret for these hellos.
+        /// The client has yet to prove that it knows a secret. The proof covers `hellos`, the hellos of both ends.
         case authenticating(hellos: [UInt8])
-        /// The client is authenticated, and waits for its welcome.
+        /// The client is authenticated, and waits for the `welcome` record that completes the handshake.
         case authenticated
         case open
     }
 
     let id: Int
-    /// The connection closes at this time unless it is open.
+    /// The connection closes at this time unless its handshake is complete.
     let handshakeDeadline: MonotonicTime
     private(set) var state = State.greeting
     private(set) var client: ClientIdentity
-    /// The protocol version: the service's highest at first, and the agreed one after the hellos.
+    /// The client protocol version: the service's highest at first, and the agreed one once hellos are exchanged.
     private(set) var version: UInt16
     /// Why the service closes the connection.
     private(set) var refusal: RequestRefusal?
@@ -99,7 +99,7 @@ final class ServiceConnection {
         close(.authenticationFailed, "the client has no secret that the service accepts")
     }
 
-    /// Counts a request, which must then be answered.
+    /// Counts a request as in flight until it is answered. Every counted request must be answered.
     /// - Returns: Whether the request is within the connection's limits.
     func admit(byteCount: Int) -> Bool {
         requestsInFlight += 1

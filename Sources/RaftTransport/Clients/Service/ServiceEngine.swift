@@ -13,7 +13,7 @@ package struct ServiceEngine {
     }
 
     private static let handshakeTimeout = Interval.seconds(5)
-    /// While requests arrive, the directory is refreshed at this interval.
+    /// While requests arrive, the leader and member addresses that clients are told are refreshed at this interval.
     private static let statusInterval = Interval.milliseconds(100)
 
     /// True once the node serves requests. Until then, clients are sent to other members.
@@ -25,18 +25,20 @@ package struct ServiceEngine {
     private let clientAddress: (Peer, _ own: Peer?) -> String?
     private let random: () -> UInt64
     private var connections: [Int: ServiceConnection] = [:]
-    /// The connections that are not open yet, oldest first.
+    /// The connections whose handshake is incomplete, oldest first.
     private var handshakes: [ServiceConnection] = []
     /// The connections that may have output.
     private var scheduled: [ServiceConnection] = []
     private var work = ServiceWork()
     private var directory: ServiceDirectory?
-    /// The active version in the latest status. It only explains a rejection; the node decides.
+    /// The active machine version in the node's latest status. It is used only to explain why the node has rejected a
+    /// command.
     private var machineVersion: MachineVersion?
     private var nextStatus = MonotonicTime.zero
     private var wantsStatus = false
     private var awaitsStatus = false
-    /// The clients' requests for the status. The first `statusRequestsDue` arrived before the node was asked.
+    /// The clients' pending requests for the cluster status. The first `statusRequestsDue` of them arrived before the
+    /// node was asked, so its next status answers them.
     private var statusRequests: [ServiceWork.Ticket] = []
     private var statusRequestsDue: Int = 0
     private(set) var backlog: ResponseBacklog = ResponseBacklog()
@@ -84,7 +86,7 @@ package struct ServiceEngine {
 
     // MARK: Connections
 
-    /// Takes a new connection. At the limit, it replaces the oldest incomplete handshake or is closed.
+    /// Takes a new connection. At the connection limit, it replaces the oldest incomplete handshake or is closed.
     package mutating func connected(
         _ id: Int, from client: ClientIdentity = ClientIdentity(address: ""), at now: MonotonicTime
     ) {
@@ -106,7 +108,8 @@ package struct ServiceEngine {
             RequestRefusal(.authenticationFailed, reason), of: ClientIdentity(address: address))
     }
 
-    /// Takes the number of bytes that a socket has not written yet. Report it after a send, and then until it is 0.
+    /// Records how many bytes a socket has not written yet, and closes the connection if its client reads too slowly.
+    /// Call it after a send, and then until the count is 0.
     package mutating func unsent(_ byteCount: Int, on id: Int, at now: MonotonicTime) {
         guard let connection = connections[id], !backlog.update(byteCount, on: id, at: now) else {
             return
@@ -237,7 +240,7 @@ package struct ServiceEngine {
         }
     }
 
-    /// Returns a ticket, or answers that the connection has too much in flight.
+    /// Returns the ticket that routes a request's reply, or replies that the connection has too much in flight.
     private mutating func admit(_ id: UInt64, _ byteCount: Int, _ connection: ServiceConnection)
         -> ServiceWork.Ticket?
     {
@@ -249,7 +252,7 @@ package struct ServiceEngine {
         return nil
     }
 
-    /// Returns whether a query may run. If not, answers it.
+    /// Returns whether the client is authorized to run a query. If not, sends it an error.
     mutating func authorize(_ query: ServiceWork.Query, _ argument: any Sendable) -> Bool {
         guard let client = connections[query.ticket.connection]?.client else { return false }
         if gate.allowsQuery(query.name, argument, from: client) { return true }
@@ -282,7 +285,7 @@ package struct ServiceEngine {
         connection.answer(ticket, reply)
     }
 
-    /// Answers some commands of a batch.
+    /// Sends clients the results that have arrived for a batch of commands, which may cover only a part of the batch.
     package mutating func finish<Machine: StateMachine & ~Copyable>(
         _ tickets: [ServiceWork.Ticket], _ results: [ProposalResult<Machine.Output>],
         of _: Machine.Type
@@ -305,7 +308,7 @@ package struct ServiceEngine {
                 }
                 recipient(of: ticket)?.answer(ticket, output: writer.bytes, at: applied.index)
             case .failure(.rejected(.tooLarge)):
-                // The node rejects a whole batch for its longest command. The others can be retried.
+                // The node rejects a whole batch if its longest command is too large. The other commands can be retried.
                 longest = longest ?? tickets.lazy.map(\.commandBytes).max()
                 finish(
                     ticket,
@@ -319,7 +322,8 @@ package struct ServiceEngine {
         }
     }
 
-    /// Welcomes the clients that wait for it, and tells the others if the leader or the members have changed.
+    /// Takes the node's status. Completes the handshakes of authenticated clients, and tells connected clients if the
+    /// leader or the members have changed.
     package mutating func update(_ status: NodeStatus) {
         awaitsStatus = false
         machineVersion = status.machineVersion

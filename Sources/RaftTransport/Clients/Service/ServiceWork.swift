@@ -9,7 +9,7 @@ package struct ServiceWork {
         let connection: Int
         let id: UInt64
         let byteCount: Int
-        /// The size of a command as it is proposed.
+        /// The size of a command in bytes, in the encoding in which it is proposed.
         var commandBytes: Int = 0
         /// The expected size of a running command's output.
         var reservedBytes: Int = 0
@@ -26,7 +26,7 @@ package struct ServiceWork {
 
     /// The commands of all connections. Each has been decoded once to check it.
     package var batch = ProposalBatch()
-    /// The tickets of those commands, by ordinal.
+    /// For each command of `batch`, in order, the ticket that routes its reply to the client.
     package var tickets: [Ticket] = []
     package var sessions: [(ticket: Ticket, lifetime: Interval)] = []
     package var queries: [Query] = []
@@ -119,7 +119,8 @@ package struct QueryTable<Machine: StateMachine & ~Copyable>: Sendable {
 
     package init(_ query: AnyRaftQuery<Machine>) { queries[query.name] = query }
 
-    /// Returns the read for a request. If the request is invalid, answers it and returns `nil`.
+    /// Returns the closure that runs a client's query. If the request is invalid or unauthorized, sends the client an
+    /// error and returns `nil`.
     package func prepare(
         _ request: ServiceWork.Query, _ engine: inout ServiceEngine
     ) -> AnyRaftQuery<Machine>.Read? {

@@ -57,7 +57,7 @@ final class BufferedSocket: IOHandler {
 
     var unsentBytes: Int { output.count - written }
 
-    /// Writes or queues bytes. A failure is reported later, by the next read.
+    /// Writes bytes, and queues those that the socket does not accept. A write failure is reported by the next read.
     func send(_ bytes: [UInt8]) {
         guard !hasWriteFailed else { return }
         if output.isEmpty { output = bytes } else { output.append(contentsOf: bytes) }

@@ -25,7 +25,7 @@ final class ClientDriver: TurnTaker, @unchecked Sendable {
     private var engine: ClientEngine
     private var dialer: ServiceDialer?
     private var socket: BufferedSocket?
-    /// One per address, so that a slow name has only one lookup at a time.
+    /// One DNS resolver per service address, so that a slow name has only one lookup at a time.
     private var resolvers: [String: Resolver] = [:]
 
     init(
@@ -45,7 +45,7 @@ final class ClientDriver: TurnTaker, @unchecked Sendable {
 
     var member: MemberID? { shared.withLock { $0.member } }
 
-    /// Returns when every item of the call has a result.
+    /// Submits a call, and returns when its query or each of its commands has a result.
     func perform(_ call: RemoteCall) async {
         await withTaskCancellationHandler {
             await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
@@ -66,6 +66,7 @@ final class ClientDriver: TurnTaker, @unchecked Sendable {
         loop.wake()
     }
 
+    /// Queues a message for the client's event loop.
     /// - Returns: `false` if the client is closed.
     private func post(_ message: Message) -> Bool {
         let count: Int = shared.withLock { shared in

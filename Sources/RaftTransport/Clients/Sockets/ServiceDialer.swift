@@ -24,7 +24,7 @@ final class ServiceDialer: IOHandler {
     }
 
     /// Tries each address of the host in turn.
-    /// - Parameter rotation: Selects the first address, so that a silent one does not block every attempt.
+    /// - Parameter rotation: Selects the first address, so that an unresponsive one does not block every attempt.
     func start(_ resolver: Resolver, rotation: UInt64) {
         resolver.resolve { [self] result in
             switch result {
@@ -37,7 +37,7 @@ final class ServiceDialer: IOHandler {
         }
     }
 
-    /// Ends the attempt without calling the completion.
+    /// Ends the connection attempt without calling the completion handler.
     func cancel() {
         completion = nil
         release()?.close()

@@ -85,13 +85,14 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
 
     func turn(now _: UInt64) -> Turn {
-        // Read this before the completions, so that this iteration takes all answers from before the crash.
+        // Check for a crashed query before taking the completions, so that this iteration takes all answers from
+        // before the crash.
         let culprit: Int? = crashNotice.culprit
         for id in engine.backlog.connections {
             engine.unsent(sockets[id]?.unsentBytes ?? 0, on: id, at: now)
         }
         takeCompletions()
-        // The answers must count as unsent before further requests are scheduled.
+        // Flush first, so that the new answers count as unsent bytes when further requests are scheduled.
         flush()
         submit(engine.takeWork(at: now))
         if let culprit {

@@ -11,7 +11,7 @@ final class ServiceListener: IOHandler, TurnTaker {
     private var registration: Registration?
     private var reception: TLSReception?
     private var accepted: (Socket, SocketAddress) -> Void = { socket, _ in socket.close() }
-    /// The time at which accepting starts, or resumes after a failure.
+    /// The time at which accepting connections starts, or resumes after a failure.
     private var pausedUntil: UInt64? = 0
 
     init(_ text: String) throws(RaftError) {
@@ -42,7 +42,7 @@ final class ServiceListener: IOHandler, TurnTaker {
     ) {
         self.loop = loop
         self.accepted = accepted
-        // The hint is longer than a hello, so a client without TLS fails at once.
+        // The hint is longer than a client protocol hello, so a client without TLS rejects it at once.
         reception = tls.map {
             TLSReception(
                 $0, demand: demand, loop: loop, hint: "this client service requires TLS\n",
