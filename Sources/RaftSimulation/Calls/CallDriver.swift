@@ -12,7 +12,7 @@ final class CallDriver: GroupPart {
         super.init(group)
     }
 
-    /// Passes the calls from number `first` on to the recorder, if there is one.
+    /// Adds the calls from number `first` onward to the run's timeline, if one is being recorded.
     func noteCalls(from first: Int) {
         guard let recorder else { return }
         for call in first..<calls.calls.count {
@@ -255,7 +255,7 @@ final class CallDriver: GroupPart {
 }
 
 extension Result where Failure == ProposalError {
-    /// Whether it is this failure.
+    /// Whether the result is a failure with the given error.
     fileprivate func isFailure(_ error: ProposalError) -> Bool {
         if case .failure(error) = self { true } else { false }
     }

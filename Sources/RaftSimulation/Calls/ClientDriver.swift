@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Owns the clients of a group: those that call members directly, and the users of its servers.
+/// Owns the clients of a group: those that call members directly, and the "users", which connect to its servers.
 final class ClientDriver: GroupPart {
     private(set) var all: [SimulatedClient] = []
     private(set) var acknowledgedByUsers: Int = 0
@@ -20,7 +20,7 @@ final class ClientDriver: GroupPart {
         }
     }
 
-    /// Starts the clients, the session clients, the retention drill and the maintenance requests.
+    /// Starts all background activity: clients, session clients, log shipping receivers and snapshot requests.
     func startClients() {
         haveStarted = true
         for client in all.indices { planClient(client) }
@@ -71,7 +71,7 @@ final class ClientDriver: GroupPart {
     /// How many calls clients have made.
     var callsMade: Int { all.reduce(0) { $0 + $1.tickets.made } }
 
-    /// Delivers an event to a user, and performs the user's resulting actions.
+    /// Delivers an event to a simulated client of the servers, and performs that client's resulting actions.
     func tellUser(_ user: Int, _ event: UserEvent) {
         var tickets = all[user].tickets
         if world.isSettling { tickets.close() }
@@ -122,26 +122,26 @@ final class ClientDriver: GroupPart {
         tellUser(user, .woken)
     }
 
-    /// The number of pending calls of all users.
+    /// The number of pending calls of all clients that connect to servers.
     var openUserCalls: Int { machines.hasFront ? all.reduce(0) { $0 + $1.open } : 0 }
 }
 
 /// The state of one client.
 ///
-/// A direct client makes a few calls at a time on one member, and moves to another when that one is
-/// down. If the workload has a front, the client is a user, which decides by itself what to do.
+/// A direct client makes a few calls at a time on one member, and moves to another when that one is down. If the
+/// workload has servers, the client is a `SimulatedUser`, which decides by itself what to do.
 struct SimulatedClient {
     var member: Int
     var random: SplitMix64
     var tickets: CallTickets
-    /// The number of its pending calls.
+    /// The number of the client's pending calls.
     var open = 0
-    /// A user's connection, if it has one.
+    /// The id of the client's connection to a server, if it has one.
     var connection: Int?
-    /// The number of the timer that the user set last. Earlier timers are ignored.
+    /// The number of the timer that the client set last. Earlier timers are ignored.
     var alarm = 0
 
-    /// Takes over the tickets and the change in pending calls from a user's turn.
+    /// Updates the client's call numbering and its count of pending calls, after it has handled an event.
     mutating func take(_ turn: borrowing UserTurn) {
         tickets = turn.tickets
         open += turn.opened

@@ -34,7 +34,7 @@ final class MembershipCalls: GroupPart {
         return (try? beginChange(changes, after: expected, asking: member)) != nil
     }
 
-    /// Starts a membership change, and returns its token.
+    /// Starts a membership change, and returns the token that identifies the request in its result.
     func beginChange(
         _ changes: [MembershipChange], after expected: LogIndex? = nil,
         asking member: SimulatedMember
@@ -112,7 +112,8 @@ final class MembershipCalls: GroupPart {
         if configuration.change?.isJoint == true { mark(.votersReplaced) }
     }
 
-    /// The program of each new member's host creates its directory and starts it.
+    /// Registers the new members of an additional Raft group. Their hosts' processes create their
+    /// directories and start them.
     private func admitToHostedGroup(at origin: Origin) {
         for peer in origin.members where !ids.contains(peer.id) {
             guard let host = world.hosts.first(where: { "\($0.id)" == peer.address }) else {
@@ -127,7 +128,7 @@ final class MembershipCalls: GroupPart {
         }
     }
 
-    /// The verdict on a member that exits as removed. The exit is valid only if the removal is committed.
+    /// Decides whether a member that exits as removed had a reason to. It did only if the removal is committed.
     func verdictOnRemoval(_ member: SimulatedMember) -> LossLedger.Verdict {
         guard !group.isMember(member) else { return .unexcused }
         mark(.memberRemoved)

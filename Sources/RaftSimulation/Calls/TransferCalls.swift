@@ -10,12 +10,12 @@ final class TransferCalls: GroupPart {
     /// - Parameter successor: The target of the transfer; nil for the member that can take over soonest.
     func transfer(asking member: SimulatedMember, to successor: FaultTarget?) -> Bool {
         guard member.isServing else { return false }
-        // A successor without a vote is refused, for example.
+        // The request may be refused, for example if the successor is not a voter.
         return (try? beginTransfer(asking: member, to: successor.map { group.resolve($0).id }))
             != nil
     }
 
-    /// Starts a leadership transfer, and returns its token.
+    /// Starts a leadership transfer, and returns the token that identifies the request in its result.
     func beginTransfer(
         asking member: SimulatedMember, to successor: MemberID?
     ) throws(TransferError) -> UInt64 {
@@ -63,8 +63,8 @@ final class TransferCalls: GroupPart {
     private func checkHandOver(
         of member: SimulatedMember, until deadline: MonotonicTime, at moment: Moment
     ) {
-        // A leader checks the deadline only when it sends heartbeats, so allow two intervals. A
-        // member that no longer takes part sends none.
+        // A leader checks the transfer's deadline only when it sends heartbeats, so allow two heartbeat intervals. A
+        // member that no longer takes part in consensus sends none.
         guard member.takesPart,
             deadline + profile.options.core.heartbeatInterval * 2 <= moment.monotonic
         else { return }

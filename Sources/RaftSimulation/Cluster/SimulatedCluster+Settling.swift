@@ -52,7 +52,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         runDrills(among: usable, within: time)
     }
 
-    /// Requires that a hosted group converges and serves, if the healed hosts have a majority of its members.
+    /// Requires that an additional Raft group converges and serves, if the healed hosts have a majority of its members.
     private func demandLiveness(on hosts: [MemberID], within time: Interval) {
         let core: [SimulatedMember] = usableMembers.filter { hosts.contains($0.host.id) }
         guard decides(core) else { return }
@@ -96,7 +96,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
         guard damage(victim, random.next(below: 4) == 0 ? .snapshot : .log) else { return }
         world.healer.exposeDamage()
-        // A leader without an earlier snapshot needs an intact member to repair it, and a majority if it has value files.
+        // Damage the leader's snapshot only if it can be repaired. Without an earlier snapshot, the leader needs an
+        // intact peer for that, or an intact majority if it has value files.
         let intact: [MemberID] = members.filter { $0 !== victim && $0 !== leader }.map(\.id)
         let mayDamageLeader =
             leader.ownSnapshots > 1 || group.checks.logs.decides(intact)
@@ -111,7 +112,7 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     /// Requires that the servers owe no replies, even to clients that have disconnected.
     ///
-    /// The front then inspects the state of one member of the idle cluster.
+    /// The checker of the clients' history then inspects the state of one member of the idle cluster.
     private func demandIdleness(of core: [SimulatedMember]) {
         guard failure == nil, let front = machines.front else { return }
         func busy() -> [SimulatedMember] {
@@ -242,7 +243,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     private func demandService(of core: [SimulatedMember], within time: Interval) {
         guard failure == nil else { return }
         let property = "a healed majority serves on each of its members"
-        // These reads are probes, so the report does not count them as client calls.
+        // These reads are only for the checkers, so the run's report does not count them as client calls.
         let core = staying(core)
         let lastStray: MonotonicTime = world.network.lastStrayArrival
         let expectsStrays: Bool = group.now < lastStray
@@ -252,7 +253,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         demand(property, of: core, time)
         for (member, read) in zip(core, reads) where failure == nil {
             if case .answered = outcome(of: read) { continue }
-            // A delayed frame can end the term, or keep members following a leader that is paused.
+            // Retry a failed read if delayed frames were still in flight. Such a frame can end the term, or keep
+            // members following a leader that is paused.
             if expectsStrays {
                 if group.now < lastStray { run(for: lastStray - group.now) }
                 demand(property, of: core, time)
@@ -267,23 +269,23 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Requires that the healed members keep their leader, whatever the members that are still broken send.
     private func demandPeace(of core: [SimulatedMember]) {
         let patience = group.profile.options.core.electionTimeoutMaximum * 4
-        // A shutdown that began before healing may still be waiting for one of the host's replicas.
+        // Wait for a host shutdown that began before healing. It may still be waiting for one of the host's replicas.
         let stopping: [HostProcess] = core.compactMap(\.host.process).filter(\.isStopping)
         if !stopping.isEmpty {
             cover(.lateShutdown)
             _ = run(within: .seconds(10)) { stopping.allSatisfy { $0.host.process !== $0 } }
             demand("a leader is found after a late shutdown", of: core, .seconds(10))
         }
-        // The messages of an election that began before healing may arrive only now.
+        // Wait for a stable term first. The messages of an election that began before healing may arrive only now.
         _ = run(within: patience) { self.isTermNewest && !self.isLeaderTransferring }
         guard failure == nil, let term = group.leader?.standing?.term else { return }
         let successorsTold = group.checks.logs.successorsTold
         run(for: patience)
         guard failure == nil else { return }
-        // A request for a leadership transfer may have been delayed since before healing.
+        // Start again after a leadership transfer, whose request may have been delayed since before healing.
         if group.checks.logs.successorsTold > successorsTold { return demandPeace(of: core) }
-        // A request to remove a member may have been delayed too, so only the remaining members
-        // must follow the leader.
+        // A request to remove a member may have been delayed since before healing, so only the
+        // remaining members must follow the leader.
         if let leader = group.leader, leader.standing?.term == term,
             isFollowed(leader, by: staying(core))
         {

@@ -76,7 +76,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         let heartbeat = group.profile.options.core.heartbeatInterval
         let patience = Interval(
             nanoseconds: electionTimeout.nanoseconds + 3 * heartbeat.nanoseconds)
-        // Cut the links from all members, not only from `core`. A member with undetected damage still replies.
+        // Cut the links from all members to the leader, not only from the healthy ones. A member
+        // with undetected disk damage still replies.
         for member in group.members where member !== leader {
             world.links.cut(member, leader, patience)
         }

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Crashes members at ``CrashingCommands``, and simulates their crash recorders, their supervisor and their operator.
 final class CrashInjector {
-    /// What one member's crash file and recorder would hold.
+    /// The simulated contents of one member's crash file, and of the recorder that tracks which command it is applying.
     private struct Record {
         var history: CrashHistory = CrashHistory(isNewMember: true)
         var run: RunEnd = RunEnd()
@@ -14,7 +14,7 @@ final class CrashInjector {
         var skipping: [UInt32] = []
         /// True if the member dies at the end of this iteration.
         var isDying: Bool = false
-        /// How often the operator has seen this run halted.
+        /// How often the simulated operator has found this incarnation halted at a crashing command.
         var visits: Int = 0
     }
 
@@ -45,7 +45,7 @@ final class CrashInjector {
         member.process.crashes = history
     }
 
-    /// Call it while the member still has its process.
+    /// Adds how this incarnation ended to the member's crash history. Call it while the member still has its process.
     func end(_ member: SimulatedMember) {
         let record: Record = records[member.position]
         var run: RunEnd = record.run
@@ -82,7 +82,8 @@ final class CrashInjector {
 
     // MARK: Entries
 
-    /// Call it before the reference applies the entry.
+    /// Checks a committed decision to skip a command, or may make a command of the entry crash members. Call it before
+    /// the reference state machine applies the entry.
     func committed(_ entry: LogEntry) {
         let members: [MemberID] = group.checks.memberships.members
         if let command = entry.skippedCommand {
@@ -93,7 +94,7 @@ final class CrashInjector {
         }
     }
 
-    /// Whether a member survives beginning or continuing an entry.
+    /// Whether a member survives applying the next part of an entry. If a command crashes it, this records the crash.
     func survives(_ entry: LogEntry, _ member: SimulatedMember) -> Bool {
         var record: Record = records[member.position]
         guard !record.isDying, record.run.position == nil else { return !record.isDying }
@@ -106,7 +107,7 @@ final class CrashInjector {
                 found: "\(member.id) applies the decision about \(command)", expected: "a rebuild")
         }
         record.skipping = member.replica?.precautions(for: entry.index)?.skipped ?? []
-        // Other faults can kill the member in the middle of a harmless command.
+        // Record the position even for a harmless command, because other faults can kill the member in the middle of it.
         let first: UInt32? = (0..<entry.commandCount).first { !record.skipping.contains($0) }
         record.run.position = CommandPosition(index: entry.index, offset: first ?? .max)
         guard let bug = commands.strike(member.id, in: entry.index, skipping: record.skipping)
@@ -130,11 +131,11 @@ final class CrashInjector {
             if bug.isInert { group.machines.forgetSkip(of: bug.position, on: member.position) }
             guard !bug.isFixed, bug.completedBy.isEmpty, !group.world.isSettling else { continue }
             if bug.harmlessRuns > 0 {
-                // The only witness restarts, and then crashes like the others.
+                // The only member that has executed the command restarts, and then crashes at it like the others.
                 records[member.position].isDying = true
                 records[member.position].run.kind = random.pick([.killed, .idle]) ?? .killed
             } else if random.below(2) == 0 {
-                // The operator will have to decide without the member that has applied the command.
+                // Pause the member that has applied the command, so that the operator must decide on a skip without it.
                 member.host.pausedUntil = group.now + .seconds(4)
                 group.world.network.pause(
                     member.position, until: member.host.pausedUntil, into: &group.scheduler.heap)
@@ -169,7 +170,7 @@ final class CrashInjector {
             commands.bugs[index].wasRequested = true
             try? member.process.skipCommand(at: halt.position, at: member.moment(group.now))
             if !group.world.isSettling, random.below(4) == 0 {
-                // The operator then gets no outcome.
+                // Isolate the member, so that the operator gets no outcome of the request to skip the command.
                 group.faults.strike(
                     .partition(.isolate(.member(member.id)), lasting: .seconds(4)), for: group)
             }

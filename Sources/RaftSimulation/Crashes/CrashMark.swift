@@ -11,7 +11,7 @@ package enum CrashMark: Int, CaseIterable, Sendable {
     case commandRetried
     case skippedByItself
     case skippedByOperator
-    /// A member had executed a command that the group skipped.
+    /// A member rebuilt its state, because it had executed a command that the group then skipped.
     case rebuiltAfterSkip
 
     init?(_ event: ContainmentEvent) {

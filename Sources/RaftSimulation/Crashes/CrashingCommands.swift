@@ -4,28 +4,28 @@ internal import Raft
 
 /// The committed commands that crash members, and the checks of what the members do about them.
 struct CrashingCommands {
-    /// One simulated bug.
+    /// A simulated bug that makes one committed command crash the members that apply it.
     struct Bug {
         let position: CommandPosition
-        /// How a member dies of it.
+        /// How a member's process ends when it hits the bug: by a trap, a kill or a lack of memory.
         let death: RunEnd.Kind
-        /// True if executing the command has the same result as skipping it, so that the reference is right either way.
-        /// The operator skips no other command.
+        /// True if executing the command has the same result as skipping it, so that the reference state machine is
+        /// right either way. The simulated operator skips no other command.
         let isInert: Bool
         let immune: [MemberID]
-        /// How many executions succeed before it affects anyone, as before a bad upgrade.
+        /// How many executions of the command succeed before it crashes any member, as before a bad upgrade.
         var harmlessRuns: Int
         /// True once the operator has installed a corrected program.
         var isFixed: Bool = false
         var wasRequested: Bool = false
         var isSkipped: Bool = false
-        /// The members that have died of it, once for each time.
+        /// The members that have crashed at this command, once for each crash.
         var deaths: [MemberID] = []
-        /// The members that have applied its entry without skipping it.
+        /// The members that have applied the command's entry without skipping the command.
         var completedBy: [MemberID] = []
     }
 
-    /// In log order.
+    /// The simulated bugs so far, in the log order of their commands.
     var bugs: [Bug] = []
     private var random: SplitMix64
     private var remaining: Int
@@ -39,7 +39,7 @@ struct CrashingCommands {
         nextTime = start + Interval(nanoseconds: self.random.next(below: spacing))
     }
 
-    /// Plants bugs in an entry that has just been committed, if it is time to.
+    /// Makes some commands of a newly committed entry crash members, if the next simulated bug is due.
     mutating func plant(
         in entry: LogEntry, among members: [MemberID], _ inspector: CommandInspector,
         at now: MonotonicTime
@@ -50,7 +50,8 @@ struct CrashingCommands {
             guard random.below(2) == 0, let command = record.command else { continue }
             var position: CommandPosition = CommandPosition(
                 index: entry.index, offset: UInt32(offset))
-            // The session checkers have no model of skipped commands.
+            // Commands with a session or an idempotency token must not be skipped, because their
+            // checkers cannot model that.
             let maySkip: Bool =
                 record.stamp == nil && record.named == nil
                 && inspector.label(command, position)?.isSkippable == true
@@ -61,7 +62,8 @@ struct CrashingCommands {
             bugs.append(draw(at: position, isInert: isInert, among: members))
             if isInert { docket.skipped.append(position) }
             remaining -= 1
-            // A client that retries sends several such commands in a row.
+            // Sometimes leave the next bug due at once, as when a retrying client sends several
+            // crashing commands in a row.
             if random.below(3) > 0 {
                 nextTime = now + Interval(nanoseconds: random.next(below: 2 * spacing))
             }
@@ -95,7 +97,7 @@ struct CrashingCommands {
     }
 
     /// Notes that a member has applied an entry.
-    /// - Returns: The bugs whose commands it has executed, as they were before.
+    /// - Returns: The bugs whose commands the member has executed, as they were before this call.
     mutating func completed(_ entry: LogIndex, on member: MemberID, skipping: [UInt32]) -> [Bug] {
         executed(in: entry, skipping: skipping).map { index in
             let bug: Bug = bugs[index]
@@ -106,7 +108,7 @@ struct CrashingCommands {
         }
     }
 
-    /// Checks a decision that has just been committed.
+    /// Checks that a newly committed decision to skip a crashing command is justified.
     /// - Returns: Whether an operator had asked for it.
     mutating func decided(toSkip position: CommandPosition, among members: [MemberID]) -> Bool {
         guard let index = bugs.firstIndex(where: { $0.position == position }), bugs[index].isInert,

@@ -10,14 +10,15 @@ struct CorruptionDrill {
 
     init(_ drill: Drill) { self.drill = drill }
 
-    /// Whether the members compare their states often, and after any entry.
+    /// Whether this corruption test can run: the members must compare state checksums often, and after any entry.
     var isPossible: Bool {
         guard let leader = drill.leader, canSendChecksums else { return false }
         return interval <= .seconds(2) && group.machines.wholeState(leader.position)?.hash != nil
             && drill.healthy.count(where: drill.isVoter) > 1
     }
 
-    /// False if the control queue may not hold two frames. A leader's checksum follows its commit index, and would be dropped.
+    /// False if the control queue may not hold two frames. A leader sends its state checksum right after its commit
+    /// index, so the checksum would be dropped.
     private var canSendChecksums: Bool {
         !group.profile.network.isOrdered || group.profile.network.controlQueueBytes >= 256
     }
@@ -39,9 +40,9 @@ struct CorruptionDrill {
             group.corruption?.interruptRebuild()
             drill.restart(victim)
         }
-        // The victim may have noticed already, while it was the leader.
+        // There may be no leader, because the corrupted member may have led and already begun to rebuild its state.
         if drill.leader == nil { drill.converge("a leader is found after a rebuild") }
-        // A message with a checksum may be lost, and a transfer may fail.
+        // Try up to ten comparisons, because a state checksum message may be lost, and a leadership transfer may fail.
         for _ in 0..<10 where group.corruption?.isActive == true && drill.leader != nil {
             compareStates(snapshotting: drill.flip() ? victim : nil)
         }
@@ -55,7 +56,7 @@ struct CorruptionDrill {
         drill.restart(victim)
     }
 
-    /// Appends the first entry of a new interval, after which the members compare their states.
+    /// Appends the first entry of a new state check interval, after which the members compare their state checksums.
     /// - Parameter member: A member that takes a snapshot as soon as it has applied that entry.
     private func compareStates(snapshotting member: SimulatedMember? = nil) {
         group.scheduler.run(for: interval)

@@ -2,12 +2,14 @@
 
 package import Raft
 
-/// Damages the files of a settled group in ways that its members can repair. A script decides when they have converged.
+/// Damages the files of a healthy, idle group in ways that its members can repair. The caller
+/// decides when they have converged.
 package struct DamageDrill {
     private let drill: Drill
     private var group: SimulatedGroup { drill.group }
     private var members: [SimulatedMember] { drill.healthy }
 
+    /// Prepares to damage the files of a cluster's members.
     /// - Returns: nil unless the group has several members, all of which serve and are undamaged.
     package init?<Machine: ~Copyable>(_ cluster: SimulatedCluster<Machine>, random: SplitMix64) {
         drill = Drill(cluster.group, among: cluster.group.members, random: random) { _, _ in }
@@ -27,13 +29,13 @@ package struct DamageDrill {
 
     /// Stops all members, and damages the logs or snapshots of all but one. Mostly no leader is left to repair them.
     package func damageLogs() {
-        // The members' snapshots then end at different entries, and short logs of several terms follow them.
+        // Make the members' snapshots end at different entries, with short logs of several terms after them.
         for _ in 0..<drill.random.below(4) {
             for member in members where drill.flip() { drill.snapshot(member) }
             for _ in 0...drill.random.below(3) { drill.appendEntry() }
             if drill.flip() { drill.transfer() }
         }
-        // The end of each log has to be marked as durable.
+        // Wait until each idle log has written its sync watermark, which marks its end as durable.
         group.scheduler.run(for: .milliseconds(200))
         for member in members { group.supervisor.crash(member, .kill) }
         let intact: SimulatedMember? = drill.random.pick(mostCurrent)
@@ -91,7 +93,7 @@ package struct DamageDrill {
         damageValues(among: members, sparing: drill.random.pick(members), use: use)
     }
 
-    /// Has values repaired twice. The second time, the member that supplied them at first is down.
+    /// Damages values and requires their repair, twice. The second time, the member that supplied them at first is down.
     func damageValuesAndStopSource() {
         guard let source = drill.random.pick(members) else { return }
         damageValues(among: members, sparing: source, use: nil)
@@ -114,7 +116,7 @@ package struct DamageDrill {
         for member in victims { damageLiveValues(of: member) }
         use?()
         group.values.scrub(victims.filter(group.isMember)) {
-            // A new snapshot replaces the manifest that the scrub is reading.
+            // Sometimes request a new snapshot, which replaces the snapshot manifest that the scrub is reading.
             guard drill.flip() else { return }
             group.scheduler.run(for: .milliseconds(drill.random.next(below: 20)))
             for member in victims where member.isServing {
@@ -129,7 +131,7 @@ package struct DamageDrill {
     }
 
     /// Wipes all members but one.
-    /// - Parameter survivor: nil for a member that has every committed entry.
+    /// - Parameter survivor: The member to spare; nil to pick one that has every committed entry.
     package func loseMajority(sparing survivor: MemberID?) {
         let all: [SimulatedMember] = group.members.filter(\.isUp)
         for member in all { group.supervisor.crash(member, .kill) }
@@ -200,7 +202,7 @@ package struct DamageDrill {
         let share: Int = 2 << drill.random.below(3)
         for address in files.indexes.last.flatMap(files.manifest)?.addresses ?? []
         where drill.random.below(share) == 0 {
-            // A member corrects a single bit by itself.
+            // Usually flip several bits of the value, because a member corrects a single flipped bit by itself.
             for bit in 0...drill.random.below(4) {
                 member.disk.flipBit(
                     address.path,

@@ -117,7 +117,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         case 1: MembershipDrills(drill).demoteAndPromote()
         default: MembershipDrills(drill).delaySuccessor()
         }
-        // A machine that reads its state from the snapshot would go down with that file.
+        // Do not damage the leader's snapshot if the state machine reads its state from that file, and would fail.
         let repairs = RepairDrills(drill, mayDamageLeader: Machine._disk == nil)
         switch drill.random.below(4) {
         case 0: repairs.leaveFollowerBehind()
@@ -142,7 +142,8 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     /// Checks that an idle member counts no reads for log repairs as in progress.
     ///
-    /// A leak would go unnoticed until the limit is used up, and then keep the member from helping with any repair.
+    /// A leak would go unnoticed until the limit on such reads is reached, and then keep the member
+    /// from helping with any repair.
     private func checkLentReads(of member: SimulatedMember) {
         guard member.isServing, member.readerJobs.isEmpty, member.inputs.isEmpty,
             let count = member.replica?.glanceAtLentReads(), count > 0
@@ -153,7 +154,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     private func runRepairRounds(_ drill: Drill) {
-        // A machine that reads its state from the snapshot would go down with that file.
+        // Skip the damage if the state machine reads its state from the snapshot file, because it would fail with it.
         guard Machine._disk == nil, !group.profile.valueFiles.damagesMajority else { return }
         var random: SplitMix64 = SplitMix64(seed: seed).split("repair rounds")
         for round in 0..<group.profile.repairRounds {

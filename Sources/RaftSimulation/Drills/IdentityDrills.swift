@@ -6,7 +6,7 @@ import Raft
 struct IdentityDrills {
     let group: SimulatedGroup
 
-    /// The transport of a copy of a member calls the others from another address.
+    /// Starts a transport with a running member's identity at another address, and lets it connect to the others.
     func startClone(_ random: inout SplitMix64) {
         let network: SimulatedNetwork = group.world.network
         guard network.profile.isOrdered,
@@ -21,7 +21,7 @@ struct IdentityDrills {
         network.stop(place, silently: false, at: group.now, into: &group.scheduler.heap)
     }
 
-    /// All initial members lose their disks and start again, while a member that joined later calls them.
+    /// Wipes and restarts all initial members, while a member that joined later connects to them.
     ///
     /// The ``LossLedger`` fails the run if one of them serves.
     func wipeInitialMembers() {

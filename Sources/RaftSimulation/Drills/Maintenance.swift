@@ -7,10 +7,10 @@ internal import Raft
 /// It runs only if ``SimulationProfile/drills`` is set.
 struct Maintenance {
     private var random: SplitMix64
-    /// The longest time between two requests.
+    /// The longest time between two snapshot requests, in nanoseconds.
     private let longestPause: UInt64
     private let kinds: [FaultProfile.Kind]
-    /// The number of aimed faults that the run may still get.
+    /// How many more faults the run may aim at members that are handling a snapshot.
     private var remainingFaults = 6
 
     init(_ profile: SimulationProfile, random: SplitMix64) {
@@ -19,8 +19,8 @@ struct Maintenance {
         kinds = profile.faults.rates.filter { $0.perTenSeconds > 0 }.map(\.kind)
     }
 
-    /// Makes the next requests.
-    /// - Returns: The time until the requests after these.
+    /// Requests a snapshot on a random member, and sometimes checks a backup of it.
+    /// - Returns: The time until the next request.
     mutating func request(in group: SimulatedGroup) -> Interval {
         let chosen = group.members[random.below(group.members.count)]
         let member = random.below(3) == 0 ? group.leader ?? chosen : chosen
@@ -29,12 +29,12 @@ struct Maintenance {
             group.snapshots.requestSnapshot(on: member)
             group.loops.plan(member, after: .milliseconds(0))
         }
-        // A request may find the previous snapshot in progress, or no new entry.
+        // Sometimes pause only briefly, so that the next request finds this snapshot in progress, or no new entry.
         let limit = random.below(3) == 0 ? 3_000_000 : longestPause
         return Interval(nanoseconds: 1 + random.next(below: limit))
     }
 
-    /// Sometimes returns a fault that hits a member during a job, or just after it.
+    /// Sometimes returns a fault that hits a member during a disk job for a snapshot, or just after it.
     mutating func fault(during job: LogReader.SnapshotJob, on member: MemberID) -> DatedFault? {
         let oneIn: Int
         switch job {

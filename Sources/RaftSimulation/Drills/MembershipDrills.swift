@@ -59,7 +59,7 @@ struct MembershipDrills {
         let pause = group.profile.options.core.electionTimeoutMinimum * 2
         group.faults.strike(.pause(.member(successor.id), lasting: pause), for: group)
         _ = group.transfers.transfer(asking: leader, to: .member(successor.id))
-        // Reads must not keep the leader from giving up.
+        // Keep reading during the pause: reads must not keep the leader from abandoning the transfer.
         for _ in 0..<8 {
             _ = group.requests.read(.linearizable, on: leader, for: .probe)
             group.scheduler.run(for: Interval(nanoseconds: pause.nanoseconds / 7))
@@ -77,7 +77,7 @@ struct MembershipDrills {
         _ = try? group.changes.beginChange([.remove(subject.id)], asking: leader)
         drill.wait { leader.membershipCalls.isEmpty }
         drill.converge("a membership change that has begun is finished", without: subject)
-        // The leader stops replicating to a removed member that does not answer.
+        // Wait until the leader stops replicating to the removed member, which does not answer.
         group.scheduler.run(for: group.profile.options.core.electionTimeoutMaximum)
         if drill.flip() {
             _ = group.troubles.damage(subject, DiskDamage(.rot, .log, choice: drill.random.next()))

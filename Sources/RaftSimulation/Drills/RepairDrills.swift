@@ -15,7 +15,7 @@ struct RepairDrills {
     /// A follower's log or newest snapshot is damaged, and the follower restarts.
     func damageMember() {
         guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
-        // Two snapshots of the same entry must not cost the log of the snapshot before them.
+        // Repeat a snapshot at the same index. That must not make the member delete the log after its earlier snapshot.
         for _ in 0..<drill.random.below(3) { drill.snapshot(victim) }
         if drill.flip() { drill.snapshot(leader) }
         if drill.flip() { drill.transfer(without: victim) }
@@ -39,7 +39,7 @@ struct RepairDrills {
         bringBack(victim)
     }
 
-    /// The leader compacts entries that a follower lacks.
+    /// Makes the leader compact entries that a stopped follower lacks, and then restarts that follower.
     func leaveFollowerBehind() {
         guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
         group.supervisor.crash(victim, .kill)
@@ -50,7 +50,7 @@ struct RepairDrills {
         drill.restart(leader, without: victim)
         if drill.leader === leader { drill.transfer(without: victim) }
         drill.transfer(to: leader, without: victim)
-        // Compaction waits for a follower for two seconds.
+        // Wait out the two seconds for which the leader keeps entries for an absent follower before it compacts them.
         group.scheduler.run(for: .milliseconds(2100))
         drill.snapshot(leader)
         bringBack(victim)

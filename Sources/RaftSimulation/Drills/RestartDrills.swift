@@ -7,7 +7,8 @@ struct RestartDrills {
     let drill: Drill
     private var group: SimulatedGroup { drill.group }
 
-    /// After five hours, one member boots with a wrong clock, and another boots last.
+    /// Restarts all members after a simulated outage of five hours. One has a wall clock that is
+    /// wrong by a day, and another starts last.
     func bootWithWrongClock() {
         let members: [SimulatedMember] = drill.healthy
         guard let leader = drill.leader,
@@ -33,8 +34,8 @@ struct RestartDrills {
             return (shown ?? .zero).milliseconds - late.moment(group.now).wall.milliseconds
         }
         if !drill.wait(until: { offset() > -10_000 }), let leader = drill.leader {
-            // Moving the time forward would make a timer, session or token expire at once, so an
-            // operator has to request it.
+            // Correct cluster time as an operator would. The leader does not move it forward by itself if a timer,
+            // session or idempotency token would expire at once.
             leader.replica?.correctClock(at: leader.moment(group.now))
             group.loops.wake(leader)
         }
@@ -50,7 +51,7 @@ struct RestartDrills {
         guard drill.leader != nil, members.allSatisfy({ $0.trouble.loss == nil }),
             let intact = drill.random.pick(members)
         else { return }
-        // The end of each log has to be marked as durable.
+        // Wait until each idle log has written its sync watermark, which marks its end as durable.
         group.scheduler.run(for: .milliseconds(200))
         for member in members {
             group.supervisor.crash(member, .kill)
@@ -62,7 +63,7 @@ struct RestartDrills {
         }
         for member in members { group.supervisor.start(member) }
         group.scheduler.run(for: .seconds(1))
-        // A member does not start if the end of its log is damaged.
+        // Require a repair only if a quorum is left. A member does not start if the end of its log is damaged.
         guard group.checks.logs.decides(drill.healthy.map(\.id)) else { return }
         drill.converge("damaged logs are repaired without a leader")
     }

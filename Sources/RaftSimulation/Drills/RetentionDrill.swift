@@ -2,28 +2,29 @@
 
 internal import Raft
 
-/// Plays slow receivers of the log. They place, advance and release holds on every member, and check each hold by itself.
+/// Simulates slow log shipping receivers. They place, advance and release retention holds on every member, and each
+/// hold is checked separately.
 final class RetentionDrill: GroupPart {
     private lazy var random: SplitMix64 = group.random.split("retention")
-    /// By member. Only looked up.
+    /// The checker of each member's retention holds. Never iterated.
     private var checkers: [MemberID: RetentionChecker] = [:]
     private var lastNumber: Int = 0
 
     func start() {
-        // The servers of a script have holds of their own, and a skipped command deletes snapshots.
+        // Place no retention holds if a script's servers have their own, or if skipped commands may delete snapshots.
         guard profile.receivers > 0, !machines.isScripted, profile.crashingCommands == 0 else {
             return
         }
         planVisits(remaining: 120)
     }
 
-    /// Takes a member's report that it has deleted what a hold needs.
+    /// Handles a member's report that it has deleted entries or a snapshot that a retention hold needs.
     func noteLoss(of name: String, isOnlyState: Bool, on member: SimulatedMember) {
         guard !world.isSettling else { return }
         checkers[member.id]?.noteLoss(of: name, isOnlyState: isOnlyState)
     }
 
-    /// A snapshot from a peer leaves a gap in a member's log.
+    /// Stops checking a member's retention holds, because installing a peer's snapshot leaves a gap in its log.
     func noteInstall(on member: SimulatedMember) { checkers[member.id]?.forgetClaims() }
 
     private func planVisits(remaining: Int) {
@@ -34,7 +35,8 @@ final class RetentionDrill: GroupPart {
         }
     }
 
-    /// Keeps releasing all holds, so that the final checks find no files that only a hold needs. A restart can bring one back.
+    /// Keeps releasing all retention holds, so that the final checks find no files that only a hold needs. A restart
+    /// can bring a released hold back.
     private func releaseAll() {
         checkers = [:]
         for member in members where member.isServing {
@@ -69,7 +71,7 @@ final class RetentionDrill: GroupPart {
             switch random.below(32) {
             case 0: changes.append(checker.release(hold.name))
             case 1, 2:
-                // A delayed report of an earlier position must not move the hold back.
+                // A receiver's delayed report of an earlier log position must not move its retention hold back.
                 let earlier: LogIndex = LogIndex(hold.index.rawValue / 2)
                 changes.append(
                     .advance(LogHold(hold.name, after: earlier, needsState: hold.needsState)))
@@ -82,7 +84,7 @@ final class RetentionDrill: GroupPart {
         }
         if checker.holds.count < profile.receivers, random.below(3) == 0 {
             lastNumber += 1
-            // The names are not in the order of the indexes.
+            // The random prefix keeps the holds' names from sorting in the order of their log indexes.
             let name: String = "receiver \(random.below(10))-\(lastNumber)"
             changes.append(
                 checker.claim(LogHold(name, after: applied, needsState: random.below(2) == 0)))

@@ -28,7 +28,8 @@ struct SickHostDrill {
             $0.leader != nil && $0.checks.logs.decides(healthy(in: $0, without: host).map(\.id))
         }
         guard !groups.isEmpty else { return }
-        // A tiny queue is a fault of every member: it drops each health report that follows a heartbeat.
+        // Use the default control queue size. A tiny queue would be a fault of every member, because it drops each
+        // health report that follows a heartbeat.
         let queueBytes: Int = exchange(
             &world.network.profile.controlQueueBytes, with: NetworkProfile().controlQueueBytes)
         defer { world.network.profile.controlQueueBytes = queueBytes }
@@ -100,7 +101,7 @@ struct SickHostDrill {
 }
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// Runs a clone and a sick host against a cluster that has settled.
+    /// Tests a healed, idle cluster against an impostor with a member's identity, and then against one slow host.
     package func runHostDrills() {
         var random: SplitMix64 = SplitMix64(seed: seed).split("sick host")
         demandRecovery()

@@ -25,8 +25,8 @@ public struct DiskDamage: Hashable, Sendable {
         case log
         /// One of the two copies of the member's identity.
         case identity
-        /// The latest snapshot. The log also continues from the previous one, unless both were
-        /// received from another member.
+        /// The latest snapshot. The member also has the log after the previous snapshot, unless
+        /// both were received from another member.
         ///
         /// If a member has value files, they get part of the damage that a schedule aims at this
         /// place and at ``log``.

@@ -5,7 +5,8 @@ internal import Raft
 /// Owns a group's schedule of faults, and injects them.
 final class FaultInjector: GroupPart {
     private(set) var schedule: [DatedFault] = []
-    /// While a fault is injected into hosts: the member on the host that stands for the leader.
+    /// While a fault is injected: the member whose host a fault aimed at `.leader` hits. That host
+    /// runs the leader of the targeted Raft group.
     private(set) var aimedLeader: SimulatedMember?
 
     /// Schedules faults at times relative to now.
@@ -30,6 +31,7 @@ final class FaultInjector: GroupPart {
         if inject(fault, for: target) { world.tally.faultCount += 1 }
     }
 
+    /// Injects a fault into this group, or passes it on to another Raft group on the same hosts.
     /// - Returns: True if the fault had an effect.
     func inject(_ fault: Fault, for target: SimulatedGroup? = nil) -> Bool {
         recorder?.strikes(fault, leader: group.resolve(.leader).id, at: now)
@@ -37,6 +39,7 @@ final class FaultInjector: GroupPart {
         return hit(fault)
     }
 
+    /// Performs a fault on this group's members, their hosts or the network.
     /// - Returns: True if the fault had an effect. For example, crashing a member that is already down has none.
     private func hit(_ fault: Fault) -> Bool {
         switch fault {

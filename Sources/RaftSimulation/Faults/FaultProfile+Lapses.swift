@@ -23,7 +23,7 @@ extension FaultProfile {
         ].map { DatedFault(at: Interval(nanoseconds: $0), $1) }
     }
 
-    /// Isolates the leader until others campaign, and crashes those while they write the new term.
+    /// Draws faults that isolate the leader until other members campaign, and crash them while they write the new term.
     ///
     /// When the leader returns, they may have a term on disk that no other member has heard of.
     private func drawUnheardCandidacy(

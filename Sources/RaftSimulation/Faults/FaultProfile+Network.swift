@@ -17,7 +17,8 @@ extension FaultProfile {
         case .oneWayIsolation:
             return .partition(isEven ? .deaf(target) : .mute(target), lasting: time)
         case .flapping:
-            // The longest phase ranges from a few milliseconds to a few hundred.
+            // The longest time for which a flapping link stays down or up ranges from a few
+            // milliseconds to a few hundred.
             let longest = UInt64(2_000_000) << random.next(below: 8)
             let down = Interval(nanoseconds: 500_000 + random.next(below: longest))
             let up = Interval(nanoseconds: 500_000 + random.next(below: longest))

@@ -138,7 +138,7 @@ extension FaultProfile {
                 time += 1 + stream.next(below: 2 * mean)
             }
         }
-        // Equal times keep the order of the kinds.
+        // Sort by time. Faults with equal times keep the order in which their kinds were generated.
         return faults.enumerated()
             .sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }
             .map(\.element)

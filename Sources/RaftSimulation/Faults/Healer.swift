@@ -17,7 +17,7 @@ final class Healer: GroupPart {
             if core.contains(where: { $0 === member }) {
                 mend(member)
             } else if member === group.values.intactMember {
-                // The others may need its values.
+                // Always heal the only member with undamaged value files, because the others may need its values.
                 mend(member)
             } else if member.trouble.loss != nil {
                 // No liveness is required of a member that has lost data. It runs so that its
@@ -45,7 +45,8 @@ final class Healer: GroupPart {
         }
     }
 
-    /// Whether a job that began on a slow disk would use up much of the time allowed for settling.
+    /// Whether a member has a disk job that ends more than 10 s from now, which would use up much of the time allowed
+    /// for the final liveness checks.
     private func hasSlowDiskJob(_ member: SimulatedMember) -> Bool {
         let limit: MonotonicTime = now + .seconds(10)
         return (member.logDoneTime ?? now) > limit || (member.readerDoneTime ?? now) > limit
@@ -130,16 +131,16 @@ final class Healer: GroupPart {
 
 /// The way in which a member stays broken while the others are healed.
 enum Breakage: Hashable, CaseIterable {
-    /// Its process is down.
+    /// The member's process is down.
     case down
-    /// Its process is paused.
+    /// The member's process is paused.
     case paused
-    /// It can neither send nor receive.
+    /// The member can neither send nor receive.
     case isolated
-    /// It can send but not receive.
+    /// The member can send but not receive.
     case deaf
-    /// It can receive but not send.
+    /// The member can receive but not send.
     case mute
-    /// Its disk is stalled.
+    /// The member's disk is stalled.
     case stalled
 }

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Owns the faults of the links between hosts, and ends them when their time is over.
 final class LinkFaults: GroupPart {
-    /// Counts the times that all links were healed, which ends the faults of earlier rounds.
+    /// How often all links were healed at once. Scheduled link events carry this number, and are ignored once it changes.
     private(set) var healRound: Int = 0
     private var flaps: [Flap] = []
 
@@ -117,7 +117,7 @@ final class LinkFaults: GroupPart {
         world.network.healAll(at: now, into: &scheduler.heap)
     }
 
-    /// Ends one impairment.
+    /// Ends one cut, clog or slowdown of a link, or one misdirected address.
     func heal(_ impairment: LinkImpairment) {
         switch impairment {
         case .cut(let link): world.network.heal(link, at: now, into: &scheduler.heap)

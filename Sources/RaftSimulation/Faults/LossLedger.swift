@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Keeps the fault budget, and decides whether a member that exits had a reason to.
+/// Limits how many members may lose their data to faults, and decides whether a member that exits had a reason to.
 final class LossLedger: GroupPart {
     /// True once every initial member has joined the group.
     private(set) var isBootstrapped: Bool = false
@@ -40,7 +40,7 @@ final class LossLedger: GroupPart {
     func mayDestroy(_ member: SimulatedMember) -> Bool {
         // The bootstrap needs every initial member, so it would never finish if one were lost before its end.
         guard isBootstrapped, !member.isSpare, !member.isLost else { return false }
-        // The only intact copy of a value may be on any member.
+        // Destroy nothing more if the profile damages a majority's value files: any member may have the only intact copy.
         guard !profile.valueFiles.damagesMajority else { return false }
         guard member.trouble.loss == nil else { return true }
         let isAllowed = hitMembers.count < profile.faults.budget.losses(of: profile.members)
@@ -63,8 +63,8 @@ final class LossLedger: GroupPart {
         if error.code == .removed { return group.changes.verdictOnRemoval(member) }
         switch member.trouble.loss {
         case .wiped?:
-            // A member that was added later has no list of initial members to contact, so it fails
-            // with another error.
+            // A wiped initial member must exit with `foreignCluster`. A member that was added later has no list of
+            // initial members to contact, so it fails with another error.
             let isFounder = !group.isHosted && member.position < profile.members
             guard error.code != (isFounder ? .foreignCluster : .directoryUnusable) else {
                 mark(.wipedRefused)
@@ -72,7 +72,8 @@ final class LossLedger: GroupPart {
             }
         case .damaged?:
             let paths = member.trouble.damagedPaths
-            // A transient error may have hit the intact copy. The next start decides then.
+            // An I/O error counts as finding the damage only if no transient error was injected. Such an error may have
+            // hit the intact copy of the data, and the next start decides then.
             let isUnreadable: Bool = incidents.failedReads > 0 && incidents.failedOperations == 0
             // The error for a value that the log needs has no offset if the read has failed.
             let needsUnreadableValue: Bool =
@@ -112,7 +113,7 @@ final class LossLedger: GroupPart {
         // A process that reloads its log does not read the identity file again, so check that file separately.
         guard !member.disk.hidesSomething, (try? Founding.load(from: member.disk.clone())) != nil
         else { return }
-        // A start does not read the values.
+        // Recovery does not read value files, so damage to them may still be undetected.
         guard member.trouble.damagedValues.isEmpty || !member.disk.hasDamagedValues else { return }
         member.trouble.loss = nil
     }
@@ -142,11 +143,12 @@ final class LossLedger: GroupPart {
         return .lost
     }
 
-    /// A start reads only the newest intact snapshot, so it can succeed although the other one is damaged.
+    /// Whether a file is a member's only damaged snapshot. A start reads only the newest intact snapshot, so it can
+    /// succeed although the other one is damaged.
     private func isOnlyDamagedSnapshot(_ path: String, of member: SimulatedMember) -> Bool {
         path.hasPrefix("snapshots/")
             && !member.trouble.damagedPaths.contains { other in
-                // A start has renamed a newer one.
+                // A newer damaged snapshot counts even if its file is gone, because a start has renamed it.
                 other.hasPrefix("snapshots/") && other != path
                     && (other > path || member.disk.durableFile(other) != nil)
             }

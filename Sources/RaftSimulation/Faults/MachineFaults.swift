@@ -4,10 +4,10 @@ internal import Raft
 
 /// Injects the faults of one member's disk, process and clocks.
 final class MachineFaults: GroupPart {
-    /// The fault that waits for a leader to read its log.
+    /// The pending fault that partitions the next leader that reads uncommitted entries from disk for a follower.
     var plannedFall: PlannedFall?
 
-    /// Ends a full disk whose time is over, and performs a planned crash that is due.
+    /// Frees a member's disk if its disk-full fault has expired, and performs a planned crash that is due.
     func handleDeadline(_ member: SimulatedMember) {
         if now >= member.host.fullUntil { fill(member.primary, nil) }
         if let crash = member.trouble.plannedCrash, now >= crash.time {
@@ -133,8 +133,8 @@ final class MachineFaults: GroupPart {
     }
 
     func strikeWipe(_ member: SimulatedMember, downFor time: Interval) -> Bool {
-        // Only calls of later members keep wiped initial members from bootstrapping, and a partition can prevent those.
-        // So ``IdentityDrills`` wipes the last one.
+        // Never wipe the last intact initial member; ``IdentityDrills`` tests that case. Only connections from later
+        // members keep wiped initial members from bootstrapping again, and a partition can prevent those.
         guard group.losses.mayDestroy(member), !member.trouble.isWiped, profile.members > 1,
             members.prefix(profile.members).contains(where: {
                 $0 !== member && !$0.trouble.isWiped

@@ -30,9 +30,9 @@ struct MachineTrouble {
     var loss: Loss?
     /// All files that were ever damaged. A member may report old, harmless damage when it finds newer damage.
     var damagedPaths: Set<String> = []
-    /// The value files among them.
+    /// The value files among `damagedPaths`.
     var damagedValues: [String] = []
-    /// Whether it has decided to skip a command that needs a value of which there is no other copy.
+    /// Whether the member has decided to skip a command that needs a damaged value of which there is no other copy.
     var hasLostValue: Bool = false
     var plannedCrash: PlannedCrash?
     /// How the member goes down when its disk stops, see ``SimulatedDisk/stop(after:)``.

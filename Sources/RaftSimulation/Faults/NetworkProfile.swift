@@ -65,7 +65,7 @@ public struct NetworkProfile: Hashable, Sendable {
         return delay
     }
 
-    /// A network drawn from a seed.
+    /// Draws a random network profile for swarm testing.
     static func swarm(_ random: SplitMix64) -> NetworkProfile {
         var random = random
         var network = NetworkProfile()

@@ -60,7 +60,7 @@ extension SimulationProfile {
         var leases = random.split("leases")
         profile.options.core.usesLeases = leases.next(below: 2) == 0
         profile.member.switchesLeases = leases.next(below: 3) == 0
-        // The largest drift that faults give to a clock.
+        // Leases must tolerate the largest drift that faults give to a clock, in parts per million.
         profile.options.core.clockDrift = 50_000
         profile.drawMemberships(random.split("members"))
         var gaps = random.split("gaps")
@@ -150,7 +150,7 @@ extension SimulationProfile {
         if random.next(below: 3) == 0 { sessions.endedLimit = Int(1 + random.next(below: 8)) }
         if random.next(below: 3) == 0 { sessions.totalBytes = 200 << random.next(below: 4) }
         if random.next(below: 4) == 0 { sessions.tokenLimit = Int(1 + random.next(below: 20)) }
-        // The table needs space for one token with the largest reply, or it accepts no token at all.
+        // The idempotency token table needs space for one token with the largest reply, or it accepts no token at all.
         if random.next(below: 4) == 0 { sessions.tokenBytes = 4320 + 500 << random.next(below: 4) }
     }
 
@@ -177,8 +177,8 @@ extension SimulationProfile {
         guard random.next(below: 4) == 0 else { return }
         spares = Int(2 + random.next(below: 4))
         members = min(members, 5)
-        // A member exits if most of its peers' addresses reach another cluster. With changing
-        // peers, the simulator cannot tell when that is justified.
+        // Disable address faults. A member exits if most of its peers' addresses reach another cluster, and with
+        // changing peers the simulator cannot tell when that is justified.
         faults.rates.removeAll { [.wrongAddress, .foreignCluster].contains($0.kind) }
         faults.rates.append(.init(.membership, perTenSeconds: 1 << random.next(below: 4)))
     }
@@ -215,7 +215,7 @@ extension SimulationProfile {
 }
 
 extension FaultProfile.Kind {
-    /// Whether this kind is enabled separately from the others.
+    /// Whether a swarm profile enables this kind of fault in a separate step, not in the common draw of fault rates.
     ///
     /// Some kinds need a special profile, with different programs, ordered connections or
     /// fast-growing logs. The others were added later.

@@ -2,15 +2,16 @@
 
 internal import Raft
 
-/// Runs the guard against copied data directories. Inquiries are answered at once, across partitions too.
+/// Simulates the startup check in which a member asks its peers whether its data directory is a copy of a running
+/// member's. Peers answer at once, across partitions too.
 final class CopyInquiries: GroupPart {
-    /// Gives the guard's closures access to the simulation. Everything here runs on one thread.
+    /// Gives the `Sendable` closures of a `CopyGuard` access to the simulation. Everything here runs on one thread.
     private struct Starter: @unchecked Sendable {
         unowned let inquiries: CopyInquiries
         unowned let member: SimulatedMember
     }
 
-    /// Creates the copy guard for a process of a member.
+    /// Creates the startup check that keeps a member's process from running on a copied data directory.
     /// - Parameter isOriginal: False for a second process on a copy of the directory. Peers learn
     ///   only the start id of the original process.
     func copyGuard(for member: SimulatedMember, isOriginal: Bool = true) -> CopyGuard {
@@ -32,7 +33,8 @@ final class CopyInquiries: GroupPart {
             start: peer.peerStarts[subject])
     }
 
-    /// Records a peer's start id on a member that has connected to that peer, as the handshake does.
+    /// Records a peer's start id, which identifies its process, on a member that has connected to
+    /// that peer. The real handshake does the same.
     func learnStart(of id: MemberID, by member: SimulatedMember) {
         guard let start = members.first(where: { $0.id == id })?.start else { return }
         member.peerStarts[id] = start

@@ -2,7 +2,8 @@
 
 internal import Raft
 
-/// Runs the members' log and reader threads. A job takes effect when its time is over, or partly if the member dies.
+/// Runs the members' log and reader threads. A disk job takes effect at the end of its simulated duration, or in part
+/// if the member dies earlier.
 final class DiskThreads: GroupPart {
     /// Queues a job for a member's log thread.
     func submit(_ job: LogWriter.Job, to member: SimulatedMember) {

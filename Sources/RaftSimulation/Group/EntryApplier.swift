@@ -32,11 +32,11 @@ final class EntryApplier: GroupPart {
             return
         }
         let need = member.process.snapshotNeed()
-        // Snapshots are rare, and this test is cheaper than a call into the state machine.
+        // Return early if no snapshot is due or in progress. That is usual, and cheaper than calling the state machine.
         if case .nothing = need, !member.isCapturing { return }
         guard let part = machines.capture(member.position, need) else {
             if case .nothing = need { member.isCapturing = false }
-            // As in a node, clearing an abandoned snapshot does not wait for the next heartbeat.
+            // As in `RaftNode`, clearing an abandoned snapshot continues at once, not at the next heartbeat.
             if case .begin = need, machines.isClearingForCapture(member.position) {
                 group.loops.wake(member)
             }
@@ -57,7 +57,7 @@ final class EntryApplier: GroupPart {
         group.schedule(.applied(member: member.position, life: member.life), at: time)
     }
 
-    /// Applies the entries that a member has taken, and stops at the first one that cannot be completed yet.
+    /// Applies a member's current slice of committed entries, and stops at the first one that cannot be completed yet.
     func applySlice(_ member: SimulatedMember, _ moment: Moment) {
         guard let stream = member.stream, member.takesPart else { return }
         guard !member.isBeingRead else { return }

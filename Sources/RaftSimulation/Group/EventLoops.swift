@@ -10,8 +10,8 @@ final class EventLoops: GroupPart {
         var inputs: [SimulatedMember.Input] = []
         swap(&inputs, &member.inputs)
         member.tunnel?.beginIteration()
-        // A member that has been ready does not exit because it reaches only another cluster. Ask
-        // the network now, because the answer is gone once the member has begun to close.
+        // Record whether the member may exit because it reaches only another cluster, which it must not do once it has
+        // been ready. Ask the network now: it cannot tell any more once the member has begun to close.
         if !group.isHosted, !member.process.isReady, !member.isClosing {
             member.mayDespair = world.network.mayDespair(member.position)
         }
@@ -23,15 +23,15 @@ final class EventLoops: GroupPart {
         member.process.endTurn(at: moment)
         let didSomething = group.actions.carryOut(member, moment)
         guard member.life == life, failure == nil else { return }
-        // Deliveries, completions and calls count as events when they arrive. A timer counts only
-        // if it had an effect.
+        // Count a timer as a simulation event only if it had an effect. Deliveries, completions and
+        // calls were counted when they arrived.
         if inputs.isEmpty, didSomething { scheduler.events += 1 }
         group.servers.continueReading(member)
         if group.applier.applyNext(member, moment) {
             member.process.endTurn(at: moment)
             _ = group.actions.carryOut(member, moment)
             guard member.life == life, failure == nil else { return }
-            // An iteration applies only one slice, so the rest needs another iteration.
+            // An iteration applies only one slice of the committed entries, so the rest needs another iteration.
             if !member.applying.isEmpty || member.replica?.glanceAtBacklog() == true {
                 wake(member)
             }
@@ -55,13 +55,13 @@ final class EventLoops: GroupPart {
         }
         let deadline = member.process.nextDeadline(at: moment)
         group.iterations.checkRest(member, moment, deadline, hadInputs: !inputs.isEmpty)
-        // If the server begins new work here, that schedules another iteration.
+        // If the server begins new work while its replies are flushed, that schedules another iteration.
         group.servers.flushServer(member, moment)
         if let deadline { setTimer(of: member, to: member.worldTime(deadline)) }
         if let next = member.values.deadline { setTimer(of: member, to: member.worldTime(next)) }
     }
 
-    /// Reverses the setting every 1.3 s, on one member after the other, and at each restart.
+    /// Turns leader leases on or off every 1.3 s, on one member after the other, and at each restart.
     private func switchLeases(of member: SimulatedMember) {
         let time: UInt64 = now.nanoseconds / 1_000_000 + 170 * UInt64(member.position)
         member.process.usesLeases = (time / 1300 + UInt64(member.life / 2)).isMultiple(of: 2)
@@ -96,7 +96,7 @@ final class EventLoops: GroupPart {
             }
         case .log(let done):
             member.process.take(done, at: moment)
-            // As in a node, the state machine is set up before any request is handled.
+            // As in `RaftNode`, the state machine is set up right after recovery, before any request is handled.
             if case .recovered = done { _ = group.actions.carryOut(member, moment) }
         case .read(let done):
             member.process.take(done, at: moment)
@@ -165,12 +165,12 @@ final class EventLoops: GroupPart {
         wake(member)
     }
 
-    /// Plans an iteration after the time that a thread takes to wake up.
+    /// Schedules a member's next event-loop iteration, after the time that a thread takes to wake up.
     func wake(_ member: SimulatedMember) {
         plan(member, after: world.pace.turn.draw(&member.random))
     }
 
-    /// Schedules an iteration, unless an earlier one is already scheduled.
+    /// Schedules an event-loop iteration of a member, unless an earlier one is already scheduled.
     func plan(_ member: SimulatedMember, after delay: Interval) {
         let time = max(now + delay, member.host.pausedUntil)
         if let planned = member.turnTime, planned <= time { return }

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Performs what a `Member` asks for, after the checkers have seen it.
+/// Performs the I/O that a `Member` requests, such as sends and log writes, after the checkers have seen the request.
 final class MemberActions: GroupPart {
     /// Performs all of a member's pending actions and outputs.
     /// - Returns: True if there was an action, or an output with a frame, log job, failed call or role change.
@@ -77,7 +77,7 @@ final class MemberActions: GroupPart {
         }
     }
 
-    /// A host gets the frames of one output together, as it does from a node.
+    /// Sends a member's frames. A host with several Raft groups gets those of one output together, as in production.
     private func send(_ frames: [Frame], from member: SimulatedMember) {
         let kept: [Frame] = frames.filter { frame in
             recorder?.sent(frame, from: member.id, at: now)

@@ -5,28 +5,28 @@ internal import Raft
 /// Owns the members of one Raft group, and the parts that drive and check them.
 final class SimulatedGroup {
     unowned let world: World
-    /// The position in ``World/groups``.
+    /// The group's index in ``World/groups``; 0 for the primary group.
     let number: Int
     let scheduler: Scheduler
     let profile: SimulationProfile
     let machines: any MachineHost
     let docket: Docket
-    /// Only split, by label.
+    /// The root of the group's random streams. Nothing draws from it; each use splits off a stream with a label.
     let random: SplitMix64
-    /// The versions that the newest program can run.
+    /// The machine versions that the newest simulated release supports.
     let programs: ClosedRange<MachineVersion>
     /// The initial members.
     let peers: [Peer]
     /// The members, with the ids 1, 2 and so on. Removed members stay in the list.
     private(set) var members: [SimulatedMember] = []
     private(set) var ids: [MemberID]
-    /// nil unless a timeline is wanted.
+    /// Records the group's timeline for visualization; nil unless a timeline was requested.
     private(set) var recorder: SimulationRecorder?
-    /// The corruption that a drill has put into a member's state, if any.
+    /// The silent corruption that a test scenario has injected into a member's state, if any.
     var corruption: StateCorruption?
-    /// nil unless the profile has drills.
+    /// Requests snapshots and backups as an operator would; nil unless the profile enables `drills`.
     var maintenance: Maintenance?
-    /// nil unless the profile has crashing commands.
+    /// Makes some committed commands crash members; nil unless the profile has crashing commands.
     var crashes: CrashInjector?
 
     private(set) lazy var faults: FaultInjector = FaultInjector(self)
@@ -87,7 +87,7 @@ final class SimulatedGroup {
 
     // MARK: Members
 
-    /// Adds a member to a hosted group, and to the group's checkers.
+    /// Adds a member to one of the additional Raft groups that share the hosts' processes, and to its checkers.
     func addMember(_ id: MemberID, on host: SimulatedHost) {
         checks.logs.addMember(id)
         requests.calls.addMember()
@@ -110,7 +110,7 @@ final class SimulatedGroup {
         return member
     }
 
-    /// The member at a position, if it still runs in that incarnation.
+    /// The member at a position, if it is running and its incarnation number is still `life`.
     func alive(_ position: Int, _ life: Int) -> SimulatedMember? {
         let member: SimulatedMember = members[position]
         return member.life == life && member.isUp ? member : nil
@@ -137,14 +137,15 @@ final class SimulatedGroup {
         switch target {
         case .member(let id):
             let member: SimulatedMember = members.first { $0.id == id } ?? members[0]
-            // A script adds few of its spare hosts, so their faults would be wasted.
+            // Aim at an initial member instead of a spare. A scripted run adds few spares, so their
+            // faults would be wasted.
             return member.isSpare && machines.isScripted
                 ? members[member.position % profile.members] : member
         case .leader: return faults.aimedLeader ?? leader ?? members[0]
         }
     }
 
-    /// The versions that a member's program can run.
+    /// The machine versions that the release installed on a member's host supports.
     func versions(of member: SimulatedMember) -> ClosedRange<MachineVersion> {
         programs.lowerBound...member.host.program
     }
@@ -213,7 +214,7 @@ final class SimulatedGroup {
         machines.recorder = recorder
     }
 
-    /// Shows the recorder the current state of the members.
+    /// Records the current state of each member in the timeline, if there is one.
     func look() {
         for member in members { recorder?.see(member, at: now) }
     }

@@ -60,7 +60,7 @@ final class SimulatedMember {
 
     unowned let group: SimulatedGroup
     let host: SimulatedHost
-    /// The transport of a running member of a hosted group.
+    /// The member's share of its host's transport. Set only while a member of an additional Raft group runs.
     var tunnel: GroupTransport?
     let position: Int
     let id: MemberID
@@ -68,52 +68,54 @@ final class SimulatedMember {
     var random: SplitMix64
     /// All incarnations of the process so far, oldest first.
     var lives: [Life] = []
-    /// The index of the last version-raising entry of this member that has been checked.
+    /// The index of this member's last entry that raises the machine version and has been checked.
     var judgedRise: LogIndex?
     /// The incarnation number. It increases at every start and every stop, so it is even while the process is down.
     var life = 0
     var state = State.down
     /// The running process, or a placeholder with its configuration while the member is down.
     var process: Member
-    /// The id of its member stream; nil until this incarnation has recovered its log.
+    /// The id of the stream that numbers this incarnation's commands; nil until the member has recovered its log.
     var stream: StreamID?
-    /// The start id that its process announces to peers.
+    /// The id that distinguishes this start of the member from others. Peers use it to detect copied directories.
     var start: StartID?
-    /// The last start id that its process has seen from each peer. Never iterated.
+    /// The id of each peer's latest process start that this member's process has seen. Never iterated.
     var peerStarts: [MemberID: StartID] = [:]
-    /// How long it stays down after a requested shutdown; nil to stay down until the cluster is healed.
+    /// How long the member stays down after a requested shutdown; nil to stay down until the cluster is healed.
     var downAfterStop: Interval?
-    /// True if it applies entries within its iterations, as a node does. False if it does so in separate events.
+    /// True if the member applies entries within its event-loop iterations, as `RaftNode` does.
+    /// False if it does so in separate events.
     var appliesInTurns = false
-    /// True until it is added to the group. False for an initial member.
+    /// True until a membership change adds this member to the group. False for an initial member.
     var isSpare = false
-    /// True once it has joined the cluster, in this incarnation or an earlier one. A wipe resets it.
+    /// True once the member has joined the cluster, in this incarnation or an earlier one. A disk wipe resets it.
     var hasJoined = false
-    /// The number of its own snapshots since it installed one from another member, or deleted its older one.
+    /// The number of snapshots that the member has written since it installed a peer's, or deleted its older one.
     ///
     /// With two or more, it must survive damage to the newest snapshot.
     var ownSnapshots = 2
-    /// The index at which its current state began, followed by the indexes of the snapshots that it
-    /// has written since.
+    /// The log index at which the member's current state began, followed by the indexes of the
+    /// snapshots that it has written since.
     var snapshots: [LogIndex] = []
-    /// Those of ``snapshots`` that could compact the log, because it was on disk beyond the snapshot before.
+    /// The indexes in ``snapshots`` that allowed a log compaction, because the durable log extended
+    /// beyond the previous snapshot.
     var compactingSnapshots: [LogIndex] = []
-    /// The size in bytes of its newest snapshot; nil if it has restored that snapshot and not written one since.
+    /// The size in bytes of the member's newest snapshot; nil if it has restored that one and written none since.
     var snapshotBytes: Int?
-    /// The size of the file of the newest snapshot, if that is a manifest; otherwise 0.
+    /// The file size of the newest snapshot, if that is a manifest, which refers to value files; otherwise 0.
     var manifestBytes = 0
-    /// The largest content, in bytes, of any manifest that it has written.
+    /// The largest size in bytes of any snapshot manifest that the member has written, with the values that it refers to.
     var largestContentBytes = 0
-    /// True if it has reported a disk problem in this incarnation.
+    /// True if the member has reported a disk problem in this incarnation.
     var hadDiskTrouble = false
     var sentFrames = 0
-    /// True from its report of a disk stall until its report that the disk has recovered.
+    /// True from the member's report of a disk stall until its report that the disk has recovered.
     var isDiskSilent = false
-    /// How often it has advanced the commit index as leader during the stall, and the last commit index seen.
+    /// How often the member has advanced the commit index as leader during a disk stall, and the last index seen.
     var silentCommits = 0
     var silentCommit = LogIndex.zero
     var inputs: [Input] = []
-    /// The last frame that it has received with the time of sending, and the forged frames that were sent to it.
+    /// The last frame that the member has received, with its time of sending. `lies` has the forged frames sent to it.
     var lastFrame: (Frame, sent: MonotonicTime)?
     var lies: [[UInt8]] = []
 
@@ -124,7 +126,7 @@ final class SimulatedMember {
     var transfers: [(token: UInt64, until: MonotonicTime)] = []
     /// The pending membership change calls, each with the boot clock time by which it must have a result.
     var membershipCalls: [(token: UInt64, until: MonotonicTime)] = []
-    /// The pending calls of its server; nil unless that is an ``EventLoopServer``.
+    /// The pending calls from the member's server to its node; nil unless the server is an ``EventLoopServer``.
     var nodeCalls: NodeCalls?
     /// The deadlines of calls whose callers have set a timeout or have cancelled them.
     var limits: [CallLimit] = []
@@ -135,7 +137,7 @@ final class SimulatedMember {
     var logTaken: [LogWriter.Job] = []
     /// When the log thread finishes its current batch.
     var logDoneTime: MonotonicTime?
-    /// True if it has reached so many members of another cluster that it may exit with `foreignCluster`.
+    /// True if the member has reached so many members of another cluster that it may exit with `foreignCluster`.
     var mayDespair = false
     /// True while the process waits for its disk threads to finish.
     var isClosing = false
@@ -152,14 +154,14 @@ final class SimulatedMember {
 
     var values: ValueThreads
 
-    /// Whether a snapshot of its machine is being written.
+    /// Whether a snapshot of the member's state machine is being written.
     var isCapturing = false
     /// Entries that are being applied.
     var applying: [LogEntry] = []
 
-    /// The term in which it was leader at its last checked output; nil if it was not leader.
+    /// The term in which the member was leader at its last checked output; nil if it was not leader.
     var ledTerm: Term?
-    /// The time of the next iteration; nil if none is scheduled.
+    /// The time of the member's next event-loop iteration; nil if none is scheduled.
     var turnTime: MonotonicTime?
     var timerTime: MonotonicTime?
     /// How the member stays broken while the others are healed; nil if it is not left broken.
@@ -167,7 +169,7 @@ final class SimulatedMember {
     /// The number of consecutive iterations without input that ended with a deadline in the past.
     var idleTurns = 0
 
-    /// The faults that have hit its machine, or are planned for it.
+    /// The faults that have hit the member's machine, or are planned for it.
     var trouble = MachineTrouble()
     let rules: RuleChecker
 
@@ -191,7 +193,7 @@ final class SimulatedMember {
         _modify { yield &process.replica }
     }
 
-    /// The primary group's member on the same host, which starts and stops with the process.
+    /// The member of the run's first Raft group on the same host, which starts and stops with the host's process.
     var primary: SimulatedMember { group.world.primary.members[host.position] }
 
     var takesPart: Bool { inspect { $0.takesPart } }
@@ -204,10 +206,10 @@ final class SimulatedMember {
     /// True while a server reads the state over several iterations, so that no entry may be applied.
     var isBeingRead: Bool { nodeCalls?.reading.isEmpty == false }
 
-    /// Its transport address.
+    /// The member's transport address.
     var address: String { "member-\(id)" }
 
-    /// Its role, term and leader; nil if it has no replica.
+    /// The member's view of its role, term and leader; nil while it has no replica.
     var standing: RoleState? { replica?.glanceAtRole() }
 
     /// Reads the member's clocks.

@@ -8,7 +8,7 @@ final class Supervisor: GroupPart {
     var toleratesRefusals: Bool = false
 
     func planRestart(_ member: SimulatedMember, after time: Interval) {
-        // The program of its host restarts a member of a hosted group.
+        // A member of an additional Raft group is restarted by its host's process, not by the simulator.
         guard !member.group.isHosted else { return }
         member.group.schedule(.restart(member: member.position, life: member.life), at: now + time)
     }
@@ -41,7 +41,7 @@ final class Supervisor: GroupPart {
             configuration.initialMembers =
                 member.disk.visibleImage(Backup.path) == nil ? [] : group.peers
         }
-        // Delay the bootstrap long enough for the members of its former cluster to connect.
+        // Delay a wiped member's bootstrap long enough for the members of its former cluster to connect.
         if case .wiped(wasFounded: true)? = member.trouble.loss {
             configuration.bootstrapDelay = .seconds(3)
         }
@@ -118,7 +118,7 @@ final class Supervisor: GroupPart {
         world.primary.supervisor.kill(member.primary, kind)
     }
 
-    /// Ends one member of a process that dies.
+    /// Ends one member when its host's process is killed or loses power, and applies the crash to its disk.
     func kill(_ member: SimulatedMember, _ kind: CrashKind) {
         guard member.isUp else { return }
         recorder?.goesDown(member, "\(kind)", at: now)
@@ -223,7 +223,7 @@ final class Supervisor: GroupPart {
         _ member: SimulatedMember, _ state: SimulatedMember.State, silently: Bool = false
     ) {
         for call in group.requests.calls.open(of: member.position) {
-            // Its client sees the connection break.
+            // The client of a pending call sees the connection break, so a command's outcome is unknown.
             let isCommand = group.requests.calls.calls[call].kind == .command
             group.requests.finish(call, isCommand ? .unknown : .unavailable)
         }
@@ -243,7 +243,8 @@ final class Supervisor: GroupPart {
         member.host.volume.lose(member.disk)
         member.disk = SimulatedDisk()
         member.hasJoined = false
-        // Its starts are counted from the beginning again. Other checks keep it out of a cluster that has served.
+        // Peers forget the wiped member's last start id, because its starts are counted from the beginning again. Other
+        // checks keep it out of a cluster that has served.
         for peer in members { peer.peerStarts[member.id] = nil }
         member.trouble.loss = .wiped(wasFounded: group.losses.isBootstrapped)
         group.checks.logs.wiped(member.position)

@@ -37,7 +37,7 @@ struct CallJudge {
         case staleRead
     }
 
-    /// The source of a call, which gets its outcome.
+    /// Who made a call, and therefore gets its outcome.
     enum Origin: Hashable {
         /// A direct call of a `SimulatedCluster` method. No client waits for it.
         case hand
@@ -46,15 +46,15 @@ struct CallJudge {
         case client(Int)
         /// A client with a session.
         case session(Int)
-        /// A request of the member's server, as part of a round.
+        /// A request of the member's server. `token` identifies its batch of requests, and `ordinal` its position there.
         case server(token: UInt64, ordinal: Int)
-        /// A session operation of the member's server.
+        /// A request of the member's server to open, renew or close a session.
         case operation(token: UInt64)
     }
 
     struct Call {
         let kind: Kind
-        /// The position of the member that was asked.
+        /// The position, among the group's members, of the member that received the call.
         let member: Int
         let origin: Origin
         /// The checksum of a command's bytes.
@@ -66,7 +66,7 @@ struct CallJudge {
         var outcome = CallOutcome.waiting
         /// The index of the committed entry that holds the command.
         var index: LogIndex?
-        /// The checksum of the command's output on the reference machine, which never fails.
+        /// The checksum of the command's output on the reference state machine, which applies every entry without faults.
         var outputDigest: UInt32?
     }
 
@@ -82,7 +82,7 @@ struct CallJudge {
     private(set) var acknowledged = 0
     /// The number of pending calls on each member.
     private(set) var openCounts: [Int]
-    /// Looked up only.
+    /// The calls and the progress of each incarnation's stream of commands. Never iterated.
     private var streams: [StreamID: Stream] = [:]
     /// For each member, the number of the first call that may still be pending.
     private var firstOpen: [Int]
@@ -128,7 +128,7 @@ struct CallJudge {
         }
     }
 
-    /// The call that has a given sequence number in a stream.
+    /// The number of the call whose command has a given sequence number in a member's stream of commands.
     func call(_ sequence: UInt64, in stream: StreamID) -> Int? {
         guard let calls = streams[stream]?.calls, sequence > 0, sequence <= calls.count else {
             return nil
@@ -248,7 +248,8 @@ struct CallJudge {
 }
 
 extension CallJudge.Call {
-    /// Whether a reply to this call counts as acknowledged. The users of a server count their own replies.
+    /// Whether a reply to this call counts toward the run's acknowledged calls. A server's own calls do not, because
+    /// its clients count the replies that they get.
     var isOfCaller: Bool {
         switch origin {
         case .server, .operation, .probe: false

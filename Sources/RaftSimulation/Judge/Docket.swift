@@ -9,11 +9,12 @@ final class Docket {
     private(set) var failure: SimulationFailure?
     /// True once there is a failure, or the run has ended early without one.
     private(set) var isClosed: Bool = false
-    /// For a hosted group or a second cluster: its name, and the docket that it reports to.
+    /// For an additional Raft group or a second cluster: its name, and the collector that gets its failures too.
     private var parent: (place: String, docket: Docket)?
-    /// Replays the log to find out why a member differs, and returns the failure to report.
+    /// Replays the log to find out why a member's state or output is wrong, and returns the failure to report.
     var diagnose: ((SimulationFailure) -> SimulationFailure)?
-    /// The commands that have no effect on any state machine of the run; see ``CrashingCommands/Bug/isInert``.
+    /// The crashing commands that change no state, which every state machine of the run skips; see
+    /// ``CrashingCommands/Bug/isInert``.
     var skipped: [CommandPosition] = []
 
     init() {}
@@ -47,7 +48,7 @@ final class Docket {
         note(SimulationFailure(property: property, found: found, expected: expected))
     }
 
-    /// Records a violated property, unless the run is already over, and passes it on to the parent docket.
+    /// Records a violated property, unless the run is already over, and passes it on to the whole run's collector.
     func note(_ failure: SimulationFailure) {
         guard !isClosed, parent?.docket.isClosed != true else { return }
         (self.failure, isClosed) = (failure, true)

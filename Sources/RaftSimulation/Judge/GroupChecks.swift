@@ -2,12 +2,12 @@
 
 internal import Raft
 
-/// Owns the ghost state of a group's logs, time and membership, and checks every output of a member against it.
+/// Owns the checkers' records of a group's logs, time and membership, and checks every member's outputs against them.
 final class GroupChecks: GroupPart {
     var logs: LogJudge
     var times: TimeJudge
     var memberships: MembershipChecker
-    /// True if the group began with a backup. The models of its sessions and tokens then lack their history.
+    /// True if the group began with a backup. The models of its sessions and idempotency tokens then lack their history.
     private var isRestored: Bool = false
 
     override init(_ group: SimulatedGroup) {
@@ -49,10 +49,10 @@ final class GroupChecks: GroupPart {
         member.isDiskSilent = isSilent
     }
 
-    /// Checks the log that a member has just recovered against the ghost state.
+    /// Checks the log that a member has just recovered against the checker's record of what it had written.
     ///
-    /// On every fourth start, this reads the whole log again through the map that later reads rely on. On the other
-    /// starts, it reuses the entries at the end of the log that recovery has already read.
+    /// On every fourth start, this reads the whole log again through the map of entry positions that later reads rely
+    /// on. On the other starts, it reuses the entries at the end of the log that recovery has already read.
     func audit(_ recovered: RecoveredLog, _ member: SimulatedMember) {
         guard case .recovering(let founding) = member.process.phase else { return }
         if logs.lastCommitted == .zero, founding.origin.last != .zero {

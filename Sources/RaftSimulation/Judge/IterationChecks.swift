@@ -14,7 +14,8 @@ final class IterationChecks: GroupPart {
         guard let queues = member.replica?.glanceAtQueues() else { return }
         let limits = profile.options.core
         bound("reads", queues.reads, limits.waitingReads, member)
-        // The limit allows for one extra part, which says that the snapshot is abandoned.
+        // At most five snapshot parts may be queued. That includes one extra part, which says that
+        // the snapshot is abandoned.
         bound("parts of a snapshot", queues.snapshotParts, 5, member)
         for place in glance.progress.indices {
             bound("appends", glance.progress[place].inflightCount, limits.inflightMessages, member)
@@ -49,7 +50,8 @@ final class IterationChecks: GroupPart {
         }
         leader.rules.holdsLease(until: end, among: voters)
         let ends = leader.worldTime(end)
-        // A promise does not stop a vote for the target of a transfer, however late TimeoutNow reaches that target.
+        // A leader must hold no lease after sending TimeoutNow. The voters' promises do not stop votes for the target
+        // of a transfer, however late TimeoutNow reaches that target.
         if group.checks.logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {
             fail(
                 "a leader that has told a successor to campaign has no lease",
@@ -58,7 +60,7 @@ final class IterationChecks: GroupPart {
             return
         }
         func keeps(_ voter: MemberID) -> Bool {
-            // A member that is down renews its promise when it restarts.
+            // Count a member that is down as keeping its promise not to vote, because it renews that when it restarts.
             guard voter != leader.id,
                 let promise = members.first(where: { $0.id == voter })?.promisedUntil
             else { return true }

@@ -115,7 +115,7 @@ extension LogJudge {
     }
 
     /// Checks that the log on disk matches the committed log up to each commit index that a member writes.
-    /// - Parameter jobs: How many of the newest jobs to look at.
+    /// - Parameter jobs: How many of the member's newest log writes to check.
     mutating func checkCommitsWritten(by member: Int, jobs: Int) {
         let count = ghosts[member].jobs.count
         for position in max(0, count - jobs)..<count {

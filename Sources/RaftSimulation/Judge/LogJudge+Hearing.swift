@@ -49,7 +49,8 @@ extension LogJudge {
         }
     }
 
-    /// Checks, after the frames of an output, that a member has replied to every heartbeat of an earlier term.
+    /// Checks that a member has replied to every heartbeat of an earlier term. Call it after the
+    /// member's frames are sent.
     /// - Parameter takesPart: False if the member has dropped its state to restart from a snapshot.
     ///   It then owes no replies.
     mutating func hasSpoken(_ member: Int, takesPart: Bool) {

@@ -4,7 +4,7 @@ internal import Raft
 
 // Tracks and checks each member's log, in memory and on disk.
 extension LogJudge {
-    /// Checks a member's state after an iteration, and updates its ghost state.
+    /// Checks a member's state after an event-loop iteration, and updates the checker's record of that member.
     /// - Parameter leads: True if the member is leader, and was leader of the same term before the iteration.
     /// - Returns: True if the member has truncated its log.
     mutating func sees(_ glance: Replica.Glance, of member: Int, leads: Bool) -> Bool {
@@ -19,7 +19,7 @@ extension LogJudge {
         return truncates
     }
 
-    /// Checks a member's term, vote and in-memory log after an iteration, and updates its ghost state.
+    /// Checks a member's term, vote and in-memory log after an iteration, and updates the checker's record of them.
     /// - Parameter leads: True if the member is leader, and was leader of the same term before the iteration.
     /// - Returns: True if the member has truncated its log.
     mutating func sees(
@@ -68,7 +68,8 @@ extension LogJudge {
         return truncates
     }
 
-    /// Whether a member's log still has its earlier entry at an index. A compacted entry counts if it is committed.
+    /// Whether a member's log still has the entry that the checker last saw at an index. A
+    /// compacted entry counts if it is committed.
     private func keeps(_ index: LogIndex, _ log: TermIndex, _ member: Int) -> Bool {
         switch log.term(at: index) {
         case .term(let term): ghosts[member].memory.mark(at: index)?.term == term
@@ -233,8 +234,8 @@ extension LogJudge {
         var match: (image: Image, kept: Int)?
         for kept in 0...jobs.count {
             if kept > 0 { image.perform(jobs[kept - 1]) }
-            // After damage, the log may begin behind entries that were never committed. So take the
-            // base from this image.
+            // After disk damage, the log may begin after entries that were never committed. So take the chain hash at
+            // its base from the member's expected log, not from the committed log.
             if !recovered.isWhole, let start = image.mark(at: base) {
                 chain = entries.reduce(start) { Mark(after: $0, $1) }.chain
             }

@@ -56,7 +56,8 @@ extension LogJudge {
         guard let newest = ghosts[member].electorates.last else { return false }
         func holds(_ id: MemberID) -> Bool { members.firstIndex(of: id).map(condition) ?? false }
         if newest.decides(holds) { return true }
-        // The newest configuration may have been appended in the same iteration, after the decision.
+        // Also accept a quorum of the previous configuration if the newest was appended in this iteration, because that
+        // may have happened after the election or commit.
         let before = ghosts[member].electorates.dropLast().last
         return ghosts[member].isReconfigured && before?.decides(holds) ?? false
     }
@@ -77,7 +78,7 @@ extension LogJudge {
 
     /// Checks that a member uses its newest configuration, and that a leader did not append that one too early.
     ///
-    /// Call it after the member's ghost log has been updated for the iteration.
+    /// Call it after the checker's copy of the member's log has been updated for the iteration.
     mutating func checkMembers(_ glance: Replica.Glance, of member: Int) {
         guard let newest = ghosts[member].electorates.last else { return }
         if glance.configuredAt != newest.index {
@@ -107,7 +108,7 @@ extension LogJudge {
         if let next = Electorate(entry) { electorates.append(next) }
     }
 
-    /// Sets up the ghost state of a new member, whose directory holds only the metadata of its starting point.
+    /// Sets up the checker's record of a new member, whose directory holds only the metadata of its starting point.
     mutating func joined(_ member: Int, at origin: Origin) {
         let base = origin.last
         guard base.index <= lastCommitted else {
@@ -121,7 +122,7 @@ extension LogJudge {
             hardState: HardState(term: base.term))
         ghosts[member] = Ghost(memory: image, written: image, durable: image)
         ghosts[member].electorates = electorates.filter { $0.index <= base.index }
-        // The leader began to probe this member before it had a directory. Start counting the probes again.
+        // The leader began to probe the new member's log before it had a directory. Start counting those probes again.
         for leader in ghosts.indices {
             searches[leader * members.count + member] = Search(
                 term: ghosts[leader].memory.hardState.term)

@@ -8,9 +8,9 @@ extension LogJudge {
     /// The progress of one leader's search for the point where one follower's log diverges.
     struct Search {
         var term = Term.zero
-        /// The index of the last probe.
+        /// The log index at which the leader last probed whether the follower's log matches.
         var previous = LogIndex.zero
-        /// The number of indexes probed so far.
+        /// The number of log indexes at which the leader has probed the follower so far.
         var count: UInt64 = 0
         /// The lowest index up to which the logs have matched at any time during this search.
         var common = LogIndex.zero

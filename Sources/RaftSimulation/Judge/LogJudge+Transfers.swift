@@ -8,7 +8,8 @@ extension LogJudge {
     mutating func checkTransfer(_ glance: Replica.Glance, of member: Int) {
         let before = ghosts[member].handOverEnd
         ghosts[member].handOverEnd = glance.handOverEnd
-        // One transfer may end and the next begin in the same iteration. The deadline tells them apart.
+        // Check only if the same leadership transfer lasted through the iteration. One may end and the next begin
+        // within an iteration, and the deadline tells them apart.
         guard before != nil, glance.handOverEnd == before,
             glance.hardState.term == ghosts[member].memory.hardState.term,
             glance.log.lastIndex > ghosts[member].memory.lastIndex

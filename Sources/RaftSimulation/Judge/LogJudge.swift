@@ -12,7 +12,7 @@ struct LogJudge {
         var chain: UInt64
         var term: Term
         var time: ClusterTime
-        /// The size of the log through this entry.
+        /// The total size in bytes of all log entries up to and including this one.
         var logBytes: Int = 0
 
         static let start = Mark(chain: 0, term: .zero, time: .zero)
@@ -33,7 +33,7 @@ struct LogJudge {
         }
     }
 
-    /// What one log job changes.
+    /// What one write to a member's log changes: term and vote, truncation, new entries and commit index.
     struct Job {
         let sequence: UInt64
         let hardState: HardState
@@ -65,7 +65,7 @@ struct LogJudge {
         }
     }
 
-    /// The ghost state of one member.
+    /// What the checker records about one member, unseen by that member (its ghost state).
     struct Ghost {
         /// The log as the member sees it.
         var memory = Image()
@@ -77,7 +77,7 @@ struct LogJudge {
         var replaced: ArraySlice<Mark> = []
         /// The durable log at the time when the disk was wiped.
         var wiped = Image()
-        /// The submitted jobs that are not synced yet. Applying them to `durable` gives `written`.
+        /// The submitted log writes that are not synced yet. Applying them to `durable` gives `written`.
         var jobs = Queue<Job>()
         /// The entries of the in-memory log that no member has committed yet.
         var open = Queue<LogEntry>()
@@ -103,7 +103,7 @@ struct LogJudge {
     /// A committed entry.
     struct Committed {
         let mark: Mark
-        /// The term of the leader that committed it, which may be later than its own.
+        /// The term of the leader that committed the entry, which may be later than the entry's own term.
         let committedIn: Term
         let checksum: UInt32
         var stateHash: UInt64?
@@ -119,9 +119,10 @@ struct LogJudge {
     /// The committed entries by index. Position 0 is a placeholder before the first entry.
     var committed = [Committed(mark: .start, committedIn: .zero, checksum: 0, stateHash: nil)]
     let docket: Docket
-    /// The states that a standby has installed. A member has the old state at that index until it reloads. Only looked up.
+    /// The hashes of the states that a standby cluster has copied from its source, by the index of the installing
+    /// entry. A member has the old state at that index until it reloads. Never iterated.
     var installedHashes: [LogIndex: UInt64] = [:]
-    /// The leader of each term. Only looked up.
+    /// The leader of each term. Never iterated.
     var leaders: [Term: MemberID] = [:]
     /// The first entry seen at each index. `otherSeen` has the chain hashes of entries of other terms at that index.
     var firstSeen: [Mark] = [.start]
@@ -130,11 +131,12 @@ struct LogJudge {
     var votes: [LogEnd: MemberID] = [:]
     /// The end of each candidate's log, by term and the candidate's position.
     var requests: [LogEnd: LogEnd] = [:]
-    /// The search of each leader for each follower, at `leader * members.count + follower`.
+    /// Each leader's search for where each follower's log diverges, at `leader * members.count + follower`.
     var searches: [Search]
-    /// The votes of members that had heard from no leader in their current incarnations. Only looked up.
+    /// The votes of members that had heard from no leader since they started, and so did not know
+    /// the cluster time. Never iterated.
     var ignorantVotes: Set<LogEnd> = []
-    /// The highest index that was announced as synced, by term and receiver. Only looked up.
+    /// The highest log index that a sync notice has announced as durable, by term and receiver. Never iterated.
     var syncNotices: [LogEnd: LogIndex] = [:]
     /// The number of TimeoutNow messages that leaders have sent.
     var successorsTold = 0
@@ -148,7 +150,7 @@ struct LogJudge {
         searches = Array(repeating: Search(), count: members.count * members.count)
     }
 
-    /// Lets placeholders stand for the entries that a backup covers.
+    /// Starts the committed log of a group that is restored from a backup, with a placeholder for each covered entry.
     mutating func begin(withBackupAt origin: Origin) {
         let mark: Mark = Mark(chain: 1, term: origin.last.term, time: origin.time)
         let count: Int = Int(origin.last.index.rawValue)

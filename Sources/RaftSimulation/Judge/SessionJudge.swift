@@ -12,7 +12,7 @@ struct SessionJudge {
     /// A committed command of a session.
     struct Record {
         let stamp: SessionStamp
-        /// The client that proposed it; nil if it was proposed directly through `SimulatedCluster`.
+        /// The client that proposed the command; nil if it was proposed directly through `SimulatedCluster`.
         let client: Int?
         let outcome: RecordOutcome
         /// The checksum of the output.
@@ -22,7 +22,7 @@ struct SessionJudge {
     }
 
     private var model: SessionModel
-    /// Looked up only.
+    /// The log index and output checksum of each executed session command. Never iterated.
     private var executions: [Place: (index: LogIndex, digest: UInt32)] = [:]
     private var denied: [Place: LogIndex] = [:]
     /// The number of times that each client's command has been executed.
@@ -39,13 +39,13 @@ struct SessionJudge {
         docket.note(property, found: found, expected: expected)
     }
 
-    /// Advances the model to a committed entry. Call it before the entry's commands are checked.
+    /// Advances the model of the session table to a committed entry. Call it before the entry's commands are checked.
     mutating func begin(_ entry: LogEntry) {
         index = entry.index
         model.begin(entry)
     }
 
-    /// Advances the model past a committed entry that promotes a standby.
+    /// Advances the model of the session table past a committed entry that promotes a standby cluster to primary.
     mutating func promote(_ entry: LogEntry) { model.promote(by: entry) }
 
     /// Returns and clears the coverage points that were reached since the last call.
@@ -87,7 +87,8 @@ struct SessionJudge {
                     "a command refused as never carried out never is", "\(name) refused",
                     "its reply or an unknown outcome: it was executed at \(first.index)")
             }
-        // The command's member stream has ended, so the command never reached the session.
+        // The incarnation that proposed the command has ended its command stream, so the command
+        // never reached the session.
         case .refused(.outcomeUnknown): return
         case .refused, .session: break
         }

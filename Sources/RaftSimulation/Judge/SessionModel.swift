@@ -17,13 +17,13 @@ struct SessionModel {
 
     fileprivate struct Session {
         let id: SessionID
-        /// In milliseconds.
+        /// The idle time after which the session expires, in milliseconds.
         let lifetime: Int64
         var lastUse: ClusterTime
         var acknowledged: UInt64 = 0
         var highest: UInt64 = 0
         var replies: [Reply] = []
-        /// The size that `SessionTable` accounts for the session.
+        /// The size in bytes that `SessionTable` counts for this session against its memory limit.
         var byteCount = 128
     }
 
@@ -35,11 +35,11 @@ struct SessionModel {
     private static let sweepInterval: Int64 = 1000
     private static let lifetimes: ClosedRange<Int64> = 1000...86_400_000
     private static let window: UInt64 = 1024
-    /// The size in bytes of the largest reply that is kept. It also applies to commands with tokens.
+    /// The size in bytes of the largest reply that is kept for retries, both in sessions and for idempotency tokens.
     static let replyBytes = 4096
 
     private let profile: SessionProfile
-    /// Least recently used first.
+    /// The open sessions, least recently used first.
     private var sessions: [Session] = []
     /// The ended sessions that are still remembered, oldest first.
     private var ended: [(id: SessionID, highest: UInt64)] = []
@@ -52,7 +52,7 @@ struct SessionModel {
 
     init(_ profile: SessionProfile) { self.profile = profile }
 
-    /// Advances the model to the time of a committed entry.
+    /// Advances the model of the session table to the time of a committed entry, which may expire sessions.
     mutating func begin(_ entry: LogEntry) {
         begin(isTermStart: entry.kind == .termStart, at: entry.time)
     }
@@ -67,7 +67,8 @@ struct SessionModel {
         if now.milliseconds - lastSweep.milliseconds >= Self.sweepInterval { sweep() }
     }
 
-    /// A promotion counts as a change of leader, and skips the ids that the source may have issued.
+    /// Applies a standby cluster's promotion. It counts as a change of leader, and skips the session ids that the
+    /// source cluster may have issued.
     mutating func promote(by entry: LogEntry) {
         lastID += 1 << 32 + UInt64(entry.checksum) << 10
         begin(isTermStart: true, at: entry.time)

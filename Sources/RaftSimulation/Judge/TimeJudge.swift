@@ -25,10 +25,11 @@ struct TimeJudge {
     /// The old leader's time takes two frames to reach the new leader: one to a voter, and one from that voter.
     private var loss: Int { max(1_000_000_000, frameAges) }
     var frameAges: Int { ages.longest + ages.next }
-    /// The tolerance for rounding in nanoseconds. A clock and the clock that sets it each show whole milliseconds.
+    /// The tolerance for rounding in nanoseconds. A leader's clock and the clock that it was set
+    /// from each show whole milliseconds.
     static let grain = 2_000_000
 
-    /// A clock that runs at the highest or the lowest allowed rate.
+    /// A bound on cluster time: a clock that runs at the highest or the lowest allowed rate.
     private struct Bound {
         private var value: Int
         private var at: MonotonicTime
@@ -62,11 +63,14 @@ struct TimeJudge {
     private(set) var gain = 0
     /// The most that cluster time has lost on true time between any two moments, in nanoseconds.
     private(set) var delay = 0
-    /// Gets each reading of the newest leader's clock less true time, in milliseconds, and whether an election explains a step.
+    /// Called with each error of the newest leader's clock against true time, in milliseconds, and with whether a
+    /// recent election allows the clock to jump.
     var onReading: ((_ error: Int64, _ mayStep: Bool) -> Void)?
-    /// Until when the newest leader may set its clock. After a restart of all, it first waits for a majority of wall clocks.
+    /// Until when the newest leader's clock may jump. After all members have restarted, the leader first waits for the
+    /// wall clocks of a majority.
     private var startEnd: MonotonicTime = .zero
-    /// True if the newest leader was elected without a known time, and no server has limited its start since.
+    /// True if the newest leader was elected without knowing the cluster time, and its server has
+    /// not called `limitClockStart` since.
     private var awaitsLimit: Bool = false
     private let docket: Docket
 
@@ -142,20 +146,22 @@ struct TimeJudge {
         (startEnd, awaitsLimit) = (now + .seconds(isSet ? 3 : 0), isSet)
     }
 
-    /// Records that a leader's server has limited its start. A leader that started without that limit may now set its clock.
+    /// Records that a leader's server has set an upper bound on the cluster time at which the group resumes. A leader
+    /// that was elected without that bound may now move its clock.
     mutating func startLimited(at now: MonotonicTime) {
         guard exchange(&awaitsLimit, with: false) else { return }
         startEnd = max(startEnd, now + .milliseconds(100))
     }
 
-    /// A leader has appended a promotion, which has the source's time if that is ahead.
+    /// Raises the upper bound on cluster time to `stamp` when a leader's clock may jump there. For example, a standby's
+    /// promotion takes the source cluster's time if that is ahead.
     mutating func promoted(with stamp: ClusterTime, at now: MonotonicTime) {
         guard let old = bounds?.fastest else { return }
         let value: Int = max(fastest(old, at: now), Int(stamp.milliseconds) * 1_000_000)
         bounds?.fastest = Bound(value, at: now)
     }
 
-    /// Checks a reading of a leader's clock against the bounds.
+    /// Checks that a leader's cluster time never goes back, and runs neither faster nor slower than drift allows.
     mutating func shows(
         _ clock: ClusterTime, of member: MemberID, in term: Term, at now: MonotonicTime
     ) {

@@ -2,12 +2,12 @@
 
 internal import Raft
 
-/// Checks the outcomes of commands with tokens against an independent model of the token table.
+/// Checks the outcomes of commands with idempotency tokens against an independent model of the token table.
 ///
 /// The model computes from the committed log which tokens are remembered, and so which outcome each
 /// command must have.
 struct TokenJudge {
-    /// A committed command with a token.
+    /// A committed command with an idempotency token.
     struct Record {
         let token: CommandToken
         /// The checksum of the command's bytes.
@@ -24,26 +24,26 @@ struct TokenJudge {
         let digest: UInt32
         let index: LogIndex
         let begin: ClusterTime
-        /// The size that the members' token table accounts for the token.
+        /// The size in bytes that the members count for this idempotency token against their memory limit.
         let byteCount: Int
-        /// False if the reply was too long to keep.
+        /// False if the command's reply was too long to keep for retries.
         let isKept: Bool
     }
 
-    /// The minimum age at which a token may be evicted for another one, in milliseconds.
+    /// The minimum age at which an idempotency token may be evicted for another one, in milliseconds.
     private static let age: Int64 = 10_000
 
     private let profile: SessionProfile
-    /// The remembered tokens. Only looked up.
+    /// The first use of each idempotency token that is still remembered. Never iterated.
     private var uses: [[UInt8]: Use] = [:]
-    /// The remembered tokens, sorted by the end of their windows, and then by the order of use.
+    /// The remembered idempotency tokens, sorted by their expiry times, and then by the order of use.
     private var ends: [(token: [UInt8], end: ClusterTime)] = []
     private var byteCount = 0
-    /// All tokens that have ever been used. Only looked up.
+    /// All idempotency tokens that have ever been used. Never iterated.
     private var everUsed: Set<[UInt8]> = []
     /// The coverage points that were reached and have not been counted yet.
     private var reached: [SimulationMark] = []
-    /// The number of executions of each numbered command. Only one client proposes such a command.
+    /// How often each workload command was executed, by its number. Only one client proposes each such command.
     private var counts: [Int: Int] = [:]
     var docket: Docket
 
@@ -59,10 +59,10 @@ struct TokenJudge {
         return reached
     }
 
-    /// Whether a token was used before.
+    /// Whether an idempotency token was used before, even if it has been forgotten since.
     func isKnown(_ token: CommandToken) -> Bool { everUsed.contains(token.bytes) }
 
-    /// Checks the outcome of a committed command with a token.
+    /// Checks the outcome of a committed command with an idempotency token against the model.
     /// - Parameter number: The number of the workload's command; nil if the executions of this
     ///   command are not counted.
     /// - Parameter expected: Returns the checksum of the output for the nth execution of a numbered command.
@@ -70,7 +70,8 @@ struct TokenJudge {
         _ record: Record, number: Int?, in entry: LogEntry,
         expected: (_ number: Int, _ times: Int) -> UInt32
     ) {
-        // The command's member stream has ended, so the command never reached the token table.
+        // The incarnation that proposed the command has ended its command stream, so the token
+        // table never saw the command.
         if case .refused(.outcomeUnknown) = record.outcome { return }
         var name: String {
             "a command with token \(Self.hexadecimal(record.token.bytes)) at \(entry.index)"

@@ -10,10 +10,10 @@ struct VersionJudge {
 
     init(docket: Docket) { self.docket = docket }
 
-    /// The version in force after the last committed entry; nil until the cluster is bootstrapped.
+    /// The machine version in force after the last committed entry; nil until the cluster is bootstrapped.
     var newest: MachineVersion? { steps.last?.version }
 
-    /// Checks the version with which a member starts from the initial state of the cluster.
+    /// Checks the machine version with which a member starts from the initial state of the cluster.
     /// - Parameter unable: The members that have never run a program that supports this version.
     mutating func founded(in version: MachineVersion, member: MemberID, unable: [MemberID]) {
         if !unable.isEmpty {
@@ -32,7 +32,7 @@ struct VersionJudge {
             expected: "\(first.version)")
     }
 
-    /// Records the version that a committed entry sets, if any, and checks that it is higher than the last.
+    /// Records the machine version that a committed entry sets, if any, and checks that it is higher than the last.
     mutating func committed(_ entry: LogEntry) {
         guard entry.kind == .versions, let last = steps.last,
             let version = try? entry.versions().machine
@@ -46,7 +46,7 @@ struct VersionJudge {
         steps.append((entry.index, version))
     }
 
-    /// Checks the version that is in force on a member after it has applied an entry.
+    /// Checks the machine version that is in force on a member after it has applied an entry.
     /// - Parameter said: The version that the member reports, if it reports one.
     mutating func applied(
         _ entry: LogEntry, on member: MemberID, running programs: ClosedRange<MachineVersion>,
@@ -72,7 +72,7 @@ struct VersionJudge {
                 "the member stops: version \(step.version) is in force since entry \(step.index)")
     }
 
-    /// Checks that all members support the version that a leader raises the cluster to.
+    /// Checks that all members support the machine version that a leader raises the cluster to.
     /// - Parameter unable: The members that have run no program with this version for the last election timeout.
     mutating func raised(to version: MachineVersion, by leader: MemberID, unable: [MemberID]) {
         guard !unable.isEmpty else { return }

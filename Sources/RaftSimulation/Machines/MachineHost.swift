@@ -2,13 +2,13 @@
 
 internal import Raft
 
-/// The non-generic interface to the members' state machines, their servers and the users.
+/// The non-generic interface to the members' state machines, their servers and the servers' clients.
 ///
 /// Only one call per entry or read crosses into generic code. The rest of the simulator is compiled once.
 protocol MachineHost: AnyObject {
     var recorder: SimulationRecorder? { get set }
 
-    /// Adds a member to a hosted group.
+    /// Creates the state machine of a new member of one of the additional Raft groups that share the hosts' processes.
     func addMember(_ id: MemberID, running versions: ClosedRange<MachineVersion>)
 
     /// Gives a starting member a state machine in its initial state, and a server without connections.
@@ -30,14 +30,14 @@ protocol MachineHost: AnyObject {
     /// The error with which a member's state machine has failed to read its state from disk, if any.
     func stateFailure(_ member: Int) -> RaftError?
 
-    /// The means to restore a state machine from a snapshot.
+    /// Returns the functions with which recovery restores a state machine from a snapshot.
     func restoration(running versions: ClosedRange<MachineVersion>, values: ValueDirectory?)
         -> Restoration
 
     /// Performs the next slice of work on a member's snapshot.
     func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart?
 
-    /// True if no capture can begin until further iterations have cleared the machine's deferred work.
+    /// True if no snapshot can begin until further iterations have cleared the state machine's deferred work.
     func isClearingForCapture(_ member: Int) -> Bool
 
     /// Starts the reference machine, which never fails, from the group's initial state.
@@ -49,7 +49,7 @@ protocol MachineHost: AnyObject {
     /// The machine version in force on a member.
     func version(_ member: Int) -> MachineVersion
 
-    /// The versions that the machine declares.
+    /// The machine versions that the state machine type declares.
     var machineVersions: ClosedRange<MachineVersion> { get }
 
     /// Tests whether bytes are a valid command of the state machine.
@@ -57,10 +57,10 @@ protocol MachineHost: AnyObject {
 
     var inspector: CommandInspector { get }
 
-    /// The commands that a member's state has skipped ahead of their decisions.
+    /// The crashing commands that a member's state machine has skipped, but whose skip decisions it has not applied yet.
     func skipped(on member: Int) -> [CommandPosition]
 
-    /// Removes the record that a member has skipped an inert command, as if the member had executed it.
+    /// Removes the record that a member has skipped a command that changes no state, as if it had executed the command.
     func forgetSkip(of command: CommandPosition, on member: Int)
 
     /// Applies an entry, or a part of it. Call it again with the same entry until that entry is complete.
@@ -75,7 +75,7 @@ protocol MachineHost: AnyObject {
     /// The checksum of an output of the entry just applied.
     func digest(ofOutput output: Int, of member: Int) -> UInt32
 
-    /// Keeps the output of a call.
+    /// Stores an output of the entry just applied as the result of a call, so that its caller can look it up.
     func keep(_ output: Int, of member: Int, for call: Int)
 
     /// Evaluates a read on a member's current state.
@@ -89,7 +89,7 @@ protocol MachineHost: AnyObject {
 
     /// The next deadline of a member's state machine.
     func nextDeadline(_ member: Int) -> ClusterTime?
-    /// Whether a member's state has sessions or tokens.
+    /// Whether a member's state has client sessions or idempotency tokens.
     func hasSessionClients(_ member: Int) -> Bool
 
     /// Draws a client's next call from the given random stream.
@@ -114,10 +114,10 @@ protocol MachineHost: AnyObject {
     func serveValues(of process: inout Member, on member: Int, isBeingRead: Bool, at now: Moment)
         -> ValueWork
 
-    /// Describes the state of which a member begins a snapshot.
+    /// Records the state hash and sessions of a member that begins a snapshot, to check the finished snapshot against.
     func capturedState(_ member: Int) -> CapturedState
 
-    /// Describes how the body of a snapshot differs from a state; nil if it matches.
+    /// Describes how the body of a snapshot differs from the state recorded when it began; nil if it matches.
     func problem(withBody body: [UInt8], of state: CapturedState) -> String?
 
     // MARK: Log shipping
@@ -130,12 +130,12 @@ protocol MachineHost: AnyObject {
     /// Whether the workload has commands for session clients.
     var hasSessions: Bool { get }
 
-    /// A command with a token, encoded.
+    /// Encodes the workload command with this number under an idempotency token, and returns it with its checksum.
     func tokenBatch(
         _ number: Int, _ token: CommandToken
     ) -> (batch: ProposalBatch, digests: [UInt32])
 
-    /// A command of a client with a session, encoded.
+    /// Encodes a session client's command with its session id and sequence number, and returns it with its checksum.
     func sessionBatch(
         _ client: Int, _ stamp: SessionStamp
     ) -> (batch: ProposalBatch, digests: [UInt32])
@@ -148,40 +148,40 @@ protocol MachineHost: AnyObject {
 
     // MARK: The front
 
-    /// Whether clients are users that talk to servers.
+    /// Whether clients connect to simulated servers, instead of calling members directly.
     var hasFront: Bool { get }
 
-    /// Whether a script drives the run.
+    /// Whether the workload is a script that drives the run itself, instead of clients that draw random calls.
     var isScripted: Bool { get }
 
     /// Delivers an event to a member's server.
     func tell(_ server: Int, _ event: ServerEvent)
 
-    /// Connects the node of a member's new server to its state machine; nil if the server has no node.
+    /// Connects the simulated `RaftNode` of a member's new server to its state machine; nil if the server has no node.
     func attachNode(of server: Int) -> NodeCalls?
 
     /// The applied index and the state hash that a status reports; nil while an entry is partly applied.
     func wholeState(_ member: Int) -> (index: LogIndex, hash: UInt64?)?
 
-    /// Takes the next round of requests from a member's server.
+    /// Takes the next request that a member's server has for its member, such as a batch of commands or a read.
     func takeRound(of server: Int) -> ServerRound?
 
-    /// Completes a command of a server's round. An output refers to the entry just applied.
+    /// Gives a server the result of one command of the batch `round`. An output refers to the entry just applied.
     func finish(_ round: UInt64, ordinal: Int, of server: Int, _ end: ServerCommandEnd)
 
     /// Completes a session operation of a server. An output refers to the entry just applied.
     func finish(operation: UInt64, of server: Int, _ end: ServerCommandEnd)
 
-    /// Lets a server answer a round of reads, or fails that round with an error.
+    /// Lets a server answer the batch of reads `round`, or fails that batch with an error.
     func finishRead(_ round: UInt64, of server: Int, _ error: ReadError?)
 
     /// Takes the pending output of a member's server.
     func flush(_ server: Int) -> [ServerOutput]
 
-    /// Delivers an event to a user.
+    /// Delivers an event to a simulated client of the servers, which adds its actions to `turn`.
     func take(_ event: UserEvent, by user: Int, _ turn: inout UserTurn)
 
-    /// Checks the history that users observed, allowing for the given error of cluster time.
+    /// Checks the history that the servers' clients observed, allowing for the given error of cluster time.
     func verdict(within bounds: TimeBounds) -> SimulationFailure?
 }
 
@@ -192,10 +192,10 @@ struct AppliedEntry {
     /// Their outputs are available by position until the next entry is applied.
     let own: [UInt64]
     let deadline: ClusterTime?
-    /// The machine version in force after it.
+    /// The machine version in force after the entry.
     let version: MachineVersion
     let stateHash: UInt64
-    /// Whether the machine wants a snapshot.
+    /// Whether the state machine has requested a snapshot.
     let wantsSnapshot: Bool
 }
 
@@ -207,12 +207,12 @@ struct ReferenceEntry {
     let outcomes: [RecordOutcome]
     /// The sizes of the outputs in bytes; empty unless `hasSessions` is true.
     let sizes: [Int]
-    /// Whether any command of the entry involves a session or a token.
+    /// Whether any command of the entry involves a session or an idempotency token.
     let hasSessions: Bool
     let stateHash: UInt64
-    /// The hash of the copy that replaces that state, if the entry installs one.
+    /// The hash of the state that a standby has copied from its source cluster, if the entry installs such a copy.
     let installedHash: UInt64?
-    /// Whether the group was a standby before the entry, and the source's last entry that it had applied.
+    /// Whether the group was a standby before the entry, and the last entry of its source cluster that it had applied.
     let wasStandby: Bool
     let sourceIndex: LogIndex?
 }
@@ -241,7 +241,7 @@ enum ServerRound {
     case admin(AdminCall)
 }
 
-/// How a command of a server's round ended.
+/// How a command that a server has proposed ended.
 enum ServerCommandEnd {
     /// The position of the command's output among the outputs of the entry just applied.
     case output(Int, at: LogIndex)

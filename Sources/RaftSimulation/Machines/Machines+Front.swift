@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// The non-generic interface to servers and users.
+// The non-generic interface to the simulated servers and their clients.
 extension Machines where Machine: ~Copyable {
     var hasFront: Bool { front != nil }
     var isScripted: Bool { workload.script != nil }

@@ -29,14 +29,15 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     let steps: Int
     private(set) var ids: [MemberID]
     private(set) var stations: [Station]
-    /// The stations' servers.
+    /// Each member's server, accessible without generic code.
     private(set) var seats: [ServerSeat]
     /// The reference machine, which every member must match. It applies each entry on commit, and never restarts.
     let reference: Station
-    /// nil for state machines behind servers, because those are large, and their members restart often enough.
+    /// Two extra state machines that test snapshot restores and deadlines. nil for state machines behind servers,
+    /// because those are large, and their members restart often enough.
     let twins: Twins<Machine>?
     let log: CommittedLog<Machine>
-    /// The committed entries with parts of a copy, since the last one was installed.
+    /// The committed entries that carry parts of a source cluster's state to a standby, since the last installation.
     var copyParts: [LogEntry] = []
     private var codecs: CodecJudge
     let workload: SimulationWorkload<Machine>
@@ -47,19 +48,19 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     private let readsFromDisk: Bool
     let front: SimulatedFront<Machine>?
     var users: [any SimulatedUser] = []
-    /// The commands that clients have proposed, by call number. Only looked up.
+    /// The commands that clients have proposed, by call number. Never iterated.
     private var commands: [Int: Machine.Command] = [:]
     /// The stateful clients by number, and the last answer that each has got.
     private var minds: [SimulationWorkload<Machine>.Mind] = []
     private var answers: [SimulationWorkload<Machine>.Answer?] = []
     let audits: [any StepAudit]
     private var observations: [Int: (borrowing Machine) -> String] = [:]
-    /// The results of calls that did not go through a server, by call number. Only looked up.
+    /// The results of calls that did not go through a server, by call number. Never iterated.
     private(set) var outputs: [Int: Machine.Output] = [:]
     private(set) var results: [Int: CommandOutcome<Machine.Output>] = [:]
     private(set) var observed: [Int: String] = [:]
     private let docket: Docket
-    /// nil unless a timeline is being recorded.
+    /// Records calls and outputs in the run's timeline; nil unless a timeline was requested.
     var recorder: SimulationRecorder?
 
     init(
@@ -81,7 +82,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         seats = members.map { _ in ServerSeat() }
         reference = Station(environment, limits, programs)
         front = workload.makeFront?(random)
-        // The twins need the whole log. Without them it only serves to explain a failure.
+        // The extra state machines in `twins` need the whole log. Without them, it only serves to explain a failure.
         log = CommittedLog(
             environment, limits, programs, docket, byteLimit: front == nil ? .max : 16 << 20)
         twins = front == nil ? Twins(log, docket) : nil
@@ -140,7 +141,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func capture(_ member: Int, _ need: SnapshotNeed) -> CapturedPart? {
-        // A snapshot cannot begin until the deferred work is done, and there may be no further entry to do it.
+        // Finish the state machine's deferred work first. A snapshot must wait for it, and no further entry may come.
         _ = stations[member].applier.clearLeftovers()
         return stations[member].applier.capture(need) { _ in true }
     }
@@ -251,7 +252,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             sourceIndex: sourceIndex)
     }
 
-    /// The footprint of an entry on a state machine that belongs to no member, such as a twin.
+    /// The output checksums and state hash of an entry, on an extra state machine that belongs to no member.
     func look(
         _ applier: inout Applier<Machine>, _ applied: Applier<Machine>.Applied
     ) -> Footprint {
@@ -333,7 +334,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func stateHash(_ member: Int) -> UInt64 {
-        // Within an entry there is no hash, and writing the state would load every value.
+        // Skip the hash in the middle of an entry: there is none, and encoding the state would load every cold value.
         if hasValueFiles(member), stations[member].applier.isHalfway { return 0 }
         return stateHash(of: stations[member], at: LogIndex(0))
     }
@@ -370,7 +371,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         return (batch, batch.digests)
     }
 
-    /// The checksum of an output, the same for the first time and for a repeat.
+    /// The checksum of a command's output, which is the same for its first execution and for a deduplicated retry.
     static func digest(of outcome: CommandOutcome<Machine.Output>) -> UInt32 {
         let bytes = bytes(of: outcome)
         return CRC32C.checksum(bytes, in: 0..<bytes.count)

@@ -15,9 +15,9 @@ struct Footprint: Equatable {
 final class Twins<Machine: StateMachine & ~Copyable> {
     typealias Look = (inout Applier<Machine>, Applier<Machine>.Applied) -> Footprint
 
-    /// The twin that is regularly replaced by one restored from a snapshot of the reference machine.
+    /// The extra state machine that is regularly replaced by one restored from a snapshot of the reference machine.
     private var restored: Applier<Machine>?
-    /// The twin whose time is also advanced before each entry, if no deadline is due by then.
+    /// The extra state machine whose time is also advanced before each entry, if no deadline is due by then.
     private var punctual: Applier<Machine>
     /// The index of the snapshot that `restored` was made from.
     private var restoredAt = LogIndex.zero
@@ -34,7 +34,7 @@ final class Twins<Machine: StateMachine & ~Copyable> {
 
     func begin(at origin: Origin) { try? punctual.begin(at: origin) }
 
-    /// Applies the entry that the reference has just applied, and compares the results.
+    /// Applies an entry to both extra state machines, and compares their results with the reference machine's.
     func follow(
         _ model: inout Applier<Machine>, _ entry: LogEntry, _ footprint: Footprint, _ look: Look
     ) throws(RaftError) {
@@ -63,12 +63,13 @@ final class Twins<Machine: StateMachine & ~Copyable> {
         if restored == nil || log.records.count % Self.renewal == 0 { renew(from: &model) }
     }
 
-    /// Advances to a time by which nothing is due, and returns whether the state's length changed.
+    /// Advances the extra state machine to a time by which nothing is due, and returns whether the
+    /// length of its encoded state changed.
     ///
-    /// A state machine may record the time, but other work usually changes the length. Its outputs
-    /// need not show that work, but no member would have woken it up for it.
+    /// A state machine may record the time, but other work usually changes the length. Its outputs need not show that
+    /// work, yet no member would have woken the state machine up to do it.
     private func changesState(advancingTo now: ClusterTime) -> Bool {
-        // Recording the time changes the length once.
+        // Skip the first entries, because the encoded length changes once when the state machine first records the time.
         let isMeasured = punctual.stateHash == nil && log.records.count > 2
         let length = isMeasured ? length(&punctual) : 0
         punctual.machine.advance(to: now)
@@ -113,10 +114,10 @@ final class Twins<Machine: StateMachine & ~Copyable> {
     ) throws(RaftError) -> SimulationFailure? {
         guard log.origin != nil else { return nil }
         var copies: [ReplayInstance<Machine>] = []
-        // A set of two elements has the same order in half of the copies.
+        // Replay on many state machines, because a `Set` of two elements has the same order in half of them.
         for _ in 0..<24 { copies.append(try log.makeInstance()) }
-        // Run the copies side by side, because a collection that reuses another's memory also gets
-        // its iteration order.
+        // Run the state machines side by side, because a collection that reuses another's memory
+        // also gets its iteration order.
         for record in log.records {
             for copy in copies {
                 guard

@@ -24,9 +24,9 @@ struct ElectionChecker {
     private let docket: Docket
     /// The last heartbeat that the member accepted; nil once the connection from its sender has broken.
     private var contact: (leader: MemberID, term: Term, until: MonotonicTime)?
-    /// The end of the promise that a leader's lease may rest on.
+    /// Until when the member has promised to vote for no other candidate. A leader's lease may rely on that promise.
     private var promisedUntil = MonotonicTime.zero
-    /// The end of the time that the member leaves to the candidate that it voted for.
+    /// Until when the member must not campaign, so that the candidate that it voted for has time to win.
     private var waitsUntil = MonotonicTime.zero
     /// The peers whose pre-vote requests the member may grant in its next output.
     private var mayGrant: [MemberID] = []
@@ -60,7 +60,8 @@ struct ElectionChecker {
     ) {
         let isLed = before.role == .leader || hasLiveLeader(in: before.hardState.term, at: now)
         let isUpToDate = request.logEnd >= before.logEnd
-        // A late request of a successor may still raise the term of a member that hears no leader.
+        // A member with a live leader must ignore a vote request, unless it is from an up-to-date transfer target. A
+        // late request of such a target may still raise the term of a member that hears no leader.
         if isLed, !(request.isTransfer && isUpToDate), after.hardState != before.hardState {
             docket.note(
                 "a member that hears a live leader keeps its term and vote",
@@ -126,10 +127,10 @@ struct ElectionChecker {
             expected: mayLead ? "a candidate" : "a follower")
     }
 
-    /// Call this method after all frames of an output have been checked.
+    /// Forgets which pre-votes the member may grant. Call it after all frames of an output have been checked.
     mutating func finishedOutput() { mayGrant.removeAll(keepingCapacity: true) }
 
-    /// Checks that the member considers itself bound for at least as long as it has promised.
+    /// Checks that the member refuses other candidates for at least as long as it has promised for a leader's lease.
     /// - Parameter end: The time until which the member itself considers its promise binding.
     func checkPromise(endingAt end: MonotonicTime, at now: MonotonicTime) {
         guard now < promisedUntil, end < promisedUntil else { return }

@@ -12,7 +12,7 @@ struct MembershipChecker {
     private let docket: Docket
     /// The committed configurations in log order, beginning with the initial one.
     private var steps: [ConfigurationHistory.Step]
-    /// The unanswered calls by token. Never iterated.
+    /// The unanswered membership change requests, by request token. Never iterated.
     private var calls: [UInt64: Call] = [:]
 
     init(initialMembers: [Peer], docket: Docket) {
@@ -129,7 +129,8 @@ struct MembershipChecker {
 
 /// The members and voters that a configuration leads to, once everyone has caught up.
 private struct Goal: Equatable {
-    /// Compared and searched for a unique address, so the order never matters.
+    /// Each member's address. The dictionary is only compared and searched for a unique address, so
+    /// its order never matters.
     private var addresses: [MemberID: String] = [:]
     private var voters: Set<MemberID>
     private var highestID: UInt16

@@ -10,9 +10,9 @@ struct ReadIndexChecker {
     }
 
     private struct Request {
-        /// The last heartbeat round that was sent before the request first arrived.
+        /// The last heartbeat round that was sent before the read index request first arrived.
         let round: UInt64
-        /// The index of the configuration at that time.
+        /// The log index of the configuration that was in force when the read index request first arrived.
         let configuredAt: LogIndex
         var hadLease: Bool
     }
@@ -24,9 +24,10 @@ struct ReadIndexChecker {
     /// When each heartbeat round of ``term`` was first sent, in ascending order.
     private var sentTimes: [(round: UInt64, time: MonotonicTime)] = []
     private var checkedLeaseEnd = MonotonicTime.zero
-    /// The highest round that each peer has answered in ``term``. Never iterated.
+    /// The highest heartbeat round that each peer has answered in ``term``. Never iterated.
     private var answeredRounds: [MemberID: UInt64] = [:]
-    /// Kept for the whole term, because a repeated request is answered again. Never iterated.
+    /// The followers' read index requests. They are kept for the whole term, because a repeated
+    /// request is answered again. Never iterated.
     private var requests: [Key: Request] = [:]
 
     init(_ id: MemberID, docket: Docket) { (self.id, self.docket) = (id, docket) }
@@ -74,6 +75,7 @@ struct ReadIndexChecker {
         requests[key] = known
     }
 
+    /// Checks that a read index is an entry of the leader's term, and that a lease or a quorum confirmed the leader.
     /// - Parameters:
     ///   - indexTerm: The term of the entry at the read index.
     ///   - electorate: The leader's current voters.

@@ -2,12 +2,13 @@
 
 internal import Raft
 
-/// Asks a member for its compacted entries and older snapshots, as a receiver would, and inspects the files that keep them.
+/// Asks a member for its compacted entries and older snapshots, as a log shipping receiver would,
+/// and inspects the files that keep them.
 struct RetainedLogReader {
     let member: SimulatedMember
     let group: SimulatedGroup
 
-    /// The names of the retained segments or snapshots, oldest first.
+    /// The paths of the log segments or snapshots that are retained only for log shipping, oldest first.
     func keptFiles(in directory: String) -> [String] {
         names(in: directory).filter { $0.hasSuffix(".kept") }.map { "\(directory)/\($0)" }
     }
@@ -16,7 +17,8 @@ struct RetainedLogReader {
         member.disk.state.directories[directory]?.visible.keys.sorted() ?? []
     }
 
-    /// Whether the durable holds file contains a name. The file stores each name after a four-byte length.
+    /// Whether the member has durably stored the retention hold with this name. The file has a
+    /// four-byte length before each name.
     func hasStoredHold(named name: String) -> Bool {
         var field: ByteWriter = ByteWriter()
         field.write(counted: Array(name.utf8))
@@ -30,7 +32,8 @@ struct RetainedLogReader {
         return LogIndex(bytes[4..<12].reversed().reduce(0) { $0 << 8 | UInt64($1) })
     }
 
-    /// The newest state up to an index that the member offers, if its file is intact. Zero stands for the initial state.
+    /// The index of the newest snapshot up to `index` that the member offers for log shipping, if its file is intact.
+    /// Zero stands for the initial state.
     func state(notAfter index: LogIndex) -> LogIndex? {
         guard case .success(let offer) = ask(.snapshot(notAfter: index)), offer.index <= index
         else { return nil }
@@ -42,8 +45,8 @@ struct RetainedLogReader {
         return offer.index == .zero || bytes.map(SnapshotFiles.isIntact) == true ? offer.index : nil
     }
 
-    /// Compares the compacted entries after an index with the committed ones.
-    /// - Returns: The first that the member does not have.
+    /// Checks that the compacted entries that the member retains after an index equal the committed ones.
+    /// - Returns: The index of the first entry that the member no longer has, if any.
     func firstMissing(after index: LogIndex, _ random: inout SplitMix64) -> LogIndex? {
         var decoder: ShipmentDecoder = ShipmentDecoder(after: index)
         while decoder.index < member.replica?.core.log.base.index ?? .zero {

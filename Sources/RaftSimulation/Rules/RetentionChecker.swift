@@ -2,23 +2,25 @@
 
 internal import Raft
 
-/// Accounts for each hold on one member, through restarts: the member keeps what the hold needs, and nothing else.
+/// Checks one member's retention holds, which keep log entries and snapshots for log shipping. Across restarts, the
+/// member must keep what each hold needs, and nothing else.
 ///
-/// Only the simulator's own records excuse a loss: a budget, a lack of space, or a retained file that a power failure has
-/// destroyed. The member has to name the hold. After a disk error, damage or a snapshot from the leader, the checker starts
-/// again with new holds on that member.
+/// A loss is excused only by the simulator's own records: a retention budget, a lack of space, or a retained file that
+/// a power failure has destroyed. The member must report which hold is affected. After a disk error, damage or a
+/// snapshot from the leader, the checker starts again with new holds on that member.
 final class RetentionChecker: GroupPart {
     private struct Claim {
         var hold: LogHold
-        /// The highest index that the member's status has shown in this incarnation.
+        /// The highest log index that the member's status has shown for this retention hold in this incarnation.
         var shownIndex: LogIndex = .zero
-        /// True once the member has stored the hold, and had all its entries then.
+        /// True once the member has stored the retention hold while it had all the entries that the hold needs.
         var isPromised: Bool = false
-        /// True once the member has offered a state for the hold.
+        /// True once the member has offered a snapshot from which the hold's receiver could start.
         var hasState: Bool = false
-        /// True if the member has had one of the excusing faults since the hold was placed.
+        /// True if the member may drop the held data: it has had a retention budget, a full disk or
+        /// a lost file since the hold was placed.
         var mayLose: Bool = false
-        /// True if a report of a loss may have been lost with an incarnation.
+        /// True if the member has restarted since the hold was placed, so its report of deleted data may have been lost.
         var hasRestarted: Bool = false
     }
 
@@ -27,12 +29,14 @@ final class RetentionChecker: GroupPart {
     private var released: [String] = []
     private var life: Int = 0
     private var destroyedFiles: Int = 0
-    /// The member finds out that it has space again only at its next attempt, up to a second after a refusal.
+    /// Until when a full disk excuses deleting retained files. The member notices free space only at its next attempt,
+    /// up to a second after a refused write.
     private var shortageEnd: MonotonicTime?
     private var faults: (errors: Int, shortages: Int, damagedFiles: Int) = (0, 0, 0)
-    /// The files and log base at the last check that found nothing missing.
+    /// The member's files and log base at the last retention check that found nothing missing.
     private var verified: (files: [String], base: LogIndex?) = ([], nil)
-    /// For each finding that a review in flight may still correct: when it was first seen, and at how many checks.
+    /// For each discrepancy that the member's next review of its retained files may still correct: when it was first
+    /// seen, and at how many checks.
     private var findings: [String: (since: MonotonicTime, count: Int)] = [:]
     private var currentFindings: Set<String> = []
 
@@ -45,7 +49,7 @@ final class RetentionChecker: GroupPart {
     private var reader: RetainedLogReader { RetainedLogReader(member: member, group: group) }
     private var budget: Int? { member.process.configuration.logRetentionBudget.maximumBytes }
 
-    /// Places or advances a hold.
+    /// Records that a retention hold is placed or advanced, and returns the change to send to the member.
     func claim(_ hold: LogHold) -> LogHoldChange {
         if let position = claims.firstIndex(where: { $0.hold.name == hold.name }) {
             claims[position].hold = hold
@@ -61,10 +65,10 @@ final class RetentionChecker: GroupPart {
         return .release(name)
     }
 
-    /// Expects nothing more of the current holds. The next check releases them.
+    /// Stops checking the member's current retention holds. The next check releases them.
     func forgetClaims() { claims = [] }
 
-    /// Updates the claims for the faults that the simulator has injected since the last call.
+    /// Updates what is expected of each retention hold, for the faults that were injected since the last call.
     func noteFaults() {
         let history: (errors: Int, shortages: Int) = member.disk.faultHistory
         let old: (errors: Int, shortages: Int, damagedFiles: Int) = exchange(
@@ -88,7 +92,7 @@ final class RetentionChecker: GroupPart {
         let isShort: Bool = shortageEnd.map { now < $0 } ?? false
         let destroyed: Int = member.disk.state.namesLostInRenames.count { $0.hasSuffix(".kept") }
         let hasLostFile: Bool = exchange(&destroyedFiles, with: destroyed) != destroyed
-        // A full disk keeps the member from storing its holds, too.
+        // Ignore discrepancies while the disk is full, because the member cannot store its retention holds either.
         if isShort { findings = [:] }
         for position in claims.indices {
             if isShort || hasLostFile || budget != nil { claims[position].mayLose = true }
@@ -110,8 +114,8 @@ final class RetentionChecker: GroupPart {
         if isOnlyState { claims[position].hasState = false } else { claims.remove(at: position) }
     }
 
-    /// Checks a member that serves, and has no disk work in flight.
-    /// - Returns: The changes that bring the member's holds in line with the claims.
+    /// Checks the retention holds of a member that is serving and has no disk work in flight.
+    /// - Returns: The changes that bring the member's holds in line with the expected ones.
     func check(_ random: inout SplitMix64) -> [LogHoldChange] {
         guard let applied = member.replica?.glance().applied else { return [] }
         let status: LogRetentionStatus = member.process.status(
@@ -128,7 +132,7 @@ final class RetentionChecker: GroupPart {
         let hasChanged: Bool = files != verified.files || base != verified.base
         var lost: [String] = []
         for position in claims.indices {
-            // A restart may bring back an earlier index, so a receiver repeats its position.
+            // A restart may bring back an earlier index of a hold, so advance the hold again, as a receiver would.
             if claims[position].shownIndex == .zero, claims[position].hasRestarted {
                 changes.append(.advance(claims[position].hold))
             }
@@ -165,6 +169,7 @@ final class RetentionChecker: GroupPart {
         claim.shownIndex = shown
     }
 
+    /// Checks that the member still has the entries and the snapshot that a retention hold needs.
     /// - Returns: False if the hold has no effect any more, for a reason that is allowed.
     private func checkContents(
         of claim: inout Claim, _ status: LogRetentionStatus, _ random: inout SplitMix64
@@ -173,7 +178,7 @@ final class RetentionChecker: GroupPart {
         guard claim.isPromised || status.holds.contains(hold) else { return true }
         let mayBeUnreported: Bool = claim.mayLose && claim.hasRestarted
         if let missing = reader.firstMissing(after: hold.index, &random) {
-            // A compaction that was in flight may have overtaken a new hold.
+            // A new hold may lack entries, because a compaction that was already in flight may have deleted them.
             if !claim.isPromised || mayBeUnreported { return false }
             note("lacks entry \(missing) for \(hold.name)")
             return true
@@ -196,7 +201,7 @@ final class RetentionChecker: GroupPart {
         return true
     }
 
-    /// Checks that nothing is kept which no hold needs, or which exceeds the budget.
+    /// Checks that the member retains no file that no retention hold needs, and stays within its retention budget.
     private func checkExcess() {
         let (segments, snapshots): ([String], [String]) = (
             reader.keptFiles(in: "wal"), reader.keptFiles(in: "snapshots")
@@ -208,7 +213,7 @@ final class RetentionChecker: GroupPart {
         if let last = segments.first.flatMap(reader.lastEntry), starts.allSatisfy({ $0 >= last }) {
             note("keeps \(oldest), which no hold needs")
         }
-        // Each hold has its own snapshot and the next one.
+        // A retention hold may keep two snapshots: the one that it needs, and the next one.
         if snapshots.count > 2 * holds.count(where: \.needsState) { note("keeps \(snapshots)") }
         let byteCount: Int = (segments + snapshots).reduce(0) {
             $0 + (member.disk.visibleImage($1)?.count ?? 0)
@@ -219,7 +224,7 @@ final class RetentionChecker: GroupPart {
         if Set(starts).count > 1 { cover(.severalHoldsKept) }
     }
 
-    /// Fails the run if the same finding has lasted for many reviews.
+    /// Records a discrepancy in a member's retained files, and fails the run if it persists for many checks and 2 s.
     private func note(_ finding: String) {
         currentFindings.insert(finding)
         let (since, count): (MonotonicTime, Int) = findings[finding] ?? (now, 0)

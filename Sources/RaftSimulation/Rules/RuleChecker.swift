@@ -12,7 +12,7 @@ final class RuleChecker {
     private let id: MemberID
     private let options: CoreOptions
     private let docket: Docket
-    /// The index of the state that the member last began to serve with.
+    /// The log index of the snapshot or initial state from which the member last began to serve.
     private(set) var originIndex = LogIndex.zero
     /// The incarnation in which the member was last asked to shut down.
     private var stoppedLife: Int?
@@ -96,7 +96,7 @@ final class RuleChecker {
         if promises { elections.promised(at: time) }
     }
 
-    /// Whether a frame is worth decoding.
+    /// Whether a frame is a control message that the election or read index checker may need, and so is worth decoding.
     private static func isChecked(_ frame: Frame) -> Bool {
         guard frame.channel == .control, frame.head.count > 1,
             let kind = WireMessage.Kind(rawValue: frame.head[1])

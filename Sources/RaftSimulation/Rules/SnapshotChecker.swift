@@ -6,7 +6,8 @@ internal import Raft
 struct SnapshotChecker {
     private let id: MemberID
     private let docket: Docket
-    /// The indexes of the snapshots that the log need not continue, such as those from other members. Never iterated.
+    /// The indexes of the snapshots after which the member need not have the log, such as those
+    /// from other members. Never iterated.
     private var received: Set<LogIndex> = []
     /// The offset after the last part of a snapshot that the member has accepted.
     private var nextOffset = 0
@@ -23,19 +24,20 @@ struct SnapshotChecker {
 
     mutating func beganRepair(needing index: LogIndex) { neededIndex = index }
 
-    /// Without a leader, a member needs a snapshot only for the entries that it cannot fetch.
+    /// Lowers the index that a repair snapshot must cover to the one that the member has requested. Without a leader, a
+    /// member needs a snapshot only for the entries that it cannot fetch.
     mutating func asked(through index: LogIndex) { neededIndex = min(neededIndex, index) }
 
     // MARK: Requests
 
     mutating func requested(through index: LogIndex) { requestedIndex = index }
 
-    /// A snapshot that has failed is not owed any more.
+    /// Records that a snapshot has failed, so that the member no longer has to satisfy the pending snapshot request.
     mutating func abandoned() { requestedIndex = nil }
 
     var hasRequest: Bool { requestedIndex != nil }
 
-    /// Call this method when the member has no snapshot in progress or pending.
+    /// Checks that the newest snapshot satisfies the last snapshot request. Call it when none is in progress or pending.
     mutating func checkRequest(newest: LogIndex) {
         guard let index = requestedIndex.take(), newest < index else { return }
         docket.note(
@@ -71,7 +73,8 @@ struct SnapshotChecker {
         acceptedParts += 1
     }
 
-    /// Checks the files after the member has written or received a snapshot.
+    /// Checks that a member keeps its two newest snapshots after it has written or received one,
+    /// and that the new one is durable.
     /// - Parameter earlier: The snapshots that were on the disk before, and that it had no reason to delete.
     mutating func added(
         _ snapshot: Snapshot, isReceived: Bool, to earlier: [LogIndex], in files: SnapshotFiles
@@ -93,7 +96,7 @@ struct SnapshotChecker {
             expected: "a synced file in a synced directory")
     }
 
-    /// Checks a snapshot that the member has just read and found intact.
+    /// Checks that a snapshot which the member has accepted as intact really matches its checksum.
     func trusted(_ snapshot: Snapshot, in files: SnapshotFiles) {
         if let bytes = files.bytes(at: snapshot.last.index), SnapshotFiles.isIntact(bytes) {
             return
@@ -104,10 +107,11 @@ struct SnapshotChecker {
             expected: "the member reports the damage")
     }
 
-    /// The member does not know that its newest snapshot is gone, so it keeps no log for the one before.
+    /// Records that the member's newest snapshot file was deleted. The member does not know that, so it need not keep
+    /// the log after the older snapshot.
     mutating func lostNewest(in files: SnapshotFiles) { received.formUnion(files.indexes) }
 
-    /// Checks that the log continues every snapshot that the member wrote and still has.
+    /// Checks that a compaction keeps all entries after each snapshot that the member wrote and still has.
     /// - Parameter base: The last entry that the compaction has removed.
     func compacted(through base: LogIndex, in files: SnapshotFiles) {
         guard let index = files.indexes.first(where: { $0 < base && !received.contains($0) })
@@ -132,7 +136,7 @@ struct SnapshotChecker {
             } else if case .snapshotLent(let part?)? = done, !part.isEmpty {
                 backup += part
             } else {
-                // The disk has failed a read.
+                // The disk has failed a read, so there is no backup to check.
                 return
             }
         }

@@ -2,12 +2,12 @@
 
 internal import Raft
 
-/// Shows the snapshot and manifest checkers what the reader threads do.
+/// Passes the snapshot and compaction jobs of the members' reader threads to the snapshot and manifest checkers.
 final class SnapshotChecks: GroupPart {
     lazy var manifests: ManifestChecker = ManifestChecker(docket: docket)
     lazy var retention: RetentionDrill = RetentionDrill(group)
 
-    /// Checks a job that a replica has put into its output.
+    /// Checks a job that begins a snapshot or compacts the log, when a replica submits it to its reader thread.
     func checkRules(submitting job: LogReader.Job, _ member: SimulatedMember) {
         if case .snapshot(.write(.begin(let origin, _))) = job {
             checkCapture(origin, member)
@@ -66,6 +66,7 @@ final class SnapshotChecks: GroupPart {
         return done
     }
 
+    /// Checks the value files and the snapshot manifest that a job of the reader thread leaves.
     /// - Parameter earlier: The snapshots before the job. Those that the member was right to delete are removed.
     private func checkValueFiles(
         after done: LogReader.Done?, on member: SimulatedMember, _ before: SnapshotFiles,
@@ -81,7 +82,7 @@ final class SnapshotChecks: GroupPart {
         guard let manifest = files.manifest(at: index) else { return }
         mark(.manifestWritten)
         member.largestContentBytes = max(member.largestContentBytes, snapshot.byteCount)
-        // The previous snapshot may go if it alone keeps more than two small files on the disk.
+        // The member may delete its previous snapshot if only that keeps more than two small value files on the disk.
         guard files.indexes == [index], let previous = earlier.last(where: { $0 < index }),
             let smallest = member.values.directory?.options?.fileBytes.lowerBound
         else { return }
@@ -94,7 +95,7 @@ final class SnapshotChecks: GroupPart {
         }
         mark(.previousSnapshotDropped)
         earlier = []
-        // The snapshot is counted next, unless it replaces one of the same index.
+        // The new snapshot will be added to `ownSnapshots` afterwards, unless it replaces one of the same index.
         member.ownSnapshots = min(member.ownSnapshots, index == member.snapshots.last ? 1 : 0)
     }
 
@@ -137,9 +138,10 @@ final class SnapshotChecks: GroupPart {
             return cover(.snapshotOvertookLog)
         }
         member.compactingSnapshots.append(index)
-        // Manifests are frequent, so the log waits for a follower until it is as long as their content.
+        // The number of snapshots for which the log may be kept for a slow follower. Snapshot manifests are frequent,
+        // so the log is kept until it is as large as the state that they describe.
         let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
-        // Before that, a log of up to a 16th of the content stays for members that return.
+        // A further part of the log, up to a 16th of the state's size, may stay for members that return.
         let kept: Int = member.largestContentBytes / 16
         func logBytes(through index: LogIndex) -> Int {
             group.checks.logs.committed[Int(index.rawValue)].mark.logBytes

@@ -9,13 +9,13 @@ internal import Raft
 struct StateCorruption {
     let victim: MemberID
     private let docket: Docket
-    /// The first entry that the victim applies wrongly.
+    /// The first entry after which the corrupted member's state is wrong.
     private let firstIndex: LogIndex
     /// The indexes of the victim's corrupt snapshots. Never iterated.
     private var snapshots: Set<LogIndex> = []
     /// True while the state in the victim's memory is corrupt.
     private(set) var isActive = true
-    /// True once the victim has reported that the majority has another state.
+    /// True once the corrupted member has reported that its state checksum differs from the majority's.
     private(set) var isDetected = false
 
     init(of victim: MemberID, from index: LogIndex, docket: Docket) {
@@ -24,7 +24,7 @@ struct StateCorruption {
 
     var hasCorruptSnapshot: Bool { !snapshots.isEmpty }
 
-    /// The checksum that a member computes after an entry, given that of the correct state.
+    /// The state checksum that a member computes after an entry, given that of the correct state.
     func checksum(_ correct: UInt64, on member: MemberID, at index: LogIndex) -> UInt64 {
         isCorrupt(member, at: index) ? ~correct : correct
     }
@@ -42,7 +42,8 @@ struct StateCorruption {
         if member == victim { snapshots.remove(index) }
     }
 
-    /// A victim that is killed before it has put its snapshots aside has to detect the corruption again.
+    /// Records that the corrupted member is killed during its rebuild. If it has not put its corrupt snapshots aside
+    /// yet, it has to detect the corruption again.
     mutating func interruptRebuild() {
         if isActive { isDetected = false }
     }

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-// The non-generic interface to commands with sessions and tokens.
+// The non-generic interface to commands with sessions and idempotency tokens.
 extension Machines where Machine: ~Copyable {
     var hasSessions: Bool { workload.sessions != nil }
 

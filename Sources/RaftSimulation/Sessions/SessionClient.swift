@@ -19,7 +19,7 @@ struct SessionClient {
     enum Step {
         case operate(SessionOperation)
         case propose(SessionStamp)
-        /// Proposes one of the client's two token commands, 0 or 1, with this token.
+        /// Proposes one of the client's two commands for idempotency tokens, 0 or 1, with this token.
         case name(CommandToken, Int)
         /// Leaves the session unused for this long.
         case idle(Interval)
@@ -35,7 +35,7 @@ struct SessionClient {
     private(set) var commands: [Command] = []
     /// The call number of the session operation in progress.
     var operation: Int?
-    /// The stamp of each pending call, by call number. Only looked up.
+    /// The session id and sequence number of each pending call, by call number. Never iterated.
     private var sequences: [Int: SessionStamp] = [:]
     /// True once a reply has said that the session has ended.
     private var hasEnded = false
@@ -84,7 +84,7 @@ struct SessionClient {
         return Interval(nanoseconds: lifetime)
     }
 
-    /// Draws a command that is outside the window of the current session, or that belongs to an old session.
+    /// Draws a command whose sequence number is outside the current session's window, or that belongs to an old session.
     private mutating func oddity() -> Step {
         if let former, oddities.next(below: 2) == 0 {
             return .propose(
@@ -101,7 +101,7 @@ struct SessionClient {
                 acknowledgedThrough: acknowledged))
     }
 
-    /// Draws a command with one of a few tokens.
+    /// Draws a command with one of a few idempotency tokens.
     ///
     /// That gives a repeat, a token of another command, or a new first use after the token's window has ended.
     private mutating func name() -> Step {
@@ -124,7 +124,7 @@ struct SessionClient {
         return .propose(session.stamp(of: command.sequence))
     }
 
-    /// Acknowledges some commands that were answered or abandoned. The next stamp carries the acknowledgment.
+    /// Acknowledges some commands that were answered or abandoned. The client's next command carries the acknowledgment.
     private mutating func acknowledge() -> Step {
         let count = 1 + random.next(below: profile.window)
         for command in commands.filter({ $0.answer != nil || $0.isAbandoned }).prefix(Int(count)) {

@@ -2,16 +2,17 @@
 
 internal import Raft
 
-/// Owns the clients that use sessions and tokens, and the checkers of their commands.
+/// Owns the clients that use sessions and idempotency tokens, and the checkers of their commands.
 final class SessionDriver: GroupPart {
     private var sessionClients: [SessionClient]
     private(set) var sessionJudge: SessionJudge
     private var tokenJudge: TokenJudge
-    /// Both checkers before each entry, if the run has another cluster. A standby continues from one of them.
+    /// Copies of the session and token checkers from before each entry, if the run has another cluster. A promoted
+    /// standby continues from the copies for the last entry that it received.
     private var history: [(SessionJudge, TokenJudge)] = []
-    /// The command that each call with a token executes. Only looked up.
+    /// The workload command of each call with an idempotency token, by call number. Never iterated.
     private var namedCalls: [Int: Int] = [:]
-    /// The stream whose stamped command was executed at each index. Only looked up.
+    /// By log index, the command stream of the incarnation whose session or token command was executed. Never iterated.
     private var firstStreams: [LogIndex: StreamID] = [:]
 
     override init(_ group: SimulatedGroup) {
@@ -24,7 +25,7 @@ final class SessionDriver: GroupPart {
         super.init(group)
     }
 
-    /// Clients with sessions are numbered after the others.
+    /// A session client's number in the workload. Session clients are numbered after the other clients.
     private func number(_ client: Int) -> Int { group.clients.all.count + client }
 
     func startSessions() {
@@ -64,7 +65,8 @@ final class SessionDriver: GroupPart {
         _ = group.requests.propose(batch, digests, on: member) { _ in .session(client) }
     }
 
-    /// Commands for tokens are numbered after those of all clients, two for each client with a session.
+    /// Proposes a command with an idempotency token. Such commands are numbered after those of all
+    /// clients, two for each session client.
     private func propose(
         _ token: CommandToken, _ which: Int, _ client: Int, on member: SimulatedMember
     ) {
@@ -83,7 +85,7 @@ final class SessionDriver: GroupPart {
         return group.requests.propose(batch, digest, on: member) { _ in origin }.lowerBound
     }
 
-    /// Passes the outcome of a call to a session client, and checks that a repeat has got the same reply.
+    /// Passes the outcome of a call to a session client, and checks that a retry has got the same reply as before.
     func tellSession(_ client: Int, _ call: Int, _ outcome: RecordOutcome?, digest: UInt32) {
         guard
             let wrong = sessionClients[client].ended(call, outcome, digest: digest)
@@ -94,7 +96,7 @@ final class SessionDriver: GroupPart {
     /// Checks the session operations, session commands and token commands of a committed entry.
     func checkSessions(_ entry: LogEntry, _ reference: ReferenceEntry) {
         if world.peer != nil { history.append((sessionJudge, tokenJudge)) }
-        // A standby's own entries do not reach its sessions.
+        // The entries of a standby cluster's own log do not affect its sessions, except for its promotion.
         guard !reference.wasStandby else {
             if entry.standbyAction == .promote { promote(entry, after: reference.sourceIndex) }
             return
@@ -169,7 +171,8 @@ final class SessionDriver: GroupPart {
         }
     }
 
-    /// Records the member stream of a command's first execution, and counts repeats after that incarnation has ended.
+    /// Records which incarnation proposed a command's first execution, and counts a coverage point for a retry that is
+    /// deduplicated after that incarnation has ended.
     private func noteStream(
         of record: CommandRecord, _ outcome: RecordOutcome, _ entry: LogEntry
     ) {

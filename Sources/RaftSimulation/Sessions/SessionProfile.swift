@@ -22,17 +22,17 @@ public struct SessionProfile: Hashable, Sendable {
     public var limit = 10_000
     /// The maximum total size of all sessions in bytes, as the members account for it.
     public var totalBytes = 256 << 20
-    /// The number of ended sessions whose progress members remember.
+    /// The number of ended sessions whose highest sequence numbers members remember.
     public var endedLimit = 65_536
-    /// The maximum number of tokens that members keep.
+    /// The maximum number of idempotency tokens that members remember to deduplicate retries.
     public var tokenLimit = 100_000
-    /// The maximum total size of all tokens in bytes, as the members account for it.
+    /// The maximum total size of all idempotency tokens in bytes, as the members account for it.
     public var tokenBytes = 64 << 20
 
     /// Creates a profile without session clients.
     public init() {}
 
-    /// The limits of the members' session and token tables.
+    /// The limits of the members' tables of sessions and idempotency tokens.
     var limits: SessionLimits {
         var limits = SessionLimits()
         limits.sessions = limit

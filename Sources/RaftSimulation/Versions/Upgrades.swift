@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Replaces the members' programs, and owns the checker of machine versions.
+/// Simulates upgrades and downgrades of the members' programs, and owns the checker of machine versions.
 final class Upgrades: GroupPart {
     lazy var versionJudge: VersionJudge = VersionJudge(docket: docket)
 
@@ -25,7 +25,7 @@ final class Upgrades: GroupPart {
         return highest - UInt32(min(UInt64(highest - lowest), max(1, profile.versions.count) - 1))
     }
 
-    /// Gives members their first programs.
+    /// Chooses the release that each member starts with: the oldest, or a random one if the profile mixes them.
     func installPrograms(_ random: SplitMix64) {
         var random = random
         let count = UInt64(group.programs.upperBound.rawValue - oldestProgram) + 1
@@ -59,7 +59,7 @@ final class Upgrades: GroupPart {
         member.host.program = program
     }
 
-    /// The verdict on a member that exits because its program is too old.
+    /// Decides whether a member had a reason to exit because its program does not support the machine version.
     ///
     /// If a committed version is indeed too new for it, the newest program is installed, as an operator would do.
     func verdictOnVersion(_ member: SimulatedMember) -> LossLedger.Verdict {
@@ -78,7 +78,8 @@ final class Upgrades: GroupPart {
         return .startAgain(after: group.losses.restartDelay(of: member))
     }
 
-    /// Upgrades a member again that was downgraded during the bootstrap, and so must refuse the version that it announced.
+    /// Handles a member that was downgraded during the bootstrap, and so must refuse a machine version that it had
+    /// announced itself. The member is upgraded again.
     /// - Returns: False if that is not why it refuses the frame.
     func undoDowngrade(of member: SimulatedMember, refusing frame: Frame) -> Bool {
         guard let (_, message) = try? WireMessage.decode(frame.head, frame.tail),
@@ -116,7 +117,7 @@ final class Upgrades: GroupPart {
             entry, on: member.id, running: group.versions(of: member), in: version, says: said)
     }
 
-    /// Checks that every member has supported a new version at some time during the last election timeout.
+    /// Checks that every member has supported a new machine version at some time during the last election timeout.
     ///
     /// A leader may raise the version only if all members have confirmed it, in reply to a query that is that recent.
     func checkVersionRise(_ rise: LogIndex?, by leader: SimulatedMember) {
@@ -147,7 +148,7 @@ extension SimulatedMember {
         lives[last].end = now
     }
 
-    /// Whether the member has run a program that supports a version at any time since `begin`.
+    /// Whether the member has run a program that supports a machine version at any time since `begin`.
     func hasRun(_ version: MachineVersion, since begin: MonotonicTime) -> Bool {
         lives.contains { $0.program >= version && ($0.end.map { $0 >= begin } ?? true) }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The program versions in a simulation, and which of them members start with.
+/// The releases of the program in a simulation of rolling upgrades, and which of them members start with.
 public struct VersionProfile: Hashable, Sendable {
     /// The number of programs, each supporting one more machine version than the previous one.
     ///
@@ -11,7 +11,7 @@ public struct VersionProfile: Hashable, Sendable {
     /// Whether each member starts with its own random program. If `false`, all start with the
     /// oldest.
     public var isMixed = true
-    /// Whether the programs are the ``count`` newest that the state machine allows, instead of the oldest.
+    /// Whether the simulated releases are the ``count`` newest that the state machine allows, instead of the oldest.
     package var endsAtNewest: Bool = false
 
     /// Creates a profile with a single program.

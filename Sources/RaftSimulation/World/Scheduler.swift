@@ -9,22 +9,23 @@ package final class Scheduler {
     var heap: EventHeap<WorldEvent> = EventHeap()
     var trace: Trace
     let docket: Docket
-    /// See ``SimulationReport/events``.
+    /// The number of events that the run has handled, for ``SimulationReport/events``.
     var events: Int = 0
     var handler: (WorldEvent) -> Void = { _ in }
     /// Called before time advances to the next event.
     var beforeEvent: (() -> Void)?
-    /// Called in the middle of the code that reaches a coverage point, so it may only schedule events.
+    /// A hook for each coverage point. It runs in the middle of the code that reaches the point, so
+    /// it may only schedule events.
     package var onCoveragePoint: (String) -> Void = { _ in }
 
     private struct Joined { weak var scheduler: Scheduler? }
 
     /// The schedulers of further clusters, whose events this one runs between its own.
     private var others: [Joined] = []
-    /// The scheduler that runs this one's events.
+    /// The other cluster's scheduler that this one has joined, and that runs its events; nil if it runs them itself.
     private weak var first: Scheduler?
     private let eventLimit: Int
-    /// The closures of the pending `task` events. Only looked up.
+    /// The closures of the pending `task` events, by task number. Never iterated.
     private var tasks: [Int: () -> Void] = [:]
     private var lastTask: Int = 0
 

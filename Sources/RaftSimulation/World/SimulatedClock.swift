@@ -26,7 +26,7 @@ struct SimulatedClock {
     /// The Unix time in milliseconds at virtual time zero.
     static let epoch: Int64 = 1_700_000_000_000
 
-    /// The oscillator's count at a virtual time, in its own nanoseconds.
+    /// The nanoseconds that the drifting oscillator has counted at a virtual time.
     private func beats(at now: MonotonicTime) -> UInt64 {
         let passed = now.nanoseconds - since
         guard drift != 0 else { return counted + passed }
@@ -34,7 +34,7 @@ struct SimulatedClock {
         return counted + Self.million.dividingFullWidth(product).quotient
     }
 
-    /// Reads both clocks. `now` must not be before the last change of drift.
+    /// Reads the boot clock and the wall clock. `now` must not be before the last change of drift.
     func moment(_ now: MonotonicTime) -> Moment {
         let beats = beats(at: now)
         var wall = ClusterTime(

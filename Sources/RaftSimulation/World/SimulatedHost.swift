@@ -5,9 +5,9 @@ package import Raft
 /// Owns what all members on one machine share: its clocks, its installed program, and the state of its disk.
 package final class SimulatedHost {
     package let id: MemberID
-    /// The data directories of the members of hosted groups.
+    /// The storage for the data directories of the additional Raft groups that run on this host.
     package let volume: SimulatedVolume = SimulatedVolume()
-    /// nil while the process is down, and in runs with one group.
+    /// The process that runs the members of several Raft groups; nil while it is down, and in runs with one group.
     package internal(set) var process: HostProcess?
     var clock: SimulatedClock = SimulatedClock()
     /// The highest machine version that the installed program can run.
@@ -33,6 +33,6 @@ package final class SimulatedHost {
             at: now)
     }
 
-    /// The host's position in the network and in the primary group.
+    /// The host's index in the network, and among the members of the primary group, which has one member on each host.
     var position: Int { Int(id.rawValue) - 1 }
 }

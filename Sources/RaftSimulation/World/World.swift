@@ -12,16 +12,16 @@ final class World {
     let scheduler: Scheduler
     let network: SimulatedNetwork
     let hosts: [SimulatedHost]
-    /// The primary group, and then the hosted groups in the order of their creation.
+    /// All Raft groups: the primary one, and then those that share its processes, in the order of their creation.
     private(set) var groups: [SimulatedGroup] = []
     /// The current speed of the hosts' disks and threads.
     var pace: MemberProfile
-    /// Decides the details of faults.
+    /// The random generator that chooses the details of injected faults.
     var nemesis: SplitMix64
     /// True once no more faults are injected and clients make no more calls.
     var isSettling: Bool = false
     var tally: RunTally = RunTally()
-    /// nil unless the hosts can run further groups.
+    /// Runs additional Raft groups in the hosts' processes; nil if the run has only one group.
     private(set) var hosting: Hosting?
     /// The other cluster of a run with two regions.
     weak var peer: World?
@@ -70,7 +70,7 @@ final class World {
 
     var primary: SimulatedGroup { groups[0] }
 
-    /// The drifts of the slowest and the fastest clock.
+    /// The drifts of the slowest and the fastest host clock, in parts per million.
     var drifts: ClosedRange<Int> {
         let drifts: [Int] = hosts.map { Int($0.clock.drift) }
         return (drifts.min() ?? 0)...(drifts.max() ?? 0)
@@ -123,7 +123,7 @@ final class World {
 struct RunTally {
     var marks: [Int] = Array(repeating: 0, count: SimulationMark.allCases.count)
     var valueMarks: [Int] = Array(repeating: 0, count: ValueMark.allCases.count)
-    /// Only looked up.
+    /// How often each named coverage point was reached. Never iterated.
     var points: [String: Int] = [:]
     var faultCount: Int = 0
     var script: ScriptResult?

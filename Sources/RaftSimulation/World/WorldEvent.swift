@@ -12,7 +12,7 @@ enum WorldEvent {
     case connect(from: Int, to: Int, life: Int)
     /// A member learns that the connection from another member has broken. Unordered networks only.
     case disconnected(at: Int, from: Int, life: Int)
-    /// A link fault ends.
+    /// A link fault ends. The event is ignored if all links were healed after it was scheduled, which changes `round`.
     case heal(LinkImpairment, round: Int)
     /// A flapping partition takes effect again.
     case flap(Int, round: Int)
@@ -40,11 +40,11 @@ enum GroupEvent {
     case fault(Int)
     /// A member's planned crash may be due, or its full disk may have free space again.
     case trouble(member: Int)
-    /// A probe reads from a member that may be out of date.
+    /// The simulator makes a linearizable read on a member that may be out of date, to detect stale reads.
     case probe(member: Int, life: Int)
     /// An operator requests a snapshot or a backup.
     case maintenance
-    /// An operator looks for halted members.
+    /// A simulated operator looks for members that have halted at a command that crashes them.
     case haltVisit
     /// A client makes its next calls.
     case client(Int)
@@ -52,8 +52,8 @@ enum GroupEvent {
     case giveUp(call: Int, number: UInt64, member: Int, life: Int)
     /// A client with a session takes its next step.
     case session(Int)
-    /// A delivery arrives on a connection between a user and a server.
+    /// Data, a connect or a close arrives on a connection between a simulated client and a server.
     case parcel(slot: Int)
-    /// A user's timer fires. It is ignored unless `number` is that of the timer that the user set last.
+    /// A simulated client's timer fires. It is ignored unless `number` is that of the timer that the client set last.
     case alarm(user: Int, number: Int)
 }
