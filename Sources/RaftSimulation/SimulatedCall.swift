@@ -2,11 +2,11 @@
 
 public import Raft
 
-/// A request that a simulated client makes.
+/// A request that a simulated client makes to a member: a proposal or a read.
 public enum SimulatedCall<Machine: StateMachine & ~Copyable> {
     /// Proposes a batch of commands.
     case propose([Machine.Command])
-    /// Reads the state and records the result as text.
+    /// Reads the state machine with the given consistency, and records the closure's result as text.
     case observe(ReadConsistency, (borrowing Machine) -> String)
 
     /// Returns a call that proposes one command.
@@ -23,7 +23,7 @@ public enum SimulatedCall<Machine: StateMachine & ~Copyable> {
 public struct ClientCall: Hashable, Comparable, Sendable {
     /// The client's number, counted from 0.
     public var client: Int
-    /// The call's number among that client's calls, counted from 0.
+    /// The call's number among the calls of its client, counted from 0.
     public var number: Int
 
     /// Creates a call identity.
@@ -45,10 +45,11 @@ public struct ClientCall: Hashable, Comparable, Sendable {
 struct CallTickets {
     let random: SplitMix64
     let limit: Int
-    /// The numbers of this client's calls to skip, in ascending order.
+    /// The numbers of the client's calls to skip, in ascending order. A shrunk failing case omits
+    /// the calls it does not need.
     let omitted: [Int]
     private(set) var next = 0
-    /// How many calls were made.
+    /// The number of calls that the client has made, not counting omitted ones.
     private(set) var made = 0
     private var nextOmitted = 0
     private var isClosed = false

@@ -21,10 +21,10 @@ internal import SwiftRaftSupport
 public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
     /// The seed for all random choices.
     public let seed: UInt64
-    /// The settings of the simulated environment.
+    /// The run's settings, such as the cluster size, the network and disk delays, and the fault rates.
     public var profile: SimulationProfile
-    /// The fault schedule. Unless you set it, it is generated from the seed and the current
-    /// profile.
+    /// The faults to inject, each with its time. Unless you set this schedule, it is generated from
+    /// the seed and the current profile.
     public var schedule: [DatedFault] {
         get {
             givenSchedule
@@ -35,11 +35,11 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
         set { givenSchedule = newValue }
     }
     private var givenSchedule: [DatedFault]?
-    /// The client calls to skip, as in a shrunk case.
+    /// The client calls to skip. Shrinking a failing run lists here the calls that the failure does not need.
     public var omittedCalls: [ClientCall] = []
     /// The value passed to each state machine's initializer.
     public let environment: Machine.Environment
-    /// The clients' behavior.
+    /// The requests that the simulated clients make, and how they handle the responses.
     public var workload: SimulationWorkload<Machine>
 
     /// Creates a simulation.
@@ -142,7 +142,7 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
         return report
     }
 
-    /// Creates a cluster to pass to ``run(on:)``.
+    /// Creates a simulated cluster with this simulation's seed and settings, to pass to ``run(on:)``.
     public func makeCluster() -> SimulatedCluster<Machine> {
         SimulatedCluster<Machine>(
             seed: seed, profile: profile, environment: environment, workload: workload,

@@ -2,31 +2,30 @@
 
 /// A violation of a checked property.
 public struct SimulationFailure: Error, Hashable, CustomStringConvertible {
-    /// Why a state machine gave two different results, as far as experiments could tell.
+    /// The likely reason why a state machine gave two different results for the same log, inferred from replays.
     ///
     /// The texts are meant for people, and their wording may change between releases.
     public struct Diagnosis: Sendable, Hashable {
-        /// The command that gave the results, and its log index. It is `nil` if no command is
-        /// involved.
+        /// The command that gave two different results, and its log index. It is `nil` if no command is involved.
         public internal(set) var command: String?
-        /// What the experiments observed.
+        /// The observations from replaying the log that support the diagnosis.
         public internal(set) var evidence: String
-        /// The likely cause. If the evidence fits several causes, this names all of them.
+        /// The likely cause of the nondeterminism. If the evidence fits several causes, this names all of them.
         public let cause: String
-        /// What to change.
+        /// Advice on how to change the state machine to fix the failure.
         public let fix: String
     }
 
-    /// A sentence that states the property.
+    /// A sentence that states the property that was violated.
     public let property: String
-    /// The actual result.
+    /// What the check actually observed, as text.
     public let found: String
-    /// The expected result.
+    /// What the check should have observed if the property held, as text.
     public let expected: String
     /// The command and the likely cause, if this is a determinism failure of a state machine.
     public let diagnosis: Diagnosis?
 
-    /// Creates a failure.
+    /// Creates a failure from the violated property, the actual result and the expected result.
     public init(property: String, found: String, expected: String) {
         self.init(property: property, found: found, expected: expected, diagnosis: nil)
     }
@@ -50,7 +49,7 @@ public struct SimulationFailure: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    /// What the text and the HTML page show below the property.
+    /// The labeled details that the failure's description and the HTML timeline show below the violated property.
     var rows: [(label: String, text: String)] {
         let rows: [(String, String?)] = [
             ("command", diagnosis?.command), ("found", found), ("expected", expected),

@@ -10,10 +10,10 @@ public struct Delay: Hashable, Sendable {
     public var longest: Interval
     /// One in this many delays is an outlier, up to ``stretch`` times as long. Zero disables this.
     public var oddOneIn: UInt64
-    /// The maximum factor by which an outlier is longer.
+    /// The maximum factor by which an outlier delay is longer than a normal one.
     public var stretch: UInt64
 
-    /// Creates a distribution.
+    /// Creates a distribution of delays between two bounds. One in `oddOneIn` delays is up to `stretch` times as long.
     public init(
         _ shortest: Interval, _ longest: Interval, oddOneIn: UInt64 = 0, stretch: UInt64 = 10
     ) {
@@ -24,7 +24,7 @@ public struct Delay: Hashable, Sendable {
         self.stretch = stretch
     }
 
-    /// Returns a distribution with bounds in microseconds.
+    /// Returns a distribution of delays whose bounds are given in microseconds.
     public static func microseconds(
         _ shortest: UInt64, _ longest: UInt64, oddOneIn: UInt64 = 0, stretch: UInt64 = 10
     ) -> Delay {
@@ -49,26 +49,26 @@ public struct Delay: Hashable, Sendable {
 public struct MemberProfile: Hashable, Sendable {
     /// The time that the log thread takes to write and sync all pending jobs.
     public var sync = Delay.microseconds(80, 600, oddOneIn: 100, stretch: 50)
-    /// The duration of recovery.
+    /// The time that a starting member takes to recover its log and snapshot from disk.
     public var recovery = Delay.microseconds(1000, 20_000)
     /// The time to read old entries from disk.
     public var read = Delay.microseconds(50, 1000, oddOneIn: 50, stretch: 50)
-    /// The time to apply one slice of entries.
+    /// The time to apply one slice of committed entries to the state machine.
     public var apply = Delay.microseconds(1, 200, oddOneIn: 100, stretch: 50)
     /// The time for which input waits for the next event-loop iteration.
     public var turn = Delay.microseconds(1, 100, oddOneIn: 200, stretch: 50)
-    /// The number of bytes of entries applied in one slice.
+    /// The number of bytes of committed entries that are applied in one slice of work.
     public var applySliceBytes = 16 << 10
-    /// The steps after which applying an entry pauses until a later iteration
-    /// (`ApplyContext.steps`).
+    /// The state machine's work budget (`ApplyContext.steps`). When it is used up, applying an entry pauses until a
+    /// later event-loop iteration.
     public var applySteps = 256
-    /// Whether each member turns its leases on and off during the run, and across restarts.
+    /// Whether each member turns leader leases on and off during the run, and across restarts.
     public var switchesLeases: Bool = false
     /// The size of a log segment in bytes, which must be a multiple of 512.
     public var segmentBytes = 64 << 10
-    /// The number of log bytes between positions in the member's index of its log.
+    /// The number of log bytes between two records of the sparse index that maps log entries to file offsets.
     public var placementInterval = 4 << 10
-    /// The maximum offset of a wall clock in either direction, in milliseconds.
+    /// The maximum offset of a member's wall clock from true time in either direction, in milliseconds.
     public var clockOffset: UInt64 = 200
     /// The maximum drift of a clock in either direction, in parts per million.
     public var clockDrift: UInt64 = 100
@@ -89,30 +89,30 @@ public struct ClientProfile: Hashable, Sendable {
     public var callLimit = Int.max
     /// The latency between a client and a server.
     public var delay = Delay.microseconds(20, 300, oddOneIn: 200, stretch: 50)
-    /// One in this many calls has a timeout. Zero disables this.
+    /// One in this many client calls has a timeout. Zero disables timeouts.
     public var impatientOneIn: UInt64 = 0
-    /// The maximum timeout of such a call.
+    /// The maximum timeout of a client call that has one.
     public var patience = Interval.seconds(1)
-    /// How finely a user's writes are fragmented: into at most this many pieces plus one.
+    /// How finely a client's socket writes are fragmented: into at most this many pieces plus one.
     ///
     /// The pieces arrive in order, spread over several event-loop iterations. With 0, a write is
     /// only occasionally split in two.
     public var pieces: UInt64 = 0
-    /// A user's program restarts during one in this many of its waits. Zero disables this.
+    /// A simulated client program restarts during one in this many of its waits. Zero disables restarts.
     public var restartOneIn: UInt64 = 0
-    /// Whether users frequently set TTLs and check when they expire.
+    /// Whether clients frequently set TTLs and check when they expire.
     public var setLimits = false
-    /// Whether users switch between stale and up-to-date reads.
+    /// Whether clients switch between stale and up-to-date reads.
     public var readStale = false
-    /// Whether some users run conditional transactions on several items.
+    /// Whether some clients run conditional transactions on several items.
     public var transact = false
-    /// Whether some users publish messages and subscribe to all users' messages.
+    /// Whether some clients publish messages and subscribe to all clients' messages.
     public var publish = false
-    /// Whether some users maintain collections that no other user touches.
+    /// Whether some clients maintain collections that no other client touches.
     public var collect = false
-    /// Whether some users are operators, which send administrative requests.
+    /// Whether some clients act as operators, and send administrative requests.
     public var operate = false
-    /// Whether some users read and change more data than a small cache holds.
+    /// Whether some clients read and change more data than a member's small value cache holds.
     public var exceedCaches = false
 
     /// Creates a profile with a few clients and a light load.
@@ -125,13 +125,14 @@ public struct SimulationProfile: Sendable {
     public var members = 3
     /// The number of additional members that can be added during a run.
     public var spares = 0
-    /// The number of further groups, from 0 to 64, that run in the members' processes as they do in a `RaftHost`.
+    /// The number of additional Raft groups, from 0 to 64, that share the members' processes as in a `RaftHost`.
     ///
     /// Each has up to three members, its own clients, and the same state machine, workload and checks. The groups on a
     /// host share its transport, clocks and faults. Scheduled damage then hits only these groups, and with
     /// ``FaultBudget/minority`` only on one host. See ``SimulatedCluster/hostedGroups``.
     public var hostedGroups: Int = 0
-    /// The name of the script that drives the run, if any, and then its optional parts that are turned on.
+    /// The name of the scripted workload that drives the run, if any, and then its optional
+    /// features that are turned on.
     package var features: [String] = []
     /// The options that every member runs with.
     public var options = ReplicaOptions()
@@ -145,7 +146,7 @@ public struct SimulationProfile: Sendable {
     public var sessions = SessionProfile()
     /// The program versions that members run.
     public var versions = VersionProfile()
-    /// The members' memory budgets and value files.
+    /// The members' memory budgets, and the files in which they keep the values that do not fit into memory.
     public var valueFiles = ValueFileProfile()
     /// Whether to send extra requests to members that may be out of date, such as a deposed leader.
     ///
@@ -156,7 +157,7 @@ public struct SimulationProfile: Sendable {
     /// These sequences run after the cluster has healed. They change the membership, and they can damage
     /// one member beyond the ``FaultBudget``. They are skipped if the profile has no fault rates.
     public var drills = false
-    /// The most ``LogHold``s that simulated receivers place on each member.
+    /// The most ``LogHold``s on each member. Simulated log shipping receivers place them to keep entries from deletion.
     package var receivers: Int = 0
     /// How often the files of a healed cluster are damaged in ways that its members have to repair. It needs ``drills``.
     package var repairRounds: Int = 0
@@ -165,15 +166,15 @@ public struct SimulationProfile: Sendable {
     /// The simulator chooses them among your clients' commands, and plays the supervisor and the operator. Your checks
     /// must allow for a command that is skipped.
     public var crashingCommands: Int = 0
-    /// The frequency of each kind of fault.
+    /// The rate at which each kind of fault is injected.
     public var faults = FaultProfile()
     /// The virtual time during which faults are injected.
     public var duration = Interval.seconds(60)
     /// The virtual time that the healed cluster may take to converge.
     public var settlingTime = Interval.seconds(30)
-    /// The maximum number of events. A run that exceeds it is considered not to terminate.
+    /// The maximum number of simulated events. A run that exceeds it is considered not to terminate.
     public var eventLimit = 10_000_000
-    /// The number of recent lines that the trace keeps.
+    /// The number of recent lines that the run's event trace keeps for the report.
     public var traceLines = 40
 
     /// Creates a profile with three members, a healthy network and no faults.

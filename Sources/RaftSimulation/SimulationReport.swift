@@ -8,9 +8,9 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     public let seed: UInt64
     /// The first property violation, if any.
     public let failure: SimulationFailure?
-    /// The most recent lines of the trace.
+    /// The most recent lines of the run's event trace.
     public let trace: [String]
-    /// A hash of the trace, which depends only on the seed, the profile and the code.
+    /// A hash of the run's whole event trace, which depends only on the seed, the profile and the code.
     public let traceHash: UInt64
     /// The number of simulated events.
     ///
@@ -25,25 +25,27 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     public let acknowledged: Int
     /// The number of faults injected.
     public let faults: Int
-    /// Whether the checker gave up its search for a valid ordering of the users' history.
+    /// Whether the history checker gave up its search for a valid ordering of the clients' calls.
     public let isUndecided: Bool
     /// The number of times each coverage point was reached, in the order of ``SimulationMark``.
     public let marks: [Int]
-    /// The number of times each ``ValueMark`` was reached. It is empty in a run without value files.
+    /// How often each coverage point for value files (``ValueMark``) was reached. It is empty in a run without them.
     package var valueMarks: [Int] = []
-    /// The number of times each ``CrashMark`` was reached. It is empty in a run without crashing commands.
+    /// How often each coverage point for commands that crash members (``CrashMark``) was reached. It is empty in a run
+    /// without such commands.
     package var crashMarks: [Int] = []
     /// How often each named coverage point was reached.
     package var points: [String: Int] = [:]
-    /// The script's result, or nil if the workload is not a script.
+    /// The totals and coverage that a scripted workload reported, or nil if the workload is not a script.
     package var script: ScriptResult?
-    /// The group that ``recording`` shows.
+    /// The id of the hosted Raft group in which a property was violated, or 0 for the primary
+    /// group. ``recording`` shows that group.
     var failedGroup: UInt64 = 0
-    /// The timeline of each group, with 0 for the primary group.
+    /// The timeline data of each Raft group in the run, by group id. The primary group has the id 0.
     var groupRecordings: [(group: UInt64, recording: SimulationRecording?)] = []
     /// The data for a timeline of the run, if recording was requested.
     ///
-    /// It shows the hosted group in which a property was violated, or else the primary group.
+    /// If a property was violated in an additional (hosted) Raft group, it shows that group, and otherwise the primary.
     public internal(set) var recording: SimulationRecording?
 
     /// The seed and statistics and, after a failure, its cause and the last lines of the trace.
@@ -67,9 +69,9 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case longGap
     /// A new leader found a follower with more than twenty entries that no other member had.
     case longTail
-    /// A member recovered less than it had written.
+    /// A restarted member recovered less of its log than it had written before it went down.
     case tailLost
-    /// A member recovered data that had not been synced.
+    /// A restarted member recovered log writes that had not been synced.
     case tailKept
     /// A member crashed during a log write.
     case crashedWhileWriting
@@ -91,13 +93,13 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case fetchedForFollower
     /// Entries were read from disk to be applied.
     case fetchedToApply
-    /// An entry was applied in several slices.
+    /// Applying one log entry was spread over several event-loop iterations.
     case appliedInPart
-    /// A forwarded command was applied.
+    /// A command that a follower had forwarded to the leader was applied.
     case forwarded
     /// A command ended with an unknown outcome.
     case outcomeUnknown
-    /// A command was rejected.
+    /// A proposed command was rejected, so it is known not to have taken effect.
     case rejected
     /// A read was served by a follower.
     case readByFollower
@@ -115,9 +117,9 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case readOld
     /// A disk stalled long enough to be reported, and then responded.
     case diskSilent
-    /// A tick was committed.
+    /// A tick, which is a log entry without commands that advances cluster time, was committed.
     case ticked
-    /// A spare segment was created.
+    /// A member prepared a spare log segment file ahead of its use.
     case spareMade
     /// A member wrote a snapshot.
     case snapshotTaken
@@ -133,7 +135,7 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case halfFrameLost
     /// A handshake was refused, or bytes were rejected as invalid frames.
     case handshakeRefused
-    /// A member closed a connection that delivered an impossible message.
+    /// A member rejected a forged message that no correct peer could have sent.
     case lieRefused
     /// A member dialed one peer and reached a different one.
     case wrongOneFound
@@ -143,11 +145,11 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case damageCaught
     /// A frame was dropped because a queue was full.
     case frameDropped
-    /// A member had to wait before it could send more.
+    /// A member had to wait before it could send more, because a connection's socket buffer was full.
     case awaitedRoom
     /// A member sent on a connection that it did not know was broken.
     case wroteIntoTheVoid
-    /// A connection was replaced before its failure was detected.
+    /// A new connection from a peer replaced an older one whose failure had not been detected yet.
     case connectionReplaced
     /// Data that a partition held back arrived when the partition healed.
     case heldUntilHealed
@@ -195,39 +197,39 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case damageHarmless
     /// The cluster refused a member whose disk had been erased.
     case wipedRefused
-    /// A destructive fault was skipped because the fault budget was exhausted.
+    /// A fault that destroys data was skipped, because as many members as the fault budget allows had been hit.
     case budgetSpent
-    /// A session command was executed.
+    /// A command in a client session was executed.
     case sessionCommand
-    /// A retry received the original output.
+    /// A retry of a session command received the original output instead of being executed again.
     case repeatAnswered
-    /// A command that may have been executed before its session ended was refused.
+    /// A session command was refused because its session had ended, and it may have been executed before that.
     case repeatRefused
-    /// A session command that had never been executed was refused.
+    /// A session command that had never been executed was refused because its session had ended.
     case firstUseRefused
-    /// A command arrived again after its client had acknowledged it.
+    /// A session command was refused because it arrived again after its client had acknowledged the output.
     case acknowledgedRefused
     /// A session was used after its lifetime and was still alive because the leader had changed.
     case sessionSpared
-    /// A session was evicted for lack of space.
+    /// A client session was evicted because the session table was full.
     case sessionCrowdedOut
-    /// A session had ended so long ago that its progress was no longer known.
+    /// A client session had ended so long ago that it was no longer known which of its commands had been executed.
     case sessionForgotten
-    /// A command with a token was executed.
+    /// A command with an idempotency token was executed.
     case tokenCommand
-    /// A retry of a command with a token received the original output.
+    /// A retry of a command with an idempotency token received the original output.
     case tokenRepeatAnswered
-    /// A token was reused for a different command.
+    /// A command was refused because its idempotency token had been used for a different command.
     case tokenMismatchRefused
-    /// A token was refused for lack of space.
+    /// A command was refused because there was no space to remember its idempotency token.
     case tokenRefused
-    /// A token was evicted before the end of its window.
+    /// An idempotency token was evicted before the end of its deduplication window.
     case tokenCrowdedOut
-    /// A token was used again after its window.
+    /// An idempotency token was used again after it had been forgotten, so its command was executed again.
     case tokenForgotten
     /// A retry went through another member because the first attempt's member had died.
     case repeatAfterDeath
-    /// A server opened, renewed or closed a session for a user.
+    /// A server opened, renewed or closed a session on behalf of one of its clients.
     case operationOfServer
     /// A client left its session idle for a while.
     case sessionIdle
@@ -241,13 +243,13 @@ public enum SimulationMark: Int, Sendable, CaseIterable {
     case timeTakenFromVoters
     /// A read waited for the removal of data that had expired by the leader's clock.
     case readAwaitedTick
-    /// A member raised a clock alarm.
+    /// A member raised an alarm because its wall clock was too far from cluster time.
     case clockAlarmRaised
-    /// A leader raised the machine version.
+    /// A leader raised the machine version, which selects the state machine's behavior on all members.
     case versionRaised
     /// A member stopped because its program did not support the active machine version.
     case outdatedStopped
-    /// A member was downgraded.
+    /// A member was downgraded to a program with an older machine version.
     case downgraded
     /// A leadership transfer succeeded.
     case handedOver

@@ -4,15 +4,15 @@ public import Raft
 
 /// One transition of a state machine, caused by a committed command or by time advancing.
 public struct SimulationStep<Machine: StateMachine> {
-    /// The state machine before the step.
+    /// The state machine before the command was applied or time advanced.
     public let before: Machine
     /// The applied command, or `nil` if only time advanced.
     public let command: Machine.Command?
     /// The command's output.
     public let output: Machine.Output?
-    /// The state machine after the step.
+    /// The state machine after the command was applied or time advanced.
     public let after: Machine
-    /// The cluster time of the step.
+    /// The cluster time at which the command was applied, or to which time advanced.
     public let now: ClusterTime
 }
 

@@ -26,7 +26,8 @@ public struct SimulationWorkload<Machine: StateMachine & ~Copyable>: Sendable {
     var makeMind: (@Sendable (_ client: Int) -> Mind)?
     var audits: [MakeAudit] = []
     var script: Script?
-    /// The names that ``SimulationProfile/features`` may have. The first names the script itself.
+    /// The names that a profile may list in ``SimulationProfile/features``: the script's own name,
+    /// and then its optional features.
     var features: [String] = []
     /// A coverage point that counts as a failure, so that a run which reaches it can be found, traced and shrunk.
     var targetPoint: String?

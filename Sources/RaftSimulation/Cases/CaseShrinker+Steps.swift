@@ -3,7 +3,7 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-// The shrinking steps. Each tries to remove or simplify one kind of thing in the case.
+// The steps that shrink a failing simulation case. Each tries to remove or simplify one kind of thing in the case.
 extension CaseShrinker {
     /// Ends the run at the time of the failure, and drops later faults, which cannot have caused it.
     mutating func endAtFailure() {
@@ -79,12 +79,12 @@ extension CaseShrinker {
         }
     }
 
-    /// The most runs to spend on omitting individual calls.
+    /// The most simulation runs that the shrinker spends on omitting individual client calls.
     ///
     /// A case has many calls. If most of them are needed, trying each one would use up the whole search budget.
     private static var runsForCalls: Int { 200 }
 
-    /// Resets as many profile fields as possible to their default values.
+    /// Resets as many of the profile's settings as possible to their defaults, as long as the case still fails.
     mutating func simplifyProfile() {
         let ordinary = SimulationProfile()
         let fields = smallest.profile.fieldsOfItsOwn.filter {

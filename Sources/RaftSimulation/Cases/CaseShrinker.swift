@@ -7,13 +7,13 @@ internal import Raft
 /// A candidate is accepted if it violates the same property. The search budget is counted in simulated events instead
 /// of real time, so the same case and code always give the same result.
 struct CaseShrinker {
-    /// The smallest case found so far.
+    /// The smallest failing case found so far.
     private(set) var smallest: SimulationCase
     /// The report from running `smallest`.
     private(set) var report: SimulationReport
-    /// How many candidates were run.
+    /// The number of candidate cases that the shrinker has simulated.
     private(set) var runs = 0
-    /// How many events may still be simulated.
+    /// The shrinker's remaining search budget, in simulated events.
     private(set) var eventsLeft: Int
 
     private let property: String?
@@ -42,13 +42,13 @@ struct CaseShrinker {
         self.tell = tell
     }
 
-    /// Whether the search budget is used up.
+    /// Whether the shrinker has simulated as many events as its search budget allows.
     var isSpent: Bool { eventsLeft <= 0 }
 
     /// Repeats all shrinking steps until none makes the case smaller, or the search budget is used up.
     mutating func shrink() {
         var size = ""
-        // A later step may make an earlier one possible.
+        // Repeat until nothing changes, because a later shrinking step may let an earlier one remove more.
         while size != measure, !isSpent {
             size = measure
             step("time") { $0.endAtFailure() }
@@ -69,10 +69,10 @@ struct CaseShrinker {
         if before != measure { tell("\(name): \(measure) (run \(runs))") }
     }
 
-    /// A one-line summary of the size of the smallest case.
+    /// A one-line summary of the size of the smallest failing case so far.
     var measure: String { smallest.measure }
 
-    /// Runs a candidate; it becomes the smallest if it fails.
+    /// Simulates a candidate case, and returns whether it still fails. If so, it becomes the smallest failing case.
     mutating func fails(_ candidate: SimulationCase) -> Bool {
         guard !isSpent else { return false }
         runs += 1
@@ -127,7 +127,7 @@ extension SimulationCase {
 }
 
 extension ProfileField {
-    /// True if the field has its own shrinking step and its own figure in `measure`, unlike the other settings.
+    /// True if this profile setting has its own shrinking step and its own figure in a case's size summary (`measure`).
     var isMeasuredApart: Bool {
         ["members", "duration", "clients.count", "clients.callLimit"].contains(name)
     }

@@ -36,7 +36,7 @@ extension FaultTarget: JSONConvertible {
 }
 
 extension CrashKind: JSONConvertible {
-    /// Reads `"stop"`, `"kill"`, or the policy of a power cut.
+    /// Reads a kind of crash: `"stop"`, `"kill"`, or an object with the policy of a power cut.
     init(json: JSON) throws(JSONError) {
         if case .string(let text) = json.content {
             guard let kind = [Self.stop, .kill].first(where: { $0.description == text }) else {
@@ -108,7 +108,7 @@ extension FileError.Reason: JSONConvertible {
         ]
     }
 
-    /// Reads a name, or the system's number of another error.
+    /// Reads a file error's reason: its name, or the system's error number for a reason without a name.
     init(json: JSON) throws(JSONError) {
         if case .integer = json.content {
             self = .other(try Int32(json: json))

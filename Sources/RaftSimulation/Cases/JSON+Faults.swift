@@ -3,7 +3,7 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// The kinds of fault, with the names that they have in stored cases.
+/// The kinds of fault, with the names that they have in the JSON files of stored simulation cases.
 ///
 /// A new kind of fault needs a case here, a line in ``Fault/kind``, one in ``Fault/arguments`` and one in
 /// ``Fault/init(_:from:)``; the compiler asks for all of them.
@@ -46,7 +46,7 @@ extension Fault {
         }
     }
 
-    /// The fault's arguments, with the names that they have in stored cases.
+    /// The fault's arguments, with the names that they have in the JSON files of stored simulation cases.
     var arguments: [(String, (any JSONConvertible)?)] {
         switch self {
         case .crash(let target, let kind, let time):

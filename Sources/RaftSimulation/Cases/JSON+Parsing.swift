@@ -5,10 +5,10 @@ package import SwiftRaftJSON
 extension JSON {
     /// The maximum nesting depth of lists and objects, which keeps malformed input from overflowing the stack.
     package static let maximumDepth = 32
-    /// The maximum size of the input in bytes.
+    /// The maximum size in bytes of a JSON text that the simulator parses.
     package static let maximumBytes = 16 << 20
 
-    /// Reads a text that holds one value and nothing else. All numbers must be integers.
+    /// Parses a JSON text that holds one value and nothing else. All numbers must be integers.
     package init(parsing text: [UInt8]) throws(JSONError) {
         guard text.count <= Self.maximumBytes else {
             throw JSONError(

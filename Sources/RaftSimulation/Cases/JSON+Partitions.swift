@@ -3,7 +3,7 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// The kinds of partition, with the names that they have in stored cases.
+/// The kinds of network partition, with the names that they have in the JSON files of stored simulation cases.
 enum PartitionKind: String, JSONNamed, CaseIterable {
     case isolate, halves, bridge, ring, quorumLoss, deaf, mute, oneWay
 }

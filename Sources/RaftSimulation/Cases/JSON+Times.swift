@@ -8,7 +8,7 @@ extension Interval: JSONConvertible {
         [("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1000), ("ns", 1)]
     }
 
-    /// Reads a whole number and a unit: `"20ms"`.
+    /// Reads a duration from a string with a whole number and a unit, such as `"20ms"`.
     init(json: JSON) throws(JSONError) {
         let text = try String(json: json)
         let digits = text.prefix { $0.isNumber }

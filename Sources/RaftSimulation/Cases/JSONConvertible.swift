@@ -2,11 +2,11 @@
 
 internal import SwiftRaftJSON
 
-/// A type whose values can be written to and read from a stored case.
+/// A type whose values can be written to and read from the JSON file of a stored simulation case.
 protocol JSONConvertible: SendableMetatype {
-    /// Reads a value.
+    /// Decodes a value from its JSON form.
     init(json: JSON) throws(JSONError)
-    /// The value as `init(json:)` reads it.
+    /// The value's JSON form, which `init(json:)` decodes.
     var json: JSON { get }
 }
 

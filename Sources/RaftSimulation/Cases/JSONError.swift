@@ -18,10 +18,10 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension JSON {
-    /// An error about this value.
+    /// Returns an error with the given message at this JSON value's position in the text.
     func error(_ message: String) -> JSONError { JSONError(message, at: position) }
 
-    /// Describes the value for an error message.
+    /// Describes the JSON value for an error message: a scalar's own text, or a type such as "a string".
     var kind: String {
         switch content {
         case .null, .bool, .integer, .verbatim: text()

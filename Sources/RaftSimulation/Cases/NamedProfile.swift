@@ -6,11 +6,11 @@ internal import Raft
 public struct NamedProfile: Sendable {
     /// The name that selects this profile on the command line.
     public let name: String
-    /// A short description of the profiles that it generates.
+    /// A short description of the simulation profiles that this generator produces, for the help text.
     public let summary: String
     /// Generates the profile for a seed. The result must depend only on the seed.
     public let draw: @Sendable (_ seed: UInt64) -> SimulationProfile
-    /// The named coverage points that a sweep of this profile has to reach.
+    /// The names of the coverage points that a run of many seeds with this profile has to reach.
     package var requiredPoints: [String] = []
 
     /// Creates a named profile.
@@ -65,7 +65,7 @@ public struct NamedProfile: Sendable {
         return profile
     }
 
-    /// Like ``swarm`` for 15 virtual seconds, with two to four hosted groups beside the primary group.
+    /// Like ``swarm`` for 15 virtual seconds, with two to four additional Raft groups in the members' processes.
     public static let hosted: NamedProfile = NamedProfile(
         "hosted", summary: "like swarm, with several groups on each host"
     ) { seed in
@@ -75,7 +75,8 @@ public struct NamedProfile: Sendable {
         return profile
     }
 
-    /// Has several holds on every member, frequent compaction, and many rounds of damage and repair.
+    /// A profile with several log holds, which retain entries for log shipping, on every member. It also has frequent
+    /// compaction, and many rounds of file damage and repair.
     package static let upkeep: NamedProfile = NamedProfile(
         "upkeep", summary: "like swarm, with holds on the log and many repairs"
     ) { seed in
@@ -86,7 +87,8 @@ public struct NamedProfile: Sendable {
         profile.duration = .seconds(20)
         profile.member.segmentBytes = min(profile.member.segmentBytes, 8 << 10)
         profile.options.snapshotLogBytes = min(profile.options.snapshotLogBytes, 16 << 10)
-        // Allow no destructive faults, because the drills at the end of the run need members that have lost no data.
+        // Allow no destructive faults: the directed fault sequences that end the run need members
+        // that have lost no data.
         profile.faults.budget = .none
         profile.faults.rates.removeAll { [.membership, .kill, .powerCut].contains($0.kind) }
         profile.faults.rates += [

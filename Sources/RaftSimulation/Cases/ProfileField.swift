@@ -3,13 +3,13 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// A field of a profile, with the name that it has in stored cases.
+/// One setting of a simulation profile, with the name that it has in the JSON files of stored cases.
 struct ProfileField: Sendable {
     /// The dotted path of the field, such as `network.delay`.
     let name: String
-    /// The field's value.
+    /// Returns this setting's value in a profile, as JSON.
     let json: @Sendable (SimulationProfile) -> JSON
-    /// Gives the field a value.
+    /// Decodes a JSON value and assigns it to this setting of a profile.
     let set: @Sendable (_ json: JSON, _ profile: inout SimulationProfile) throws(JSONError) -> Void
 
     init<Value: JSONConvertible>(
@@ -33,7 +33,7 @@ struct ProfileField: Sendable {
 }
 
 extension ProfileField {
-    /// The clock jump limit. A limit that was set differs from the default even if it has the same value.
+    /// The setting `options.clockJumpLimit`. A value that was set explicitly is stored even if it equals the default.
     static var clockJumpLimit: ProfileField {
         ProfileField(name: "options.clockJumpLimit") { profile in
             let options = profile.options
@@ -57,7 +57,7 @@ extension ProfileField {
 }
 
 extension SimulationProfile: JSONConvertible {
-    /// Reads the fields that differ from those of ``init()``.
+    /// Reads a profile from a JSON object that lists only the settings that differ from the defaults.
     init(json: JSON) throws(JSONError) {
         self.init()
         var object = try JSONObject(json)
@@ -83,7 +83,7 @@ extension SimulationProfile: JSONConvertible {
         .object(fieldsOfItsOwn.map { ($0.name, $0.json(self)) })
     }
 
-    /// The fields that differ from those of ``init()``.
+    /// The settings of this profile that differ from the defaults.
     var fieldsOfItsOwn: [ProfileField] {
         let ordinary = SimulationProfile()
         return ProfileField.all.filter { $0.json(self) != $0.json(ordinary) }

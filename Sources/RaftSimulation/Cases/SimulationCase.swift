@@ -10,18 +10,18 @@ internal import SwiftRaftJSON
 public struct SimulationCase: Sendable {
     /// The seed for all random choices.
     public var seed: UInt64
-    /// The settings of the simulated environment.
+    /// The run's settings, such as the cluster size, the network and disk delays, and the fault rates.
     public var profile: SimulationProfile
     /// The faults and the times at which they occur.
     public var schedule: [DatedFault]
-    /// The client calls to skip.
+    /// The client calls to skip, because shrinking found that the failure does not need them.
     public var omittedCalls: [ClientCall]
     /// The property that was violated, or `nil` if all properties held.
     public var property: String?
     /// A human-readable description of the case.
     public var note: String
 
-    /// Creates a case.
+    /// Creates a stored simulation case from everything that determines its run.
     public init(
         seed: UInt64, profile: SimulationProfile, schedule: [DatedFault],
         omittedCalls: [ClientCall] = [], property: String? = nil, note: String = ""
@@ -48,7 +48,7 @@ extension Simulation where Machine: ~Copyable {
         omittedCalls = stored.omittedCalls
     }
 
-    /// This simulation as a case that names no violated property.
+    /// This simulation as a case that can be saved and replayed. The case names no violated property.
     public var stored: SimulationCase {
         SimulationCase(
             seed: seed, profile: profile, schedule: schedule, omittedCalls: omittedCalls)
@@ -105,7 +105,7 @@ extension SimulationCase {
     }
 }
 
-/// A range of consecutive calls of one client that are omitted.
+/// A range of consecutive calls of one client that a stored case skips.
 struct OmittedCalls: JSONConvertible {
     let client: Int
     let first: Int
@@ -128,7 +128,7 @@ struct OmittedCalls: JSONConvertible {
         }
     }
 
-    /// The maximum number of calls in one range.
+    /// The maximum number of omitted calls in one range of a case file.
     private static var longest: Int { 1_000_000 }
 
     var json: JSON { jsonObject([("client", client), ("first", first), ("last", last)]) }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The arguments of one subcommand, sorted into options and the rest.
+/// The arguments of one subcommand, sorted into options and positional arguments.
 ///
 /// `--name value` and `--name=value` mean the same; after `--` nothing is an option.
 struct CommandArguments {

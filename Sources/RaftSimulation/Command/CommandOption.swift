@@ -43,7 +43,7 @@ extension CommandOption {
         "--allow-missing", nil, "Do not fail if a coverage point is never reached.")
 }
 
-/// What is wrong with the arguments, in one line.
+/// An error that says in one line what is wrong with the command-line arguments.
 struct UsageError: Error, Hashable {
     let message: String
 

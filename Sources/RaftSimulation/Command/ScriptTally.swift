@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Adds up the results of a script over the seeds of a sweep.
+/// Adds up the totals and coverage that a scripted workload reports over a range of seeds.
 struct ScriptTally: Sendable {
     private(set) var points: [(name: String, found: (count: Int, seeds: Int))]
     private var totals: [(name: String, count: Int)]
     private let features: [String]
-    /// For each pair of features, the number of seeds that have exercised both.
+    /// For each pair of the script's optional features, the number of seeds that have exercised both.
     private var pairs: [[Int]]
 
     init(like result: ScriptResult) {
@@ -27,7 +27,7 @@ struct ScriptTally: Sendable {
         }
     }
 
-    /// The points and pairs that no seed has reached.
+    /// The coverage points and the pairs of features that no seed has reached.
     var missing: [String] {
         let missingPairs: [String] = features.indices.flatMap { row in
             (0..<row).filter { pairs[row][$0] == 0 }.map { "\(features[$0]) with \(features[row])" }
@@ -35,7 +35,7 @@ struct ScriptTally: Sendable {
         return points.filter { $0.found.count == 0 }.map(\.name) + missingPairs
     }
 
-    /// The totals as fields of the summary line, each after a space.
+    /// The script's totals as `name=value` fields for the summary line, each after a space.
     var totalsText: String { totals.map { " \($0.name)=\($0.count)" }.joined() }
 
     var pairsText: String {

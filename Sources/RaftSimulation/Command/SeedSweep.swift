@@ -7,25 +7,25 @@ internal import SwiftRaftPlatform
 /// Each simulation runs entirely on one thread. Items start in order, and the sequence of results does not depend on
 /// the number of threads or on which of them finishes first.
 struct SeedSweep<Result: Sendable>: Sendable {
-    /// What to run, in order.
+    /// The seeds to run, in order.
     let items: ClosedRange<UInt64>
     /// The number of threads.
     let jobs: Int
-    /// Called before each item starts. A thread that gets false starts no more items.
+    /// Called before each seed starts. A thread that gets false starts no more seeds.
     let mayBegin: @Sendable () -> Bool
 
     private struct State {
         var next: UInt64?
-        /// The item whose result is delivered next.
+        /// The seed whose result is delivered next.
         var due: UInt64
-        /// Finished results that wait for the results of earlier items.
+        /// Finished results that wait for the results of earlier seeds.
         var early: [UInt64: Result] = [:]
-        /// How many threads have not ended.
+        /// The number of worker threads that have not ended.
         var running: Int
         var isOver = false
     }
 
-    /// Runs until all items are done or `take` returns false.
+    /// Runs the simulations until all seeds (`items`) are done or `take` returns false.
     ///
     /// In the second case, it returns without waiting for items that are still running, and their results are
     /// discarded.

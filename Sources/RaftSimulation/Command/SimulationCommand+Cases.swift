@@ -7,7 +7,7 @@ internal import SwiftRaftPlatform
 /// A run that the command line names, by seed or by file.
 struct NamedCase<Machine: StateMachine & ~Copyable> {
     let simulation: Simulation<Machine>
-    /// The note of a stored case, or an empty string for a seed.
+    /// The human-readable description from a case file, or an empty string for a run that is named by its seed.
     let note: String
     /// The command-line arguments that select this run.
     let argument: String
@@ -29,7 +29,7 @@ extension SimulationCommand where Machine: ~Copyable {
         profile.name == profiles[0].name ? "\(seed)" : "\(seed) --profile \(profile.name)"
     }
 
-    /// The run that the operand names: a seed or a file.
+    /// Returns the run that the positional argument names: a seed or a case file.
     func namedCase(_ arguments: CommandArguments) throws(UsageError) -> NamedCase<Machine> {
         let operand = try arguments.operand("SEED or FILE.json")
         guard let seed = UInt64(operand) else {

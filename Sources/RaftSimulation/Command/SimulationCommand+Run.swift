@@ -8,7 +8,7 @@ extension SimulationCommand where Machine: ~Copyable {
     /// The number of failures that are printed in full. For further failures, only the seeds are listed.
     private static var shownFailures: Int { 3 }
 
-    /// `run FILE…`: stored cases, one after the other.
+    /// Performs `run FILE…`: runs the stored case files one after the other, and returns the exit code.
     func runCases(_ arguments: CommandArguments) throws(UsageError) -> Int32 {
         for option in Subcommand.run.options where option != .failFast && option != .failAt {
             guard !arguments.has(option) else {
@@ -70,7 +70,7 @@ extension SimulationCommand where Machine: ~Copyable {
         return sum.failures.isEmpty && missing.isEmpty ? 0 : 1
     }
 
-    /// The sweep that `--seeds`, `--minutes` and `--jobs` ask for.
+    /// Returns the parallel runner for the range of seeds that `--seeds`, `--minutes` and `--jobs` ask for.
     func sweep(_ arguments: CommandArguments) throws(UsageError) -> SeedSweep<SeedResult> {
         let seeds = try arguments.seeds()
         let jobs = try arguments.number(.jobs, in: 1...1024) ?? UInt64(Process.processorCount)
@@ -127,7 +127,7 @@ extension SimulationCommand where Machine: ~Copyable {
     }
 }
 
-/// The progress line of a sweep, which is shown only on a terminal.
+/// The progress line for running a range of seeds, which is shown only on a terminal.
 final class SweepProgress: Sendable {
     private let console: CommandConsole
     private let shown = Locked<UInt64>(0)

@@ -92,7 +92,7 @@ public struct SimulationCommand<Machine: StateMachine & ~Copyable>: Sendable {
         return 0
     }
 
-    /// The profile that `--profile` names, or the first.
+    /// The simulation profile that `--profile` names, or the first of `profiles` without that option.
     func profile(_ arguments: CommandArguments) throws(UsageError) -> NamedProfile {
         guard let wanted = arguments.text(.profile) else { return profiles[0] }
         guard let profile = profiles.first(where: { $0.name == wanted }) else {

@@ -42,7 +42,7 @@ enum Subcommand: String, CaseIterable {
 }
 
 extension SimulationCommand where Machine: ~Copyable {
-    /// All commands and their options.
+    /// The text for `--help`, which lists all subcommands, their options and the profiles.
     var help: String {
         var text = "Simulate a Raft cluster with injected faults. A seed determines each run.\n"
         for subcommand in Subcommand.allCases {

@@ -2,10 +2,10 @@
 
 internal import Raft
 
-/// The result of one seed in a sweep.
+/// The result of one seed in a run of many seeds.
 struct SeedResult: Sendable {
     let report: SimulationReport
-    /// The hash of a second run of the same seed, if there was one.
+    /// The trace hash of a second run of the same seed, if it was repeated to check determinism.
     var repeatedHash: UInt64?
     /// The CPU time of the first run, in nanoseconds.
     let processorNanoseconds: UInt64
@@ -27,7 +27,7 @@ struct SeedResult: Sendable {
     }
 }
 
-/// The totals of a sweep, to which the result of each seed is added.
+/// The totals over a range of seeds, to which the result of each seed is added.
 struct SweepTally: Sendable {
     private(set) var seeds = 0
     private(set) var events = 0
@@ -35,20 +35,22 @@ struct SweepTally: Sendable {
     /// How much processor time the runs took.
     private(set) var processorNanoseconds: UInt64 = 0
     private(set) var repeated = 0
-    /// The number of seeds for which the checker gave up its search for a valid ordering of the users' history.
+    /// The number of seeds for which the history checker gave up its search for a valid ordering of the clients' calls.
     private(set) var undecided = 0
     private(set) var failures: [UInt64] = []
     private(set) var traceHash: UInt64 = 0xCBF2_9CE4_8422_2325
-    /// For each `SimulationMark`, how often it was reached, and in how many seeds.
+    /// For each general coverage point (`SimulationMark`), how often it was reached, and in how many seeds.
     private(set) var marks = Array(
         repeating: (count: 0, seeds: 0), count: SimulationMark.allCases.count)
-    /// The same for each ``ValueMark``; empty unless a run had value files.
+    /// For each coverage point of value files (``ValueMark``), how often it was reached, and in how many seeds. It is
+    /// empty unless a run had value files.
     private(set) var valueMarks: [(count: Int, seeds: Int)] = []
-    /// The same for each ``CrashMark``; empty unless a run had crashing commands.
+    /// For each coverage point of crashing commands (``CrashMark``), how often it was reached, and in how many seeds.
+    /// It is empty unless a run had such commands.
     private var crashMarks: [(count: Int, seeds: Int)] = []
-    /// The same for each named coverage point that some run has reached.
+    /// For each named coverage point that some run has reached, how often it was reached, and in how many seeds.
     private var points: [String: (count: Int, seeds: Int)] = [:]
-    /// nil unless the workload is a script.
+    /// The summed totals and coverage of a scripted workload, or nil if the workload is not a script.
     private(set) var script: ScriptTally?
     private var samples: [Sample] = []
 
@@ -99,7 +101,7 @@ struct SweepTally: Sendable {
         }
     }
 
-    /// The coverage points of the optional features that some run had.
+    /// The counts for the coverage points of value files and of crashing commands, if some run had these features.
     var optionalMarks: [(name: String, found: (count: Int, seeds: Int))] {
         zip(ValueMark.allCases, valueMarks).map { ("\($0)", $1) }
             + zip(CrashMark.allCases, crashMarks).map { ("\($0)", $1) }

@@ -67,7 +67,8 @@ private enum Remains {
 /// Writes files in the way that members do, and records what each must contain after a power failure.
 private struct Diary {
     let files: any FileSystem
-    /// The required contents of each file, with the step that made them required. The latest update is last.
+    /// The contents that each file must have after a power failure, with the operation that made them required. The
+    /// latest update is last.
     private var remains: [(path: String, what: Remains, step: String)] = []
 
     init(files: any FileSystem) { self.files = files }

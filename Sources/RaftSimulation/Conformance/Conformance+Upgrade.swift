@@ -47,7 +47,7 @@ extension Conformance {
     }
 }
 
-/// One member that has been upgraded, and one that has not.
+/// The state machines of two members during a rolling upgrade: one that has been upgraded, and one that has not.
 private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachine & ~Copyable> {
     private let version: MachineVersion = Old.machineVersions.upperBound
     private let environments: (old: Old.Environment, new: New.Environment)
@@ -109,7 +109,7 @@ private final class MixedVersions<Old: StateMachine & ~Copyable, New: StateMachi
         }
     }
 
-    /// Each member continues from the other's snapshot.
+    /// Restores the old state machine from the new one's snapshot, and the new state machine from the old one's.
     func exchangeSnapshots() throws(SimulationFailure) {
         var fromOld: ByteReader = ByteReader(Applier<Old>.bytes(of: old.capture()))
         var fromNew: ByteReader = ByteReader(Applier<New>.bytes(of: new.capture()))

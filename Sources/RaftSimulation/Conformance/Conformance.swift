@@ -66,7 +66,8 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
     private var version = Machine.machineVersions.lowerBound
     private var parts: (whole: [UInt8], written: ByteWriter)?
 
-    /// The number of consecutive ticks after which a state machine that still has a due deadline fails the check.
+    /// The number of consecutive ticks (entries that only advance time) after which a state machine that still has a
+    /// due deadline fails the check.
     private static var patience: Int { 10_000 }
 
     init(_ environment: Machine.Environment, seed: UInt64) {

@@ -22,7 +22,7 @@ struct FileExamination {
         throw SimulationFailure(property: property, found: found(), expected: expected)
     }
 
-    /// Runs operations that must succeed, and turns an error into a failure of the check.
+    /// Runs file operations that must succeed, and turns an error into a conformance failure.
     private func done<Value>(
         _ body: () throws(FileError) -> Value
     ) throws(SimulationFailure) -> Value {
@@ -33,7 +33,7 @@ struct FileExamination {
         }
     }
 
-    /// Runs an operation that must fail with the given reason, or with any reason if that is nil.
+    /// Runs a file operation that must fail with the given reason, or with any reason if `reason` is nil.
     private func refused(
         _ what: String, _ reason: FileError.Reason?, _ body: () throws(FileError) -> Void
     ) throws(SimulationFailure) {

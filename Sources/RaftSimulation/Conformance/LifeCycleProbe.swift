@@ -10,7 +10,7 @@ struct LifeCycleProbe<Machine: StateMachine & ~Copyable> {
 
     private static var commandCount: Int { 48 }
 
-    /// Creates a probe.
+    /// Creates a probe that tests new instances of a state machine with commands from a log.
     /// - Parameter entries: The start of a log, whose commands the probe applies again.
     init(_ environment: Machine.Environment, entries: [LogEntry]) {
         (self.environment, now) = (environment, entries.last?.time ?? .zero)
@@ -68,15 +68,16 @@ struct LifeCycleProbe<Machine: StateMachine & ~Copyable> {
 }
 
 extension Machines where Machine: ~Copyable {
-    /// Runs the ``LifeCycleProbe`` after the last entry. Its failure replaces any earlier one, as the root cause.
+    /// Runs the ``LifeCycleProbe`` after the last entry, to detect state that instances share, or commands that are
+    /// skipped by index. Its failure replaces any earlier one, as the root cause.
     var lifeCycleFailure: SimulationFailure? {
-        // If the run has skipped a command, do not probe: the probe would apply that command.
+        // If the run has skipped a command that crashes members, do not probe: the probe would apply that command.
         guard !isDurable, front == nil, workload.script == nil, log.docket.skipped.isEmpty else {
             return nil
         }
         let found: SimulationFailure? = LifeCycleProbe<Machine>(environment, entries: log.entries)
             .failure
-        // A diagnosis of a shared object is more precise, because it names the property.
+        // Prefer an earlier diagnosis that the instances share an object, because it names the shared stored property.
         guard found == .sharedState, let earlier = log.docket.failure,
             let known = earlier.diagnosis, known.cause.hasPrefix("The instances share")
         else { return found }

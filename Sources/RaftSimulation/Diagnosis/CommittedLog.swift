@@ -2,7 +2,8 @@
 
 internal import Raft
 
-/// The committed entries of a run and their results on the reference instance, kept for replays.
+/// The committed entries of a run and their results on the reference state machine, kept to replay
+/// them and diagnose nondeterminism.
 final class CommittedLog<Machine: StateMachine & ~Copyable> {
     struct Record {
         let entry: LogEntry
@@ -31,7 +32,7 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
 
     var entries: [LogEntry] { records.map { $0.entry } }
 
-    /// Keeps no further entries, because a replay cannot apply them.
+    /// Stops recording committed entries. Call it when a replay could not apply the entries that follow.
     func close() { remainingBytes = -1 }
 
     func append(_ entry: LogEntry, outputs: [[UInt8]], _ footprint: Footprint) {
@@ -67,7 +68,7 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
     }
 }
 
-/// One state machine in a replay.
+/// One instance of the state machine on which the committed log is replayed for a diagnosis.
 final class ReplayInstance<Machine: StateMachine & ~Copyable> {
     var applier: Applier<Machine>
     /// The outcomes of the last entry's commands.
@@ -98,7 +99,7 @@ final class ReplayInstance<Machine: StateMachine & ~Copyable> {
 
     var state: Sample { applier.sample() }
 
-    /// What members compare: the state's hash if it has one, and otherwise its bytes.
+    /// The bytes by which instances are compared: the state machine's hash if it has one, and otherwise its snapshot.
     var fingerprint: [UInt8] {
         guard let hash = applier.machine.stateHash else {
             return Applier<Machine>.bytes(of: applier.machine.capture())
@@ -123,8 +124,8 @@ extension Applier where Machine: ~Copyable {
             hash: machine.stateHash)
     }
 
-    /// The last moment before an entry, if time passes until then and the state machine has no
-    /// deadline in between.
+    /// The cluster time one millisecond before an entry, to which the state machine can be advanced without effect. It
+    /// is nil if no time passes until then, or if a deadline falls in between.
     func idleMoment(before entry: LogEntry) -> ClusterTime? {
         let moment = ClusterTime(milliseconds: entry.time.milliseconds - 1)
         guard moment > now else { return nil }

@@ -9,7 +9,7 @@ internal import Raft
 struct Diagnostician<Machine: StateMachine & ~Copyable> {
     typealias Diagnosis = SimulationFailure.Diagnosis
 
-    /// A member of the simulated cluster at the time of a failure.
+    /// A member's applied index and state machine contents at the time of a failure.
     struct MemberState {
         let id: MemberID
         let index: LogIndex
@@ -23,24 +23,24 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         String("\(ReplayInstance<Machine>.self)".drop { $0 != "<" }.dropFirst().dropLast())
     }
 
-    /// Explains why the same log gives different results.
+    /// Explains why a replay of the log gives different results from the original run.
     /// - Parameter reference: The state of the original run after the last entry.
     func explainReplay(_ failure: SimulationFailure, reference: Sample) -> SimulationFailure {
         (try? instancesDiffer(failure) ?? firstRunDiffers(failure, reference)) ?? failure
     }
 
-    /// Explains why an instance that was restored from a snapshot differs from the others.
+    /// Explains why a state machine instance that was restored from a snapshot differs from those that were not.
     func explainRestore(_ failure: SimulationFailure, after index: LogIndex) -> SimulationFailure {
         (try? restoreDiffers(failure, after: index)) ?? failure
     }
 
-    /// Explains why an instance differs after its time was also advanced between entries.
+    /// Explains why a state machine instance differs from the others after its time was also advanced between entries.
     func explainAdvance(_ failure: SimulationFailure) -> SimulationFailure {
         (try? advanceDiffers(failure) ?? advanceChangesState(failure)) ?? failure
     }
 
-    /// Explains why a member differs from the reference, by trying each way in which members are
-    /// treated differently.
+    /// Explains why a member's state machine differs from the reference instance, by trying each way in which members
+    /// are treated differently.
     /// - Parameters:
     ///   - members: The members whose states can be inspected.
     ///   - snapshots: The indexes of the snapshots that members were restored from.
@@ -59,7 +59,7 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         return (try? pauseDiffers(failure, steps) ?? memberDiffers(failure, members)) ?? failure
     }
 
-    /// Explains why an incremental capture has different bytes from one that was written at once.
+    /// Explains why a snapshot that was written incrementally has different bytes from one that was written at once.
     func explainParts(
         _ failure: SimulationFailure, parts: [UInt8], whole: [UInt8]
     ) -> SimulationFailure {
@@ -148,7 +148,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
             namesCommand: mismatch.entry?.index != index)
     }
 
-    /// Members serialize a capture while they apply further entries, so it must not change.
+    /// Checks whether applying later entries changes the snapshot value (capture) that was taken at an index. Members
+    /// serialize it while they apply further entries, so it must not change.
     private func captureChanges(
         _ failure: SimulationFailure, after index: LogIndex
     ) throws -> SimulationFailure? {
@@ -180,7 +181,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         }
     }
 
-    /// Repeats the extra calls of `advance(to:)`, and shows what the last one changes.
+    /// Replays the log with extra calls of `advance(to:)` between entries, and reports what the last such call changes
+    /// in the state although no deadline was due.
     private func advanceChangesState(_ failure: SimulationFailure) throws -> SimulationFailure? {
         let instance = try log.makeInstance()
         guard let last = log.records.last?.entry else { return nil }
@@ -194,7 +196,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         let before = instance.state
         let deadline = instance.applier.machine.nextDeadline?.description ?? "nil"
         instance.applier.machine.advance(to: moment)
-        // A state machine may always record the current time.
+        // Ignore a property that merely changed to the new time, because a state machine may always
+        // record the current time.
         let changes = ValueDifference.perProperty(instance.state.tree, before.tree)
         guard let change = changes.first(where: { $0.left?.text != "\(moment)" }) else {
             return nil

@@ -48,7 +48,7 @@ extension SimulationFailure.Diagnosis {
                 + "conversion, or a property that is not written or not read.")
     }
 
-    /// The first property on a path, as `Type.name`, that the encoding evidently lacks.
+    /// Returns the first stored property on a path, as `Type.name`, that a value's encoding evidently leaves out.
     ///
     /// The property's name must be absent from the bytes. That alone proves nothing, because some encodings contain no
     /// names. So the bytes must also name another property of the same type, or the property must be back at its

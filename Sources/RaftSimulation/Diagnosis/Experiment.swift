@@ -2,33 +2,33 @@
 
 internal import Raft
 
-/// Replays the log on several instances side by side, and finds the first command for which they
-/// have different results.
+/// Replays the log on several state machine instances side by side, and finds the first command for
+/// which they have different results.
 struct Experiment<Machine: StateMachine & ~Copyable> {
-    /// How the last instance is treated differently from the first.
+    /// How a replay treats its last state machine instance differently from the first.
     enum Variation: Equatable {
-        /// No difference. This uses 16 instances, which is enough to see a pattern in their results.
+        /// All instances are treated alike. This uses 16 instances, which is enough to see a pattern in their results.
         case identical
-        /// It is replaced by its own snapshot after this entry.
+        /// The last instance is restored from its own snapshot after the entry with this index.
         case restored(after: LogIndex)
-        /// Its time is also advanced between entries, while no deadline is due.
+        /// The last instance's time is also advanced between entries, while no deadline is due.
         case advanced
-        /// It pauses within entries after this many steps, as members do.
+        /// The last instance pauses within an entry after this many steps of work, as members do.
         case paused(steps: Int)
     }
 
     let log: CommittedLog<Machine>
     let variation: Variation
 
-    /// Serializing the state is slow, so the first pass compares it at this interval of entries.
+    /// The number of entries between two comparisons of the states in a first replay. Serializing a state is slow.
     private static var interval: Int { 16 }
 
-    /// Returns nil if the instances agree on the whole log.
+    /// Returns the first entry at which the state machine instances differ, or nil if they agree on the whole log.
     func firstMismatch() throws -> Mismatch? {
         let entries = log.entries
         guard var mismatch = try run(entries, exact: 0..<Self.interval) else { return nil }
-        // Rerun with exact comparisons around that entry. A nondeterministic state machine can then diverge at another
-        // entry, so try up to four times.
+        // Replay again, and compare the states after every entry near the mismatch. A nondeterministic state machine
+        // can then diverge at another entry, so try up to four times.
         for _ in 0..<4 {
             guard !mismatch.isExact, let entry = mismatch.entry else { break }
             let end = Int(entry.index.rawValue)
@@ -126,7 +126,7 @@ struct Experiment<Machine: StateMachine & ~Copyable> {
         }
     }
 
-    /// Allocates one block of each small size, so that the next instance gets other addresses.
+    /// Allocates one memory block of each small size, so that the next state machine instance gets other addresses.
     ///
     /// The order of a set depends on its address. Without this, each instance's temporary set would
     /// reuse the memory of the previous one and have the same order.

@@ -2,16 +2,16 @@
 
 internal import Raft
 
-/// An output or a state of one instance of a state machine.
+/// An output or a state of one state machine instance, both as a reflected value and as encoded bytes.
 struct Sample {
     let tree: ValueTree
     let bytes: [UInt8]
-    /// The state machine's own `stateHash`, if this is a state.
+    /// The state machine's own `stateHash`, if the sample is of a state and not of an output.
     var hash: UInt64?
 
     func differs(from other: Sample) -> Bool { bytes != other.bytes || hash != other.hash }
 
-    /// Describes the first difference between two samples, once for each of them.
+    /// Describes the first difference between two outputs or states, with one text for each side.
     func sides(_ other: Sample, root: String) -> (left: String, right: String) {
         if bytes == other.bytes {
             let texts = [hash, other.hash].map { "\(root).stateHash = \($0?.description ?? "nil")" }
@@ -34,31 +34,31 @@ struct Sample {
 /// The first entry of a replay for which instances of a state machine had different results.
 struct Mismatch {
     enum Subject: Equatable {
-        /// The output of the command at this position in the entry.
+        /// The instances differ in the output of the command at this position in the entry.
         case output(Int)
         case state
-        /// The state of one instance, before and after the others applied the entry.
+        /// The state of one instance changed when only the other instances applied the entry, so they share state.
         case sharedState
     }
 
     static let outputRoot = "output"
 
     let subject: Subject
-    /// Nil if the instances differed before the first entry.
+    /// The entry at which the state machine instances diverged, or nil if they differed before the first entry.
     let entry: LogEntry?
-    /// Whether the states are known to have been equal before the entry.
+    /// Whether the instances' states are known to have been equal before the entry, so that it caused the difference.
     let isExact: Bool
-    /// The result of each instance, in the order in which they applied the entry.
+    /// The output or state of each state machine instance, in the order in which they applied the entry.
     let results: [Sample]
     /// The state of each instance before the entry, if known, and after it.
     var states: [[ValueTree]] = []
-    /// Whether the entry was cut after the command that causes the difference.
+    /// Whether the entry was shortened so that its last command is the one that makes the instances differ.
     var endsWithCause = false
 
-    /// The first instance whose result is not that of instance 0.
+    /// The position of the first state machine instance whose result differs from that of instance 0.
     var other: Int { results.firstIndex { $0.differs(from: results[0]) } ?? 0 }
 
-    /// The name with which paths into the results start.
+    /// The name with which property paths in the diagnosis start: `output` for an output, or the state machine's name.
     func root(machine: String) -> String {
         if case .output = subject { Self.outputRoot } else { machine }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Infers why identically treated instances had different results, from the pattern in those results.
+/// Infers why identically treated state machine instances had different results, from the pattern in those results.
 struct NondeterminismCause {
     typealias Diagnosis = SimulationFailure.Diagnosis
 
@@ -16,7 +16,7 @@ struct NondeterminismCause {
     private static let sharingFix =
         "Keep all mutable state in stored properties that each instance owns."
 
-    /// The most collections that a diagnosis lists as possible causes.
+    /// The most sets and dictionaries that a diagnosis lists as possible causes of nondeterminism.
     private static let maximumSuspects = 8
 
     private var results: [Sample] { mismatch.results }
@@ -45,7 +45,7 @@ struct NondeterminismCause {
             ?? trend(at: difference) ?? unexplained(difference)
     }
 
-    /// Looks for a collection whose iteration order predicts the result of every instance.
+    /// Looks for a set or dictionary whose iteration order predicts the result of every state machine instance.
     /// - Parameter alternatives: The elements that two instances may have picked from it.
     private func iterationOrder(
         choosing alternatives: (ValueDifference) -> (left: String, right: String)?
@@ -101,7 +101,7 @@ struct NondeterminismCause {
                 evidence: evidence, cause: "\(machine) probably reads a system clock.",
                 fix: Self.clockFix)
         }
-        // One or two increases could be a coincidence.
+        // Require at least three increases from one instance to the next, because one or two could be a coincidence.
         guard steps.count(where: { $0 > 0 }) > 2 else { return nil }
         return Diagnosis(
             evidence: evidence,
@@ -127,8 +127,8 @@ struct NondeterminismCause {
                     + "A system clock, a temporary Set or Dictionary or a static variable can look "
                     + "the same.", fix: fix)
         }
-        // Name the suspects only if the list is complete, because a partial list could omit the real cause. The list is
-        // also incomplete if the state before the entry is unknown.
+        // Name the suspected collections only if the list is complete, because a partial list could omit the real
+        // cause. The list is also incomplete if the state before the entry is unknown.
         let isComplete = mismatch.isExact && suspects.count <= Self.maximumSuspects
         let names = isComplete ? suspects.joined(separator: ", ") : "some of their collections"
         return Diagnosis(

@@ -3,15 +3,15 @@
 /// The first place at which two values differ. The order of sets and dictionaries is ignored.
 struct ValueDifference {
     private(set) var path: [String] = []
-    /// The two values at the path; nil for an element that one side lacks.
+    /// The two differing values at the property path. One is nil for an element that its side lacks.
     let left: ValueTree?
     let right: ValueTree?
-    /// The two alternatives at the difference, as text: two values, or two keys that each occur on only one side.
+    /// What each side has where they differ, as text: two values, or two keys that each occur on only one side.
     private(set) var alternatives: (left: String, right: String)?
-    /// Whether the path leads through an array that has the same elements on both sides.
+    /// Whether the difference lies within an array that has the same elements on both sides, in another order.
     private(set) var isReordering = false
 
-    /// The values at the path, without an absent one.
+    /// The two differing values, or only one if the other side lacks the element.
     var values: [ValueTree] { [left, right].compactMap { $0 } }
 
     /// The first numbers in which the two values differ, such as 3 and 5 for "seat 3" and "seat 5".
@@ -19,7 +19,7 @@ struct ValueDifference {
         ValueTree.varyingNumerals(in: values).map { ($0[0], $0[1]) }
     }
 
-    /// Returns nil if the values are equal.
+    /// Finds the first difference between two reflected values, or returns nil if they are equal.
     init?(_ left: ValueTree, _ right: ValueTree) {
         guard left.kind != .opaque, right.kind != .opaque else { return nil }
         let isOtherCase =
@@ -71,10 +71,10 @@ struct ValueDifference {
         }
     }
 
-    /// The path, such as `Bank.accounts["ann"].balance`.
+    /// The property path to the difference, such as `Bank.accounts["ann"].balance`.
     func path(from root: String) -> String { root + path.joined() }
 
-    /// The path with each of the two values, such as `Bank.total = 3`.
+    /// Returns the property path to the difference with each side's value, such as `Bank.total = 3`.
     func sides(from root: String) -> (left: String, right: String) {
         func side(_ value: ValueTree?) -> String {
             path(from: root)
@@ -83,7 +83,7 @@ struct ValueDifference {
         return (side(left), side(right))
     }
 
-    /// A sentence part such as `Bank.total from 3 to 0`.
+    /// Describes the difference as a change from left to right, such as `Bank.total from 3 to 0`.
     func change(from root: String) -> String {
         let (old, new) = (left?.text ?? "absent", right?.text ?? "absent")
         return

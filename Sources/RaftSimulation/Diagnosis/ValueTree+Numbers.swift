@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension ValueTree {
-    /// The text of each number in a leaf: its own value, or the unsigned decimals inside a string.
+    /// The text of each number in a scalar value: the value itself, or the unsigned decimals inside a string.
     private var numerals: [Substring] {
         guard kind == .leaf else { return [] }
-        // A `Duration` has its unit after a space.
+        // A value that is not a string is one number. Cut it at a space, after which a `Duration` has its unit.
         guard name.hasPrefix("\"") else { return [name.prefix { $0 != " " }] }
         return name.split { !$0.isNumber && $0 != "." }.flatMap { run in
             let parts = run.split(separator: ".")
@@ -25,7 +25,7 @@ extension ValueTree {
         return rows.map { String($0[column]) }
     }
 
-    /// The values of ``varyingNumerals(in:)``, or an empty array if there are none.
+    /// The first number that varies among the values, once for each of them, or an empty array if there is none.
     static func varyingNumbers(in values: [ValueTree]) -> [Double] {
         let numbers = (varyingNumerals(in: values) ?? []).compactMap { Double($0) }
         return numbers.count == values.count ? numbers : []

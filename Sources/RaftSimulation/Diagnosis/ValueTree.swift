@@ -6,7 +6,7 @@ internal import Raft
 struct ValueTree: Sendable {
     enum Kind: Equatable {
         case leaf
-        /// A pointer, a reference cycle, or a part beyond the size limit. It equals everything.
+        /// A pointer, a reference cycle, or a part beyond the size limit. It compares as equal to every other value.
         case opaque
         /// A struct or a class.
         case record
@@ -19,15 +19,15 @@ struct ValueTree: Sendable {
     }
 
     struct Child: Sendable {
-        /// The child's part of a path, as in Swift: `.name`, `[3]` or `["key"]`.
+        /// The component that this child adds to a property path, as in Swift: `.name`, `[3]` or `["key"]`.
         let step: String
         let value: ValueTree
     }
 
     let kind: Kind
-    /// The text of a leaf, and otherwise the name of the type.
+    /// The text of a scalar value (a leaf), and otherwise the name of the value's type.
     let name: String
-    /// The children of a set or dictionary are in iteration order.
+    /// The value's properties or elements. Those of a set or dictionary are in iteration order.
     var children: [Child] = []
 
     var isUnordered: Bool { kind == .set || kind == .dictionary }
@@ -66,7 +66,7 @@ struct ValueTree: Sendable {
         }.joined(separator: ", ")
     }
 
-    /// The paths of all sets and dictionaries that have more than one element.
+    /// The property paths of all sets and dictionaries in this value that have more than one element.
     var unorderedPaths: [[String]] {
         let nested = children.flatMap { child in
             child.value.unorderedPaths.map { [child.step] + $0 }
@@ -74,7 +74,8 @@ struct ValueTree: Sendable {
         return isUnordered && children.count > 1 ? [[]] + nested : nested
     }
 
-    /// The position of the child that has `text` as its key, or else of the first that contains it.
+    /// The position of the element that has `text` as its key, or else of the first element that
+    /// contains it as a scalar.
     func position(of text: String) -> Int? {
         children.firstIndex { $0.key == text } ?? children.firstIndex { $0.value.contains(text) }
     }
@@ -112,7 +113,7 @@ private struct Reflector {
     private static let maximumDepth = 48
     private static let opaque = ValueTree(kind: .opaque, name: "…")
     private var remainingNodes = 200_000
-    /// The objects that enclose the current value.
+    /// The class instances that enclose the value being reflected, which are kept to detect reference cycles.
     private var objects: [AnyObject] = []
 
     mutating func tree(of value: Any, depth: Int) -> ValueTree {

@@ -4,27 +4,27 @@ internal import Raft
 
 /// The effect of a power failure on unsynced changes.
 public struct CrashPolicy: Hashable, Sendable {
-    /// Which of a file's unsynced changes survive.
+    /// Which of a file's unsynced changes survive a power failure.
     public enum Survival: Hashable, Sendable {
-        /// No changes survive.
+        /// No unsynced changes survive the power failure.
         case nothing
-        /// A prefix of the changes survives, with a random length for each file and directory.
+        /// A prefix of the unsynced changes survives, with a random length for each file and directory.
         case prefix
-        /// A random subset of the changes survives, regardless of their order.
+        /// A random subset of the unsynced changes survives, regardless of their order.
         case anySubset
-        /// All changes survive.
+        /// All unsynced changes survive the power failure.
         case everything
     }
 
     /// The contents of a sector that a torn write did not complete.
     public enum TornSector: Hashable, Sendable {
-        /// The sector's previous contents.
+        /// A sector that a torn write did not complete keeps its previous contents.
         case old
-        /// Random bytes.
+        /// A sector that a torn write did not complete may be filled with random bytes.
         case garbage
     }
 
-    /// Which of a file's unsynced changes survive.
+    /// Which of a file's unsynced changes survive a power failure.
     public var survival: Survival
     /// The contents of a torn write's unwritten sectors, or `nil` if lost writes leave no trace.
     public var tornSectors: TornSector?
@@ -34,10 +34,10 @@ public struct CrashPolicy: Hashable, Sendable {
     /// block that a write does not touch always keeps its contents, so a torn 4096-byte write does
     /// not corrupt its neighbors.
     public var sectorLength: Int
-    /// Whether a lost write may still extend the file, with zeros.
+    /// Whether a write that is lost in a power failure may still extend the file, with zeros.
     public var growsLengths: Bool
 
-    /// Creates a policy.
+    /// Creates a policy for what a power failure does to unsynced changes.
     public init(
         _ survival: Survival, tornSectors: TornSector? = nil, sectorLength: Int = 512,
         growsLengths: Bool = false
@@ -51,7 +51,7 @@ public struct CrashPolicy: Hashable, Sendable {
         self.growsLengths = growsLengths
     }
 
-    /// All distinct policies.
+    /// All distinct policies for what a power failure does to unsynced changes.
     public static let all: [CrashPolicy] = {
         var policies = [CrashPolicy(.everything)]
         for survival in [Survival.nothing, .prefix, .anySubset] {
@@ -85,7 +85,7 @@ public struct CrashPolicy: Hashable, Sendable {
 }
 
 extension CrashPolicy: CustomStringConvertible {
-    /// A short description.
+    /// A short description of the crash policy, for traces.
     public var description: String {
         let torn = tornSectors.map { ", \($0) in sectors of \(sectorLength)" } ?? ""
         return "\(survival)\(torn)\(growsLengths ? ", lengths kept" : "")"

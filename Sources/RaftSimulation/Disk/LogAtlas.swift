@@ -26,15 +26,16 @@ struct LogAtlas {
 
     /// The two copies of the member's identity record, or none if the identity file is not durable yet.
     private(set) var identity: [Place] = []
-    /// The newest snapshot, if there is one.
+    /// The whole of the newest snapshot file, if there is one.
     private(set) var snapshot: Place?
-    /// For each segment, the range from its start to the last byte that is vouched for.
+    /// For each log segment, the range from its start to the last byte in which the log must report damage instead of
+    /// treating it as a torn write.
     private(set) var vouched: [Place] = []
-    /// The individual writes within the `vouched` ranges.
+    /// The individual writes within the `vouched` ranges, in which the log must report damage.
     private(set) var writes: [Place] = []
-    /// For each segment, the write that directly follows its first block.
+    /// For each log segment, the write that directly follows its first block.
     private(set) var beginnings: [Place] = []
-    /// The last write that a sync has covered, vouched for or not.
+    /// The last synced write to the log, even if damage to it could still be mistaken for a torn write.
     private(set) var newest: Place?
     /// The ranges in which damage is harmless: those after a segment's last write, and files that are not segments.
     private(set) var unused: [Place] = []
@@ -53,7 +54,7 @@ struct LogAtlas {
         }
         let names = disk.settledNames(in: "wal")
         let last = names.last { $0.hasSuffix(".log") }
-        // Files that are retained for log holds are in use, but are not part of the log.
+        // Skip the files that are retained for log shipping (log holds). They are in use, but are not part of the log.
         for name in names where ![".kept", ".index", "holds"].contains(where: name.hasSuffix) {
             let path = "wal/\(name)"
             guard let file = disk.durableFile(path), !file.durable.isEmpty else { continue }
@@ -71,7 +72,8 @@ struct LogAtlas {
 
     private mutating func note(_ file: SimulatedFile, _ path: String, isLast: Bool) {
         let known = isLast ? file.vouched : file.vouched + file.synced
-        // Recovery truncates from the previous segment what it has copied to a new one, so a write may be gone.
+        // Skip writes beyond the file's end: recovery truncates from the previous segment what it
+        // has copied to a new one.
         let present = known.filter { $0.upperBound <= file.durable.count }
         if let end = present.last?.upperBound { vouched.append(Place(path: path, range: 0..<end)) }
         writes += present.map { Place(path: path, range: $0) }
@@ -85,7 +87,7 @@ struct LogAtlas {
 }
 
 extension SimulatedFile {
-    /// The end of the last block that contains a nonzero byte.
+    /// The file offset just after the last 512-byte block that contains a nonzero durable byte.
     fileprivate var end: Int {
         let block = SimulatedDisk.sectorLength
         let last = durable.lastIndex { $0 != 0 } ?? -1

@@ -9,12 +9,12 @@ struct SimulatedDirectory {
         case directory
     }
 
-    /// The effect of one operation: the new target of each name that it changes, or nil for a removed name.
+    /// The effect of one directory operation: the new target of each name that it changes, or nil for a removed name.
     struct Change {
         let names: [(name: String, target: Target?)]
     }
 
-    /// The entries that survive a power failure. For determinism, code that iterates over them must sort them first.
+    /// The directory entries that survive a power failure. For determinism, sort them before you iterate over them.
     var durable: [String: Target] = [:]
     var visible: [String: Target] = [:]
     var pending: [Change] = []

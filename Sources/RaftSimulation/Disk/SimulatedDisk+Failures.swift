@@ -39,19 +39,20 @@ extension SimulatedDisk {
         }
     }
 
-    /// The reason with which operations fail once the machine has stopped. See ``stop(after:)``.
+    /// The error reason with which disk operations fail once the simulated machine has stopped. See ``stop(after:)``.
     public static let stopped = FileError.Reason.other(Int32.max)
 
     /// Whether the machine has stopped, so that operations fail until ``kill()`` or
     /// ``crash(_:random:)``.
     public var isStopped: Bool { state.stopsAfter.map { state.operationCount >= $0 } ?? false }
 
-    /// Stops the machine when ``operationCount`` reaches the given number.
+    /// Stops the simulated machine when ``operationCount``, its count of mutating disk operations,
+    /// reaches the given number.
     ///
     /// Every later operation throws ``stopped``.
     public func stop(after operation: Int) { state.stopsAfter = operation }
 
-    /// Makes one future operation fail.
+    /// Makes one future disk operation fail.
     /// - Parameters:
     ///   - operation: The kind of operation.
     ///   - number: Which operation of that kind fails, counting from now. The next one is 1.
@@ -73,7 +74,7 @@ extension SimulatedDisk {
 
 /// The operations that a full disk refuses.
 public enum FullDisk: Hashable, Sendable, CaseIterable {
-    /// Files cannot grow, but existing data can be overwritten.
+    /// The full disk refuses to grow files, but existing data can be overwritten.
     case growth
     /// All writes and file creations fail, as on a copy-on-write file system.
     case everything
@@ -81,7 +82,7 @@ public enum FullDisk: Hashable, Sendable, CaseIterable {
 
 /// Counts of the injected disk failures that actually took effect.
 public struct DiskIncidents: Hashable, Sendable {
-    /// The number of operations that failed by injection, other than for lack of space.
+    /// The number of disk operations that failed by injection, other than for lack of space.
     public internal(set) var failedOperations = 0
     /// The number of failed syncs that dropped data.
     public internal(set) var droppedSyncs = 0
@@ -113,6 +114,7 @@ struct SimulatedDiskFailure {
 struct SimulatedFailure: Error {
     let reason: FileError.Reason
     let partial: Int
-    /// True if `fail(_:number:with:partial:)` scheduled the failure, and false if the machine has stopped.
+    /// True if `fail(_:number:with:partial:)` scheduled the disk failure, and false if the
+    /// simulated machine has stopped.
     let isInjected: Bool
 }

@@ -20,7 +20,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
     /// Creates an empty disk.
     public init() {}
 
-    /// Returns a copy with the same contents, unsynced changes, open files, locks and faults.
+    /// Returns a copy of the disk with the same contents, unsynced changes, open files, locks and faults.
     public func clone() -> SimulatedDisk {
         let copy = SimulatedDisk()
         copy.state = state
@@ -36,7 +36,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
     /// True if the page cache may hide data loss, by showing bytes that are neither durable nor waiting for a sync.
     var hidesSomething: Bool { state.hidesSomething }
 
-    /// The failures that took effect since the last ``kill()`` or ``crash(_:random:)``.
+    /// The injected disk failures that took effect since the last ``kill()`` or ``crash(_:random:)``.
     public internal(set) var incidents: DiskIncidents {
         get { state.incidents }
         set { state.incidents = newValue }
@@ -51,7 +51,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         }
     }
 
-    /// How often an operation has failed, and how often space was limited or refused, in all incarnations.
+    /// How often a disk operation has failed, and how often space was limited or refused, across all restarts.
     var faultHistory: (errors: Int, shortages: Int) {
         (
             state.earlierFaults.errors + incidents.failedOperations + incidents.failedReads,
@@ -138,7 +138,7 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         do throws(SimulatedFailure) {
             try state.count(.write)
         } catch {
-            // What was written before the failure stays written.
+            // A write that fails may be partial: the bytes that were written before the failure stay in the file.
             write(bytes.prefix(error.partial), at: offset, open)
             throw FileError("write", open.path, error.reason)
         }
@@ -258,10 +258,10 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         state.directories[path]?.sync()
     }
 
-    /// Releases a lock.
+    /// Releases the file lock at a path.
     public func unlock(_ path: String) { state.locks.removeAll { $0 == path } }
 
-    /// Acquires a lock, which is held until ``unlock(_:)``, ``kill()`` or ``crash(_:random:)``.
+    /// Acquires the file lock at a path, which is held until ``unlock(_:)``, ``kill()`` or ``crash(_:random:)``.
     public func lock(_ path: String) throws(FileError) {
         try state.begin(.lock, path)
         guard !state.locks.contains(path) else { throw FileError("lock", path, .locked) }

@@ -29,7 +29,8 @@ struct SimulatedDiskState {
     var hidesSomething = false
     /// The injected failures that have taken effect since the process started.
     var incidents = DiskIncidents()
-    /// The part of ``SimulatedDisk/faultHistory`` that ``incidents`` does not count.
+    /// The disk errors and space shortages that ``incidents`` does not count: those of earlier
+    /// processes, and changes of the space limit.
     var earlierFaults: (errors: Int, shortages: Int) = (0, 0)
     /// The new names of the files that a power failure destroyed while they were being renamed.
     var namesLostInRenames: [String] = []
@@ -49,7 +50,7 @@ struct SimulatedDiskState {
         return handle
     }
 
-    // Mutating only so that the caller's access does not copy the whole state.
+    // Returns the open file for a handle. It is `mutating` only so that the call does not copy the disk's whole state.
     mutating func opened(
         _ file: FileHandle, _ operation: String
     ) throws(FileError) -> OpenFile {

@@ -19,7 +19,8 @@ struct SimulatedFile {
     var unreadable: [Range<Int>] = []
     /// The range of each write in the last sync that wrote data. Writes of only zeros do not count as data.
     private(set) var synced: [Range<Int>] = []
-    /// The writes of earlier syncs, and those that were synced before the file was renamed. See ``LogAtlas``.
+    /// The writes in which the log must report damage instead of assuming a torn write: those of syncs before the last,
+    /// and those that were synced before the file was renamed. See ``LogAtlas``.
     private(set) var vouched: [Range<Int>] = []
 
     mutating func change(_ change: Change) {
@@ -45,7 +46,7 @@ struct SimulatedFile {
         synced = written
     }
 
-    /// Records that the file was renamed. Everything that was synced before the rename is now vouched for.
+    /// Records that the file was renamed. Damage to what was synced before can no longer pass for a torn write.
     mutating func named() {
         vouched += synced
         synced = []
@@ -103,7 +104,8 @@ extension SimulatedFile {
                 isLost = true
                 guard case .write(let offset, let bytes) = change else { continue }
                 longest = max(longest, offset + bytes.count)
-                // If a prefix survives, only the first write after it was in progress, so only that one can be torn.
+                // If a prefix of the changes survives, only the next write was in progress, so only
+                // that write can be torn.
                 guard policy.survival == .anySubset || slot == prefix else { continue }
                 if let torn = policy.tornSectors {
                     tear(offset, bytes, torn, policy.sectorLength, &random)
@@ -141,7 +143,7 @@ extension SimulatedFile {
         }
     }
 
-    /// Random bytes.
+    /// Returns `count` random bytes, which stand in for corrupted data.
     static func garbage(_ count: Int, _ random: inout SplitMix64) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)

@@ -92,13 +92,13 @@ final class ClientConnections: GroupPart {
         send(.accepted, on: stream)
     }
 
-    /// Breaks all connections of users to a member whose process has ended.
+    /// Breaks all client connections to a member whose process has ended.
     func breakClientStreams(of member: SimulatedMember) {
         for stream in streams.open(at: member.position) {
             streams.closeAtServer(stream)
             guard streams.streams[stream].isOpenAtUser else { continue }
             if streams.losesTail() {
-                // The bytes in flight are lost, and the user sees the disconnection at once.
+                // The bytes in flight are lost, and the client sees the disconnection at once.
                 end(stream, .disconnected)
             } else {
                 send(.endToUser, on: stream)

@@ -2,13 +2,13 @@
 
 internal import Raft
 
-/// The connections between users and servers.
+/// The simulated TCP connections between client programs (users) and the members' servers.
 ///
 /// Each delivers bytes in order, possibly in fragments, until one of its ends closes.
 struct ClientStreams {
-    /// One connection.
+    /// One connection between a client and a member's server.
     struct Stream {
-        /// The user's number, or nil for a ``SimulatedSocket``.
+        /// The number of the simulated client, or nil if a script owns the connection as a ``SimulatedSocket``.
         let user: Int?
         let member: Int
         /// The incarnation of the member that the connection leads to.
@@ -26,9 +26,9 @@ struct ClientStreams {
         case refused
         case toServer([UInt8])
         case toUser([UInt8])
-        /// The user's end is closed.
+        /// Tells the server that the client has closed its end of the connection.
         case endToServer
-        /// The server's end is closed.
+        /// Tells the client that the server has closed its end of the connection.
         case endToUser
     }
 
@@ -38,10 +38,10 @@ struct ClientStreams {
     private let group: Int
     private let delay: Delay
     private var random: SplitMix64
-    /// See ``ClientProfile/pieces``.
+    /// A client's write is split into at most this many fragments plus one. See ``ClientProfile/pieces``.
     private let pieces: UInt64
     private var scattering: SplitMix64
-    /// True if writes are not fragmented, and delays have no outliers.
+    /// True if client connections behave well: writes are not fragmented, and delays have no outliers.
     var isCalm = false
 
     init(_ profile: ClientProfile, group: Int, random: SplitMix64) {
@@ -62,7 +62,7 @@ struct ClientStreams {
     mutating func closeAtUser(_ stream: Int) { streams[stream].isOpenAtUser = false }
     mutating func closeAtServer(_ stream: Int) { streams[stream].isOpenAtServer = false }
 
-    /// Sends a parcel. A parcel of bytes may be split into two or more fragments.
+    /// Sends a packet on a client connection. A packet of bytes may be split into two or more fragments.
     mutating func send(
         _ parcel: Parcel, on stream: Int, at now: MonotonicTime,
         into heap: inout EventHeap<WorldEvent>
@@ -126,7 +126,7 @@ struct ClientStreams {
         heap.push(.group(group, .parcel(slot: slot)), at: time)
     }
 
-    /// Removes the parcel in a slot from those in flight, and returns it with its stream.
+    /// Removes the packet in a slot from the packets in flight, and returns it with the number of its connection.
     mutating func arrive(_ slot: Int) -> (stream: Int, parcel: Parcel)? {
         defer {
             parcels[slot] = nil
@@ -135,7 +135,7 @@ struct ClientStreams {
         return parcels[slot]
     }
 
-    /// The streams that lead to a member and are not closed at both ends.
+    /// The numbers of the client connections that lead to a member and are not closed at both ends.
     func open(at member: Int) -> [Int] {
         streams.indices.filter {
             streams[$0].member == member

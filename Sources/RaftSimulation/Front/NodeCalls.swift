@@ -7,19 +7,20 @@ package import Raft
 /// In each iteration, the simulator calls `beginTurn`, delivers client input, calls ``collect()``, runs the member, and
 /// then calls `flush()`.
 package protocol EventLoopServer: AnyObject {
-    /// Called after the client input of an iteration, before the member works.
+    /// Lets the server submit its requests to the node. It is called in each event-loop iteration after the client
+    /// input, before the member runs.
     func collect()
 
     /// Called for each event that a `RaftNode` would report.
     func observe(_ event: NodeEvent)
 
-    /// The time on the member's clock by which the next iteration must run, or nil.
+    /// The time on the member's clock by which the next event-loop iteration must run, or nil.
     ///
     /// A time in the past requests an iteration at once.
     var nextDeadline: MonotonicTime? { get }
 }
 
-/// A request of a server that neither proposes commands nor reads the state.
+/// An administrative request from a server to its member, which neither proposes commands nor reads the state.
 enum AdminCall {
     case status((NodeStatus) -> Void)
     case takeSnapshot
@@ -38,7 +39,8 @@ enum AdminCall {
 ///
 /// The dictionaries are never iterated, so their order cannot affect a run.
 final class NodeCalls {
-    /// A read that has been admitted. Its body returns true when it has finished, and false to be called again.
+    /// The callbacks of a server's read. The body returns true when the read has finished, and
+    /// false to be called again.
     struct Reader {
         let body: () -> Bool
         let failure: (ReadError) -> Void
@@ -48,14 +50,16 @@ final class NodeCalls {
     /// Schedules an iteration of the event loop.
     var wake: () -> Void = {}
     unowned var member: SimulatedMember?
-    /// Requests that the member takes after the server's next `collect()`.
+    /// The server's requests that the member takes after the server's next `collect()`.
     var queued: [ServerRound] = []
-    /// Requests that the member takes in this iteration.
+    /// The server's requests that the member takes in this event-loop iteration.
     var due = Queue<ServerRound>()
-    /// Hands a read to the member at once. It is set only during `collect()`, and only if the member can take one.
+    /// Hands a read to the member at once, instead of queueing it. It is set only during the server's `collect()`, and
+    /// only if the member can take a read.
     var runInline: ((ServerRound) -> Void)?
     var readers: [UInt64: Reader] = [:]
-    /// A read that needs several iterations, and those behind it. The state does not change until they are done.
+    /// A read that needs several event-loop iterations, and the reads queued behind it. The state machine does not
+    /// change until they are done.
     var reading = Queue<Reader>()
     var operations: [UInt64: (Result<SessionID, ProposalError>) -> Void] = [:]
     /// Status requests that wait until no entry is partly applied.
@@ -65,7 +69,7 @@ final class NodeCalls {
     var transfers: [UInt64: (Result<MemberID, TransferError>) -> Void] = [:]
     var memberships: [UInt64: (Result<MembershipOutcome, MembershipError>) -> Void] = [:]
 
-    /// True while the member reads or writes values, which will cause another iteration.
+    /// True while the member reads or writes its value files. The completion will cause another event-loop iteration.
     var awaitsValues = false
 
     var isEmpty: Bool {
@@ -74,14 +78,15 @@ final class NodeCalls {
             && statuses.isEmpty && snapshotReads.isEmpty && transfers.isEmpty && memberships.isEmpty
     }
 
-    /// Runs a read that the member has admitted, or queues it behind one that needs several iterations.
+    /// Runs a read that the member has allowed to proceed, or queues it behind a read that needs several event-loop
+    /// iterations. With an error, it fails the read instead.
     func finishRead(_ token: UInt64, _ error: ReadError?) {
         guard let reader = readers.removeValue(forKey: token) else { return }
         if let error { return reader.failure(error) }
         if !reading.isEmpty || !reader.body() { reading.append(reader) }
     }
 
-    /// Continues the reads that need several iterations.
+    /// Continues the reads that need several event-loop iterations, in order, until one is still unfinished.
     func continueReading() {
         while let reader = reading.first, reader.body() { reading.removeFirst(1) }
     }

@@ -4,7 +4,7 @@ internal import Raft
 
 /// Runs the server in front of each member, and hands its requests to the member.
 final class ServerDriver: GroupPart {
-    /// Lets the server submit its requests, and queues them for the member to take in this iteration.
+    /// Lets a member's server submit its requests, and queues them for the member to take in this event-loop iteration.
     func collectNodeCalls(_ member: SimulatedMember, _ moment: Moment) {
         guard let calls = member.nodeCalls else { return }
         if !member.hasYetToServe, !member.hasActions {
@@ -80,7 +80,8 @@ final class ServerDriver: GroupPart {
         for body in bodies { body(status) }
     }
 
-    /// Continues the reads that need several iterations, and holds the other reads until they are done.
+    /// Continues a server's reads that need several event-loop iterations. Once they are done, it releases the reads
+    /// that the member has held back behind them.
     func continueReading(_ member: SimulatedMember) {
         guard let calls = member.nodeCalls, !calls.reading.isEmpty else { return }
         guard member.takesPart else {
@@ -155,7 +156,8 @@ final class ServerDriver: GroupPart {
         return isAny
     }
 
-    // If this were inlined, its setup code would run before the caller knows whether there is a request at all.
+    // Passes one request of a server to its member. If this were inlined, its setup code would run before the caller
+    // knows whether there is a request at all.
     @inline(never)
     func take(_ round: ServerRound, of member: SimulatedMember, _ moment: Moment) {
         switch round {
@@ -192,7 +194,7 @@ final class ServerDriver: GroupPart {
     /// Sends the pending output of a member's server to its clients.
     func flushServer(_ member: SimulatedMember, _ moment: Moment) {
         guard machines.hasFront else { return }
-        // A snapshot may have replaced a partly applied entry.
+        // Answer the status requests that waited for a partly applied entry, which a snapshot may have replaced.
         reportStatus(of: member, moment)
         for output in machines.flush(member.position) {
             switch output {

@@ -12,18 +12,19 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     }
 
     let calls = NodeCalls()
-    /// The owner of the state machine and of the server, which sets this before the first iteration.
+    /// The object that owns the member's state machine and server. It sets this before the first event-loop iteration.
     weak var station: Machines<Machine>.Station?
-    /// The pending batches by token. The dictionary is never iterated, so its order cannot affect a run.
+    /// The proposed batches that wait for results, by request id. The dictionary is never iterated,
+    /// so its order cannot affect a run.
     private var proposals: [UInt64: Proposal] = [:]
     private var lastToken: UInt64 = 0
 
     package init() {}
 
-    /// True if no call waits for its callback.
+    /// True if none of the server's calls to this node still waits for its callback.
     package var isIdle: Bool { proposals.isEmpty && calls.isEmpty }
 
-    /// True if the simulator has damaged values of this member, and its log makes it the only voter.
+    /// True if the simulator has damaged this member's value files, and its log makes it the only voter.
     package var isDamagedSoleVoter: Bool {
         guard let member = calls.member, !member.trouble.damagedValues.isEmpty else { return false }
         let logs: LogJudge = member.group.checks.logs
@@ -79,7 +80,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         calls.queued.append(.operate(lastToken, operation))
     }
 
-    /// Starts a read whose body is called again in later iterations until it returns true.
+    /// Starts a read whose body is called again in later event-loop iterations until it returns true.
     /// - Parameter atOnce: Whether a read that need not wait may run before this method returns.
     package func readInParts(
         _ consistency: ReadConsistency, timeout: Interval?, atOnce: Bool,
@@ -145,7 +146,7 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
         calls.queued.append(.admin(.changeMembers(changes, after: index, completion)))
     }
 
-    /// Delivers the result of one command of a batch.
+    /// Delivers the result of one command to the completion handler of the proposed batch with the given request id.
     func finish(_ token: UInt64, _ result: ProposalResult<Machine.Output>) {
         guard var proposal = proposals.removeValue(forKey: token) else { return }
         proposal.unanswered -= 1

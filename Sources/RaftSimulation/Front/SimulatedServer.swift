@@ -9,16 +9,17 @@ public import Raft
 /// `takeOperation()`, `takeBatch()` and `takeRead()` until they return `nil`. After the member has
 /// run, it delivers the results and calls `flush()`. This class is not thread-safe.
 open class SimulatedServer<Machine: StateMachine & ~Copyable>: SimulatedConnections {
-    /// The node that an ``EventLoopServer`` calls instead of overriding the `take` and `finish` methods.
+    /// The simulated `RaftNode`, which an ``EventLoopServer`` calls instead of overriding the
+    /// `take…` and `finish` methods.
     package var node: SimulatedNode<Machine>?
 
-    /// Called with the results of some of a batch's commands.
+    /// Called with the results of some of the commands in a batch that the server has proposed.
     /// - Parameters:
     ///   - token: The token that the server gave the batch.
     ///   - results: The results that are available. The others follow in later calls.
     open func finish(_ token: UInt64, _ results: [ProposalResult<Machine.Output>]) {}
 
-    /// Called when a read can be served.
+    /// Called when a read that the server has started can be served from the state machine.
     /// - Parameters:
     ///   - token: The token that the server gave the read.
     ///   - machine: The state to read.
@@ -51,7 +52,8 @@ open class SimulatedConnections {
         at now: MonotonicTime, clusterTime: ClusterTime, refusesGrowth: Bool
     ) { (self as any FormerConnections).beginTurn(at: now, clusterTime: clusterTime) }
 
-    /// Called by ``beginTurn(at:clusterTime:refusesGrowth:)`` unless you override that.
+    /// A deprecated hook for the start of an event-loop iteration. It is called by
+    /// ``beginTurn(at:clusterTime:refusesGrowth:)`` unless you override that method.
     /// - Parameters:
     ///   - now: The time on the member's own clock.
     ///   - clusterTime: The member's estimate of cluster time.
@@ -73,16 +75,18 @@ open class SimulatedConnections {
     /// Called when a client's connection closes.
     open func disconnected(_ connection: Connection) {}
 
-    /// Returns the next session operation, with a token for ``finish(_:operation:)``.
+    /// Returns the next request to open, renew or close a session, with a token that identifies it in
+    /// ``finish(_:operation:)``.
     open func takeOperation() -> (token: UInt64, operation: SessionOperation)? { nil }
 
-    /// Returns the next batch to propose, with a token for ``SimulatedServer/finish(_:_:)``.
+    /// Returns the next batch of commands to propose, with a token that identifies it in
+    /// ``SimulatedServer/finish(_:_:)``.
     open func takeBatch() -> (token: UInt64, batch: ProposalBatch)? { nil }
 
-    /// Returns the next read to start, with a token for ``SimulatedServer/answer(_:from:at:)``.
+    /// Returns the next read to start, with a token that identifies it in ``SimulatedServer/answer(_:from:at:)``.
     open func takeRead() -> (token: UInt64, consistency: ReadConsistency)? { nil }
 
-    /// Called when a session operation has ended.
+    /// Called when a request to open, renew or close a session has ended.
     /// - Parameters:
     ///   - token: The token that the server gave the operation.
     ///   - result: The session's id, or the error.
@@ -109,10 +113,10 @@ public enum ServerOutput: Sendable {
     case close(Int)
 }
 
-/// The front end of one run: the members' servers, their users, and a checker of the users'
-/// history.
+/// The client-facing side of one simulation run: the members' servers, their client programs (users), and a checker of
+/// the clients' history.
 open class SimulatedFront<Machine: StateMachine & ~Copyable> {
-    /// Creates the front end for one run.
+    /// Creates the servers' and clients' side of one simulation run.
     public init() {}
 
     /// Creates the server for a new incarnation of a member.
@@ -123,7 +127,7 @@ open class SimulatedFront<Machine: StateMachine & ~Copyable> {
         SimulatedServer()
     }
 
-    /// Creates a user in its initial state.
+    /// Creates a simulated client program (a user) in its initial state.
     /// - Parameters:
     ///   - number: The user's number, counted from 0.
     ///   - profile: The client settings, of which the user applies those under its control.
@@ -131,7 +135,8 @@ open class SimulatedFront<Machine: StateMachine & ~Copyable> {
         (self as any FormerFront).makeUser(number, pipeline: Int(clamping: profile.pipeline))
     }
 
-    /// Called by ``makeUser(_:_:)`` unless you override that.
+    /// A deprecated way to create a simulated client. It is called by ``makeUser(_:_:)`` unless you
+    /// override that method.
     /// - Parameters:
     ///   - number: The user's number, counted from 0.
     ///   - pipeline: The most calls that the user makes at once.
@@ -153,14 +158,14 @@ open class SimulatedFront<Machine: StateMachine & ~Copyable> {
     /// Called once for each committed entry, in log order, with the outcome of each of its commands.
     func committed(_ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>]) {}
 
-    /// The bounds on the error of cluster time in the run. They are set before ``verdict()`` is
-    /// called.
+    /// The bounds on how far cluster time strayed from true time in the run. They are set before
+    /// ``verdict()`` is called.
     public internal(set) var timeBounds = TimeBounds(
         early: Interval(nanoseconds: .max), late: Interval(nanoseconds: .max))
 
-    /// Whether ``verdict()`` gave up without either validating or refuting the users' history.
+    /// Whether ``verdict()`` gave up without either validating or refuting the history of the clients' calls.
     public var isUndecided = false
 
-    /// Returns a violation in the users' history, or `nil`. Called after all calls have ended.
+    /// Returns a violation in the history of the clients' calls, or `nil`. Called after all calls have ended.
     open func verdict() -> SimulationFailure? { nil }
 }

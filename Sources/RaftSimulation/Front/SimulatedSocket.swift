@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A script's end of a connection to a server. It gets the same events as a ``SimulatedUser``.
+/// The client end of a connection that a scripted test has opened to a server. It gets the same
+/// events as a ``SimulatedUser``.
 package struct SimulatedSocket {
     /// The server's number for the connection.
     package let stream: Int

@@ -7,22 +7,22 @@ public import Raft
 /// A user has at most one connection at a time. Its behavior must depend only on the events that it
 /// receives.
 public protocol SimulatedUser: AnyObject {
-    /// Handles an event.
+    /// Handles a connection or timer event of this client.
     /// - Parameters:
     ///   - event: The event.
     ///   - turn: Collects the user's actions in response.
     func take(_ event: UserEvent, _ turn: inout UserTurn)
 }
 
-/// An event that is delivered to a simulated user.
+/// An event that is delivered to a simulated client program (a user).
 public enum UserEvent: Sendable {
-    /// The user can start.
+    /// The client may start to connect and make calls.
     case started
     /// The requested connection was established.
     case connected
     /// The requested connection failed.
     case refused
-    /// Bytes arrived.
+    /// Bytes arrived from the server.
     case received([UInt8])
     /// The connection broke, or the server closed it.
     case disconnected
@@ -30,15 +30,15 @@ public enum UserEvent: Sendable {
     case woken
 }
 
-/// The actions that a user takes in response to an event.
+/// The actions that a simulated client program (a user) takes in response to one event.
 public struct UserTurn: ~Copyable {
-    /// The current time on the user's clock, which is exact.
+    /// The current time on the client's clock, which has no offset or drift.
     public let now: MonotonicTime
     /// The number of members.
     public let members: Int
     var tickets: CallTickets
     var actions: [Action] = []
-    /// The number of calls that began in this turn, minus the number that ended.
+    /// The number of calls that the client began while it handled this event, minus the number that ended.
     var opened = 0
     var acknowledged = 0
 
@@ -56,15 +56,14 @@ public struct UserTurn: ~Copyable {
         self.tickets = tickets
     }
 
-    /// Returns the next call's number and random generator, or `nil` if the user should make no
-    /// more calls.
+    /// Begins a call, and returns its number and random generator, or `nil` if the client should make no more calls.
     public mutating func nextCall() -> (number: Int, random: SplitMix64)? {
         guard let ticket = tickets.take() else { return nil }
         opened += 1
         return ticket
     }
 
-    /// Records that a call has ended.
+    /// Records that one of the client's calls has ended.
     /// - Parameter isAcknowledged: Whether the call is known to have succeeded.
     public mutating func ended(isAcknowledged: Bool) {
         opened -= 1
@@ -80,9 +79,9 @@ public struct UserTurn: ~Copyable {
     /// Closes the connection.
     public mutating func disconnect() { actions.append(.disconnect) }
 
-    /// Sets a timer, replacing any previous one.
+    /// Sets the client's timer to fire after the given time, replacing any previous timer.
     public mutating func wake(after time: Interval) { actions.append(.wake(time)) }
 
-    /// Sets a timer for the pause that the client profile specifies.
+    /// Sets the client's timer for the pause between calls that the client profile specifies.
     public mutating func rest() { actions.append(.rest) }
 }

@@ -2,11 +2,11 @@
 
 internal import Raft
 
-/// The program that hosts run for ``SimulationProfile/hostedGroups``.
+/// The program that hosts run for the additional Raft groups of ``SimulationProfile/hostedGroups``.
 ///
 /// It starts every stored replica, and restarts those that stop.
 enum FixedGroups {
-    /// Creates the groups, each on up to three consecutive hosts.
+    /// Creates the additional Raft groups that share the hosts' processes, each on up to three consecutive hosts.
     static func create<Machine: StateMachine & ~Copyable>(
         in cluster: SimulatedCluster<Machine>, omitting omittedCalls: [ClientCall]
     ) {

@@ -4,14 +4,15 @@ package import Raft
 
 /// One incarnation of a host's process, with its running replicas and the production router and outbox of `RaftHost`.
 ///
-/// It is `Sendable` only for the closures of those types. The simulator has one thread.
+/// It is `Sendable` only for the closures of the router and the outbox. The simulator has one thread.
 package final class HostProcess: @unchecked Sendable {
     package unowned let host: SimulatedHost
-    /// Called instead of ``stop()`` when the process is asked to shut down. It must eventually call that method.
+    /// Called instead of ``stop()`` when the process is asked to shut down. It must eventually call ``stop()``.
     package var onShutDown: (() -> Void)?
     /// Called when the process has ended, in any way.
     package var onEnd: () -> Void = {}
-    /// For each host that has ever been connected, whether it still is. The dictionary is never iterated.
+    /// For each other host that has ever been connected to this process, whether it still is. The
+    /// dictionary is never iterated.
     package private(set) var contacts: [MemberID: Bool] = [:]
 
     private unowned let world: World
@@ -20,7 +21,7 @@ package final class HostProcess: @unchecked Sendable {
     private lazy var wire: Wire = Wire(process: self)
     private lazy var outbox: HostOutbox = HostOutbox(base: wire, loops: wire)
     private var running: [(member: SimulatedMember, onEnd: (RaftError?) -> Void)] = []
-    /// The jobs that change the volume. The first is in progress.
+    /// The queued jobs that create, rename or delete the host's data directories. The first is in progress.
     private var volumeJobs: [() -> Void] = []
     /// The send time of the frame that the router is currently delivering.
     private var sentAt: MonotonicTime?
@@ -38,7 +39,7 @@ package final class HostProcess: @unchecked Sendable {
 
     // MARK: Threads
 
-    /// Runs a closure later: not while the process is paused, and never after it has ended.
+    /// Runs a closure after a delay: not while the host's process is paused, and never after the process has ended.
     package func after(_ delay: Interval, _ body: @escaping () -> Void) {
         world.scheduler.after(delay) { [weak self] in
             guard let self, host.process === self else { return }
@@ -86,7 +87,8 @@ package final class HostProcess: @unchecked Sendable {
         if isStopping, running.isEmpty { stop() }
     }
 
-    /// Stops the replicas, and then the member of the primary group.
+    /// Shuts the process down gracefully: first its members of the additional (hosted) Raft groups, and then its member
+    /// of the primary group.
     package func stop() {
         isStopping = true
         after(.milliseconds(0)) { [unowned self] in
@@ -96,7 +98,8 @@ package final class HostProcess: @unchecked Sendable {
         }
     }
 
-    /// Ends the process abruptly. A volume job in progress performs only a random number of its operations.
+    /// Ends the process abruptly. A job that is changing the data directories performs only a
+    /// random number of its operations.
     func end(_ kind: CrashKind) {
         host.process = nil
         if let job = volumeJobs.first {
@@ -125,7 +128,7 @@ package final class HostProcess: @unchecked Sendable {
             expected: "at most \(RaftHost.maximumPacketBytes)")
     }
 
-    /// Routes an event of the host's transport to the hosted groups.
+    /// Routes an event of the host's shared transport to the additional (hosted) Raft groups in its process.
     /// - Returns: True if the event must also be delivered to the member of the primary group.
     func route(_ event: TransportEvent, sent: MonotonicTime) -> Bool {
         switch event {
@@ -150,11 +153,12 @@ package final class HostProcess: @unchecked Sendable {
         }
     }
 
-    /// The transport and the thread pool that the router and the outbox use.
+    /// The simulated transport and thread pool that a host's frame router and outbox use.
     private struct Wire: Transport, TaskQueue {
         unowned let process: HostProcess
 
-        // The member of the primary group starts, configures and stops the host's transport.
+        // These methods do nothing, because the host's member of the primary group starts,
+        // configures and stops the transport.
         func start(
             as _: Introduction, peers _: [Peer],
             deliver _: @escaping @Sendable ([TransportEvent]) -> Void

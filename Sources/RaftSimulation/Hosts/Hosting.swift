@@ -2,25 +2,28 @@
 
 package import Raft
 
-/// The state that hosted groups add to a run: hooks for the hosts' processes, and the routing of faults to replicas.
+/// The simulator's state for running several Raft groups on each host: hooks for the hosts' processes, and the routing
+/// of faults to replicas.
 package final class Hosting {
-    /// Something that one host sends to another.
+    /// What one host sends to another: a frame of a Raft group, or a packet of the host's own program.
     package enum Message {
-        /// A frame of a hosted group, or of the primary group if the id is nil.
+        /// A frame of the additional (hosted) Raft group with this id, or of the primary group if the id is nil.
         case frame(Frame, GroupID?)
         case packet
     }
 
     /// A filter that a scripted test can set. A message for which it returns true is dropped.
     package var drops: ((_ from: MemberID, _ to: MemberID, Message) -> Bool)?
-    /// Called when a process has started its member of the primary group.
+    /// Called when a host's process has started its member of the primary group, so that it can
+    /// start its other replicas.
     var onStart: (HostProcess) -> Void = { _ in }
-    /// The longest time that a frame has waited in a host's outbox, which adds to its age.
+    /// The longest time that a frame has waited in a host's outbox. It is added to the age of every delivered frame.
     var longestOutboxWait: Interval = .milliseconds(0)
     var random: SplitMix64
 
     private unowned let world: World
-    /// With the budget `minority`, the only host that may lose data, so that every group of three keeps a majority.
+    /// With the fault budget `minority`, the only host that may lose data, so that every group of
+    /// three keeps a majority.
     private var victim: MemberID?
 
     init(_ world: World, random: SplitMix64) {
@@ -28,7 +31,8 @@ package final class Hosting {
         self.random = random
     }
 
-    /// Asks the fault budget whether a host may lose replicas.
+    /// Returns whether the fault budget lets a host lose the data of its replicas. With the budget `minority`, only the
+    /// first host that is asked about may.
     package func takeLoss(on host: MemberID) -> Bool {
         let budget: FaultBudget = world.profile.faults.budget
         guard budget == .minority else { return budget == .unlimited }
@@ -91,7 +95,8 @@ package final class Hosting {
         }
     }
 
-    /// Copies a host-level fault into the timeline of each hosted group, mapping hosts to that group's members.
+    /// Copies a host-level fault into the timeline of each additional (hosted) Raft group, mapping
+    /// hosts to that group's members.
     private func record(_ fault: Fault) {
         guard let span = world.primary.recorder?.faults.all.last else { return }
         for group in world.groups.dropFirst() {

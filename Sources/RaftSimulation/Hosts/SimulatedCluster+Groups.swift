@@ -3,7 +3,8 @@
 public import Raft
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// The groups that run on this cluster's members, as they do in a `RaftHost`. See ``SimulationProfile/hostedGroups``.
+    /// The additional Raft groups that share the processes of this cluster's members, as they do in a `RaftHost`. See
+    /// ``SimulationProfile/hostedGroups``.
     ///
     /// Use each element to call and inspect the members of one group. All groups share virtual time, the trace and the
     /// first failure. A ``CallID`` is valid only in the group that returned it.
@@ -20,7 +21,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         (group.machines as? Machines<Machine>).map { SimulatedCluster(group, $0, seed: seed) }
     }
 
-    /// Adds a group whose initial members have the ids 1, 2 and so on. They have no data directories yet.
+    /// Adds a Raft group that shares the given hosts' processes. Its initial members have the ids 1, 2 and so on, and
+    /// no data directories yet.
     /// - Parameters:
     ///   - time: The cluster time in their invitations.
     ///   - adjust: Changes the options that the group takes from the primary group.

@@ -8,14 +8,15 @@ package import Raft
 package final class SimulatedVolume {
     private typealias Listing = [String: SimulatedDisk]
 
-    /// The number of operations that still succeed before the process crashes, or nil if no crash is imminent.
+    /// The number of directory operations that still succeed before the process crashes, or nil if
+    /// no crash is imminent.
     var remainingOperations: Int?
     var fullness: FullDisk? {
         didSet { for disk in disks { disk.fill(fullness) } }
     }
 
     private var visible: Listing = [:]
-    /// The listing before each unsynced change. A power failure can roll back to any of them.
+    /// The set of data directories before each unsynced change. A power failure can roll back to any of these sets.
     private var earlier: [Listing] = []
     private var unmounted: Listing?
 
@@ -23,7 +24,7 @@ package final class SimulatedVolume {
     package var disks: [SimulatedDisk] { names.compactMap { visible[$0] } }
     package subscript(name: String) -> SimulatedDisk? { visible[name] }
 
-    /// Opens a directory, and creates it if it is missing.
+    /// Opens a replica's data directory, and creates it if it is missing.
     package func open(_ name: String) throws(RaftError) -> SimulatedDisk {
         if let disk = visible[name] { return disk }
         let disk: SimulatedDisk = SimulatedDisk()
@@ -40,7 +41,7 @@ package final class SimulatedVolume {
         try change { $0[newName] = $0.removeValue(forKey: name) }
     }
 
-    /// Removes the files of a directory, and then the directory.
+    /// Removes the files of a replica's data directory, and then the directory.
     package func remove(_ name: String) throws(RaftError) {
         try beginOperation()
         visible[name]?.state = SimulatedDiskState()
@@ -52,13 +53,15 @@ package final class SimulatedVolume {
         earlier = []
     }
 
-    /// Replaces the folder by an empty one. Call it only while the process is down.
+    /// Replaces the host's folder of data directories by an empty one, like a volume that is not mounted. Call it only
+    /// while the process is down.
     package func unmount() {
         guard unmounted == nil else { return }
         (unmounted, visible, earlier) = (visible, [:], [])
     }
 
-    /// Restores the unmounted folder, which hides the directories that were created in the meantime.
+    /// Restores the unmounted folder of data directories, which hides the directories that were
+    /// created in the meantime.
     ///
     /// Call it only while the process is down.
     /// - Parameter isMoved: Whether the operator first moves the new directory with this name into the restored folder.
@@ -69,7 +72,7 @@ package final class SimulatedVolume {
         for disk in disks { disk.fill(fullness) }
     }
 
-    /// Removes a directory permanently, to simulate its loss.
+    /// Removes a replica's data directory permanently, to simulate its loss.
     func lose(_ disk: SimulatedDisk) {
         (visible, earlier) = (visible.filter { $0.value !== disk }, [])
     }

@@ -8,7 +8,7 @@ struct FaultExtent {
 
     var members: [MemberID] = []
     var links: [Link] = []
-    /// The duration: nil if the fault lasts until it is repaired, and zero if it is instantaneous.
+    /// The fault's duration: nil if it lasts until it is repaired, and zero if it is instantaneous.
     var lasting: Interval?
     /// True if the fault has no effect on a member that is down.
     var needsProcess = false
@@ -51,7 +51,8 @@ extension Fault {
         case .fallReading: return FaultExtent(members: [leader], lasting: none)
         case .upgrade(let target, _, let time):
             return FaultExtent(members: [id(target)], lasting: time, needsProcess: true)
-        // These are drawn as instants. For a disk failure, it is not known yet if or when the failing operation runs.
+        // The timeline draws these faults as instants. For a disk failure, it is not known yet if
+        // or when the failing operation runs.
         case .failDisk(let target, _, _, _), .stepClock(let target, _),
             .crashWriting(let target, _, _, _), .driftClock(let target, _),
             .damageDisk(let target, _), .wipe(let target, _), .startTwice(let target),

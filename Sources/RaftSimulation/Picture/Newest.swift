@@ -6,20 +6,20 @@
 struct Newest<Element> {
     private var elements: [Element] = []
     private let limit: Int
-    /// The number of the oldest element that is still stored.
+    /// The sequence number of the oldest element that is still stored. Elements are numbered in the order of appending.
     private(set) var first = 0
 
     /// Creates an empty list.
     /// - Parameter limit: The number of newest elements that are always kept.
     init(limit: Int) { self.limit = max(1, limit) }
 
-    /// The number that the next appended element will have.
+    /// The sequence number that the next appended element will have.
     var next: Int { first + elements.count }
 
     /// The newest elements, at most `limit` of them, oldest first.
     var all: ArraySlice<Element> { elements.suffix(limit) }
 
-    /// The number of appended elements that are not in ``all``.
+    /// The number of older elements that were appended, but are beyond the limit and so not in ``all``.
     var omitted: Int { next - all.count }
 
     /// Adds an element.
@@ -35,13 +35,13 @@ struct Newest<Element> {
         return given
     }
 
-    /// Changes an element if it is still kept.
+    /// Changes the element with the given sequence number, unless it has been dropped.
     mutating func update(_ number: Int, _ body: (inout Element) -> Void) {
         guard number >= first, number < next else { return }
         body(&elements[number - first])
     }
 
-    /// The element with the given number, or nil if it is not stored.
+    /// The element with the given sequence number, or nil if it is not stored.
     subscript(number: Int) -> Element? {
         number >= first && number < next ? elements[number - first] : nil
     }

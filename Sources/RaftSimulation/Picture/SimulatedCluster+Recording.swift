@@ -3,7 +3,7 @@
 internal import Raft
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// Starts recording for a timeline, discarding any earlier recording.
+    /// Starts recording the run's events for an HTML timeline, discarding any earlier recording.
     ///
     /// Recording does not affect the run.
     /// - Parameter limits: How much to keep.
@@ -11,7 +11,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         world.record(limits)
     }
 
-    /// The recording so far, or `nil` if ``record(_:)`` has not been called.
+    /// The timeline data recorded so far, or `nil` if ``record(_:)`` has not been called.
     /// - Complexity: O(*n* log *n*) in the size of the recording.
     public var recording: SimulationRecording? {
         group.recorder?.recording(of: group, seed: seed)

@@ -38,7 +38,8 @@ extension SimulatedStream {
         }
     }
 
-    /// Like `frames(on:)`, for a connection with a secret. It splits frames by their lengths, without verifying them.
+    /// Returns the unconsumed frames that can still arrive whole on a connection that is authenticated with a secret.
+    /// It splits frames by their lengths, without verifying them.
     fileprivate func sealedFrames() -> [[UInt8]] {
         withUntaken { bytes in
             let all = unsafe bytes.withUnsafeBytes { unsafe [UInt8]($0) }

@@ -11,7 +11,7 @@ extension SimulationRecorder {
         seeProgress(of: member, at: time)
     }
 
-    /// A member's process starts.
+    /// Records that a member's process has started, which ends the open-ended faults that affect only that member.
     func starts(_ member: SimulatedMember, at now: MonotonicTime) {
         note(.start, member.id, "starts", at: now)
         endFaults(at: now) { $0.end == nil && $0.members == [member.id] }

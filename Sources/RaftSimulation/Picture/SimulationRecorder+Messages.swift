@@ -4,7 +4,7 @@ internal import Raft
 
 // Recording the messages between members. Frames have no ids, so an arrival is matched to its send by its bytes.
 extension SimulationRecorder {
-    /// The key that matches a received frame to a sent one.
+    /// The key that matches a received frame to a sent one: its sender, recipient, checksum and length.
     struct FlightKey: Hashable {
         let from: MemberID
         let to: MemberID

@@ -21,7 +21,8 @@ extension SimulationRecorder {
             return span
         }
         recording.progress = progress(from: begin)
-        // The frames of hosted groups are wrapped in envelopes and cannot be matched, so those in flight show as lost.
+        // The frames of hosted groups, which share a host's transport, are wrapped in envelopes and cannot be matched.
+        // So their frames in flight show as lost.
         let underWay = (group.isHosted ? [] : group.world.network.underWay).map {
             FlightKey(ids[$0.from], ids[$0.to], $0.bytes)
         }
@@ -47,7 +48,7 @@ extension SimulationRecorder {
         _ span: Recording.StateSpan, _ begin: Interval, _ end: Interval
     ) -> Bool { !isOpen(span) && span.end < begin }
 
-    /// Returns the samples from `begin` on, preceded by each member's last sample before that time.
+    /// Returns the samples of log positions from `begin` on, preceded by each member's last sample before that time.
     private func progress(from begin: Interval) -> [Recording.Progress] {
         var before: [Recording.Progress?] = Array(repeating: nil, count: ids.count)
         for sample in progress.all where sample.time < begin {

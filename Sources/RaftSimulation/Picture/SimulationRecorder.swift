@@ -32,12 +32,15 @@ final class SimulationRecorder {
     var hardStates: [HardState?]
     /// The id of the first recorded call. It is not 0 if calls were made before the recording started.
     var firstCall: Int?
-    /// The descriptions of the commands of the next calls, which `called` consumes in order.
+    /// The descriptions of the commands that are about to be proposed. `called` takes one for each
+    /// call that it records.
     var questions: [String] = []
-    /// The numbers in `flights` for each key, oldest first. The dictionary is never iterated.
+    /// For each frame's key, the sequence numbers of its records in `flights`, oldest first. The
+    /// dictionary is never iterated.
     var flightNumbers: [FlightKey: [Int]] = [:]
 
-    /// Clients with sessions are numbered after the others.
+    /// The timeline's number for the first client that uses a session. Such clients are numbered
+    /// after all other clients.
     let firstSessionClient: Int
 
     init(

@@ -25,27 +25,27 @@ extension SimulationRecording {
         case ended
     }
 
-    /// A period that a member spent in one state.
+    /// A period that a member spent in one Raft role or lifecycle state.
     public struct StateSpan: Hashable, Sendable {
-        /// The member's id.
+        /// The member that was in this state.
         public let member: MemberID
-        /// The member's state.
+        /// The member's Raft role or lifecycle state during the period.
         public let state: State
         /// The member's term, or `nil` if it was not serving.
         public let term: Term?
         /// The leader known to the member, if any.
         public let leader: MemberID?
-        /// The start time.
+        /// The time at which the member entered the state.
         public let begin: Interval
-        /// The end time.
+        /// The time at which the member left the state, or the recording ended.
         public internal(set) var end: Interval
     }
 
     /// A sample of a member's log positions.
     public struct Progress: Hashable, Sendable {
-        /// The member's id.
+        /// The member whose log was sampled.
         public let member: MemberID
-        /// The time at which these positions were reached.
+        /// The time at which the member's log reached the sampled indexes.
         public let time: Interval
         /// The index of the last entry in memory.
         public let last: LogIndex
@@ -57,7 +57,7 @@ extension SimulationRecording {
         public let applied: LogIndex
     }
 
-    /// The categories of message.
+    /// The categories into which the timeline sorts messages between members.
     public enum Topic: String, Hashable, Sendable, CaseIterable {
         /// Heartbeats, commit notices and their responses.
         case heartbeat
@@ -85,15 +85,15 @@ extension SimulationRecording {
             case underWay
         }
 
-        /// The sender.
+        /// The member that sent the message.
         public let from: MemberID
-        /// The recipient.
+        /// The member to which the message was sent.
         public let to: MemberID
         /// The time at which the message was sent.
         public let sent: Interval
         /// The delivery status of the message.
         public internal(set) var fate: Fate
-        /// Whether this is a duplicate that the network created.
+        /// Whether this message is a duplicate that the network created.
         public let isCopy: Bool
         /// The message's category.
         public let topic: Topic
@@ -117,25 +117,25 @@ extension SimulationRecording {
     public struct DiskJob: Hashable, Sendable {
         /// The possible outcomes of a disk job.
         public enum Outcome: Hashable, Sendable {
-            /// The job has not finished.
+            /// The disk job has not finished.
             case waiting
-            /// The job succeeded.
+            /// The disk job succeeded.
             case done
-            /// The job failed with the given error.
+            /// The disk job failed with the given error.
             case failed(String)
-            /// The member went down during the job.
+            /// The member went down during the disk job.
             case cutOff
         }
 
         /// The member that owns the disk.
         public let member: MemberID
-        /// Whether the job only reads.
+        /// Whether the job ran on the reader thread, which also handles snapshots, instead of the log thread.
         public let isRead: Bool
-        /// A short description of the job.
+        /// A short description of the disk job.
         public let text: String
-        /// The start time.
+        /// The time at which the disk job started.
         public let begin: Interval
-        /// The end time, or `nil` if the job has not finished.
+        /// The time at which the disk job ended, or `nil` if it has not finished.
         public internal(set) var end: Interval?
         /// The job's outcome.
         public internal(set) var outcome: Outcome
@@ -143,19 +143,19 @@ extension SimulationRecording {
 
     /// A client call.
     public struct Call: Hashable, Sendable {
-        /// The origin of the call.
+        /// The kinds of caller that can make a recorded call.
         public enum Caller: Hashable, Sendable {
             /// Test code made the call directly.
             case hand
             /// The client with this number made the call.
             case client(Int)
-            /// The member's own server made the call, in the given round.
+            /// The member's own server made the call. `round` is the id that the server gave its request.
             case server(round: UInt64)
         }
 
         /// The call's id.
         public let id: CallID
-        /// The origin of the call.
+        /// Who made the call: test code, a simulated client or the member's server.
         public let caller: Caller
         /// The member that received the call.
         public let member: MemberID
@@ -177,22 +177,22 @@ extension SimulationRecording {
     public struct FaultSpan: Hashable, Sendable {
         /// A directed link between two members.
         public struct Link: Hashable, Sendable {
-            /// The sender.
+            /// The member at the sending end of the link.
             public let from: MemberID
-            /// The recipient.
+            /// The member at the receiving end of the link.
             public let to: MemberID
         }
 
         /// A description of the fault.
         public let text: String
-        /// The affected members.
+        /// The members that the fault affects.
         public let members: [MemberID]
-        /// The affected links.
+        /// The network links that the fault affects.
         public let links: [Link]
-        /// The start time.
+        /// The time at which the fault was injected.
         public let begin: Interval
-        /// The end time, or `nil` if the fault lasts until healed. It equals ``begin`` if
-        /// instantaneous.
+        /// The time at which the fault ends, or `nil` if it lasts until healed. It equals ``begin``
+        /// if the fault is instantaneous.
         public internal(set) var end: Interval?
     }
 
@@ -206,9 +206,9 @@ extension SimulationRecording {
             case crash
             /// A member becomes leader.
             case election
-            /// A follower discards entries.
+            /// A follower discards log entries that conflict with the leader's.
             case truncation
-            /// A member recovers less than it had written.
+            /// A restarted member recovers less of its log than it had written.
             case tailLost
             /// All faults are healed.
             case heal

@@ -10,15 +10,16 @@ public import Raft
 public struct SimulationRecording: Sendable {
     /// Limits on the size of a recording. The most recent items of each kind are kept.
     public struct Limits: Hashable, Sendable {
-        /// The maximum number of messages between members.
+        /// The maximum number of messages between members that a recording keeps.
         public var messages = 60_000
-        /// The maximum number of log position samples.
+        /// The maximum number of samples of the members' log positions that a recording keeps.
         public var samples = 60_000
-        /// The maximum number of client calls.
+        /// The maximum number of client calls that a recording keeps.
         public var calls = 20_000
-        /// The maximum number of disk jobs.
+        /// The maximum number of disk jobs that a recording keeps.
         public var diskJobs = 20_000
-        /// The maximum number of state spans, of faults and of notes, each counted separately.
+        /// The maximum number of member state changes, of faults and of notable events that a
+        /// recording keeps, each counted separately.
         public var others = 10_000
         /// The period to keep before the end of the recording, or `nil` to keep all of it.
         public var window: Interval?
@@ -31,13 +32,13 @@ public struct SimulationRecording: Sendable {
         public init(window: Interval) { self.window = window }
     }
 
-    /// A summary of items that were dropped because of the limits.
+    /// A summary of the older items that a recording dropped from one of its lists because of its size limits.
     public struct Omission: Hashable, Sendable {
-        /// The name of the list from which items were dropped.
+        /// The name of the recording's list from which items were dropped, such as `messages`.
         public let what: String
-        /// The number of dropped items.
+        /// The number of items that were dropped from the recording's list.
         public let count: Int
-        /// The time from which the list is complete.
+        /// The time from which the recording's list is complete. Only earlier items were dropped.
         public let before: Interval
     }
 
@@ -66,7 +67,7 @@ public struct SimulationRecording: Sendable {
     /// The hash of the whole run's trace.
     public let traceHash: UInt64
 
-    /// The members' states, ordered by start time.
+    /// The periods that the members spent in each Raft role or lifecycle state, ordered by start time.
     public internal(set) var states: [StateSpan] = []
     /// The samples of the members' log positions, in time order.
     public internal(set) var progress: [Progress] = []
@@ -78,9 +79,9 @@ public struct SimulationRecording: Sendable {
     public internal(set) var calls: [Call] = []
     /// The faults, ordered by start time.
     public internal(set) var faults: [FaultSpan] = []
-    /// The notable events, in time order.
+    /// The notable events, such as starts, crashes and elections, in time order.
     public internal(set) var notes: [Note] = []
-    /// The items that were dropped because of the limits.
+    /// Summaries of the older items that were dropped because of the recording's size limits.
     public internal(set) var omissions: [Omission] = []
     /// The property violation, if any.
     public internal(set) var failure: Failure?

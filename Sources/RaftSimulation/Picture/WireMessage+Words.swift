@@ -186,6 +186,6 @@ extension BootstrapMessage {
 }
 
 extension LogEnd {
-    /// The index and its term, as text.
+    /// The index and term of a log's last entry, as text for the timeline.
     var words: String { index == .zero ? "0" : "\(index) of term \(term)" }
 }

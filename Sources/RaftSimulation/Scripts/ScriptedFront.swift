@@ -2,7 +2,8 @@
 
 package import Raft
 
-/// The front end of a group in a scripted run. The script supplies the servers, and has clients of its own.
+/// The client-facing side of a Raft group in a run that a test script drives. The script supplies
+/// the servers, and has clients of its own.
 package final class ScriptedFront<Machine: StateMachine & ~Copyable>: SimulatedFront<Machine> {
     private final class Placeholder: SimulatedUser {
         func take(_ event: UserEvent, _ turn: inout UserTurn) {}
@@ -28,17 +29,18 @@ package final class ScriptedFront<Machine: StateMachine & ~Copyable>: SimulatedF
 }
 
 extension SimulationWorkload where Machine: ~Copyable {
-    /// Drives a new cluster from start to end, with a schedule of faults.
+    /// A test script that drives a new simulated cluster from start to end, with a schedule of faults.
     package typealias Script = @Sendable (SimulatedCluster<Machine>, [DatedFault]) -> ScriptResult
 
-    /// Creates a workload whose program creates and deletes hosted groups by itself.
+    /// Creates a workload that a script drives. The program under test creates and deletes the additional Raft groups
+    /// on the hosts by itself.
     package init(features: [String] = [], script: @escaping Script) {
         self.init(front: { _ in ScriptedFront() })
         self.script = script
         self.features = features
     }
 
-    /// Why this workload cannot run a stored profile; nil if it can.
+    /// Returns why this workload cannot run the profile of a stored case, or nil if it can.
     func problem(with profile: SimulationProfile) -> String? {
         guard profile.features.first == features.first else {
             return profile.features.first.map { "the case is for '\($0)'" }
@@ -54,14 +56,15 @@ extension SimulationWorkload where Machine: ~Copyable {
     }
 }
 
-/// What a script reports about its run. Every run of a script has the same names in the same order.
+/// What a scripted workload reports about its run. Every run of a script lists the same totals, coverage points and
+/// features in the same order.
 package struct ScriptResult: Sendable {
     package var acknowledged: Int = 0
-    /// Figures for the summary line.
+    /// Named counts that the command line adds up over all seeds and prints in its summary line.
     package var totals: [(name: String, count: Int)] = []
-    /// The script's coverage points, which replace those of a single group.
+    /// How often each of the script's coverage points was reached. They replace the built-in points for a single group.
     package var points: [(name: String, count: Int)] = []
-    /// Whether each feature has had an effect in the run.
+    /// For each optional feature of the script, whether it has had an effect in the run.
     package var features: [(name: String, isExercised: Bool)] = []
 
     package init() {}

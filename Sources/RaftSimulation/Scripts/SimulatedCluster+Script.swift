@@ -2,7 +2,7 @@
 
 package import Raft
 
-// What a script needs beyond the public API.
+// The access to a simulated cluster that a scripted workload needs beyond the public API.
 extension SimulatedCluster where Machine: ~Copyable {
     package var scheduler: Scheduler { world.scheduler }
     package var profile: SimulationProfile { world.profile }
@@ -15,12 +15,13 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     /// Calls `body` with each reading of cluster time on the group's newest leader.
     ///
-    /// `error` is cluster time minus true time, in milliseconds. `mayStep` is true if an election explains a step.
+    /// `error` is cluster time minus true time, in milliseconds. `mayStep` is true if an election explains a clock jump.
     package func watchClock(_ body: @escaping (_ error: Int64, _ mayStep: Bool) -> Void) {
         group.checks.times.onReading = body
     }
 
-    /// The sum of the delivery times of the group's two slowest frames.
+    /// The sum of the delivery times of the group's two slowest frames, in milliseconds. A new leader's cluster time
+    /// reaches it through two frames, so it can lag by this much.
     package var frameAgeMilliseconds: Int64 { Int64(group.checks.times.frameAges / 1_000_000) }
 
     /// For each host, its wall clock minus true time, in milliseconds.
@@ -40,7 +41,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The positions in ``hosts`` of the hosts that have or had a member of this group.
     package var memberHosts: [Int] { group.members.filter { !$0.isSpare }.map(\.host.position) }
 
-    /// Reads the state after the last committed entry.
+    /// Reads the simulator's reference state machine, which has applied every committed entry.
     package func peekAtReference<Value>(_ body: (borrowing Machine) -> Value) -> Value {
         body(machines.reference.applier.machine)
     }
@@ -50,7 +51,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             appliedIndex: appliedIndex(of: id), stateHash: nil, at: member(id).moment(group.now))
     }
 
-    /// The generator for a client's next call; nil if a shrunk case allows it no more calls.
+    /// Returns the random generator for a client's next call, or nil if a shrunk case allows the client no more calls.
     package func nextCall(of client: Int) -> SplitMix64? { group.clients.takeTicket(of: client) }
 
     /// Opens a client connection to a member's server.
@@ -60,7 +61,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         group.connections.openSocket(to: member(id), handler)
     }
 
-    /// Runs a member of this hosted group in its host's process.
+    /// Starts a member of this group, which is one of the additional Raft groups on the hosts, in its host's process.
     /// - Parameter onEnd: Called when the member has stopped, unless the whole process has ended.
     package func startReplica(
         _ id: MemberID, on disk: SimulatedDisk, in process: HostProcess,
@@ -100,10 +101,10 @@ extension SimulatedCluster where Machine: ~Copyable {
         world.network.isCalm = wasCalm
     }
 
-    /// Ends the partitions, and leaves the other faults.
+    /// Ends all network partitions, and leaves the other faults in effect.
     package func healNetwork() { world.links.healAll() }
 
-    /// Ends a pause early.
+    /// Resumes a host whose process a fault has paused, before the pause would end.
     package func resume(_ host: MemberID) { world.healer.resume(member(host)) }
 
     /// Ends all faults permanently, and makes members detect any damage that they have not noticed yet.

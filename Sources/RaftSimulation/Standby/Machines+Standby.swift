@@ -12,7 +12,8 @@ extension Machines where Machine: ~Copyable {
         Applier<Machine>.initialState(environment, at: origin)
     }
 
-    /// Collects the entries that carry a copy of the source's state, and installs it in the reference once complete.
+    /// Collects the entries that carry a copy of the log shipping source's state. Once the copy is complete, it
+    /// installs it in the reference state machine.
     /// - Returns: True if this entry replaced the reference's state.
     func followCopy(_ entry: LogEntry) throws(RaftError) -> Bool {
         guard let action = entry.standbyAction else { return false }

@@ -6,7 +6,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// The group's standby state, which records how it follows another cluster, after the last committed entry.
     package var standby: StandbyState { machines.reference.applier.standby }
 
-    /// Creates a cluster with its own hosts and network, in the same virtual time. Traces and failures use its name.
+    /// Creates a second cluster with its own hosts and network, in the same virtual time. Traces
+    /// and failures use its name.
     ///
     /// Call it before this cluster starts. Each group may follow the group with the same id in the other cluster.
     package func addCluster(_ name: String, seed: UInt64, profile: SimulationProfile)
@@ -23,6 +24,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         return other
     }
 
-    /// Sets the cluster whose sessions and tokens this cluster takes over when it is promoted.
+    /// Sets the source cluster whose client sessions and idempotency tokens this standby takes over
+    /// when it is promoted.
     package func setSource(_ source: SimulatedCluster) { world.peer = source.world }
 }

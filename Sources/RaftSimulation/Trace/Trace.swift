@@ -4,7 +4,7 @@ internal import Raft
 
 /// The trace of a run: a ring buffer of the most recent lines, and a hash of all lines.
 struct Trace {
-    /// The kind of event that a line records.
+    /// The kind of event that a trace line records.
     enum Kind: UInt8 {
         case start, loaded, recovered, stored, founded
         case frame, connected, disconnected, refused
@@ -13,11 +13,12 @@ struct Trace {
         case down, fault, ended
     }
 
-    /// One line. What the numbers mean depends on the kind; see ``TraceText``.
+    /// One event in the trace. What the numbers `a` to `d` mean depends on the kind; see ``TraceText``.
     struct Line {
         let time: MonotonicTime
         let kind: Kind
-        /// The ``SimulatedGroup/number``.
+        /// The Raft group in which the event happened, as its position among the run's groups
+        /// (``SimulatedGroup/number``).
         let group: Int
         let member: UInt16
         let a: UInt64
@@ -30,9 +31,9 @@ struct Trace {
     private var ring: [Line] = []
     private var next = 0
     private let capacity: Int
-    /// If set, this is called with every line.
+    /// If set, this is called with every line that is added to the trace.
     var observer: ((Line) -> Void)?
-    /// Gets the lines of free text, which are neither kept nor hashed.
+    /// If set, this is called with each free-text note for the trace. Notes are neither kept nor hashed.
     var noteObserver: ((MonotonicTime, String) -> Void)?
 
     init(lines: Int) {
@@ -61,7 +62,7 @@ struct Trace {
         hash ^= hash >> 29
     }
 
-    /// The newest lines, oldest first.
+    /// The newest trace lines, oldest first.
     var lines: [Line] {
         ring.count < capacity ? ring : Array(ring[next...] + ring[..<next])
     }

@@ -8,9 +8,9 @@ internal import Raft
 struct TraceText {
     let start: MonotonicTime
     let members: Int
-    /// The hosted group, or nil for the primary group.
+    /// The id of the additional (hosted) Raft group whose lines are formatted, or nil for the primary group.
     let group: GroupID?
-    /// Returns the fault with the given number.
+    /// Looks up an injected fault by the number that its trace line holds.
     let fault: (Int) -> Fault?
     /// Returns the descriptions of a call's command and output, given the call's number.
     let call: (Int) -> (command: String?, output: String?)
@@ -26,7 +26,7 @@ struct TraceText {
         return "\(time)  \(lane)  \(Self.pad(what, to: 12))  \(details)"
     }
 
-    /// A line of free text.
+    /// Formats a free-text note as a trace line, with the time since the start of the run.
     static func note(_ text: String, after time: Interval) -> String {
         "\(seconds(time))  # \(text)"
     }

@@ -5,7 +5,7 @@ internal import Raft
 /// The parts of a member's state that a finished snapshot is checked against, recorded when the snapshot began.
 struct CapturedState {
     let machineHash: UInt64?
-    /// The sessions, which precede the state machine in a snapshot.
+    /// The encoded client sessions, which precede the state machine in a snapshot.
     let sessions: [UInt8]
 }
 
@@ -27,7 +27,8 @@ extension Machines where Machine: ~Copyable {
         -> ValueWork
     {
         let station: Station = stations[member]
-        // Deferred frees still refer to values in the files, so run them now instead of waiting for the next entry.
+        // The state machine's deferred frees still refer to values in the value files, so run them now instead of
+        // waiting for the next entry.
         let hasLeftovers: Bool =
             !isBeingRead && station.applier.clearLeftovers() && !station.applier.isHalfway
         var work: ValueWork = station.applier.serveValues(

@@ -2,18 +2,19 @@
 
 internal import Raft
 
-/// Checks the manifests and value files of all members.
+/// Checks all members' value files, and their manifests, which are snapshots that refer to values in those files.
 ///
 /// The dictionaries are never iterated, so their order cannot affect a run.
 struct ManifestChecker {
     private let docket: Docket
-    /// The first snapshot that any member wrote at each index.
+    /// The first snapshot that any member wrote at each index. Later snapshots at that index must equal it.
     private var snapshots: [LogIndex: (member: MemberID, snapshot: Snapshot)] = [:]
-    /// For each member, the state of the snapshot in progress.
+    /// For each member, the state hash and sessions at the start of its snapshot in progress, to
+    /// check the result against.
     var captures: [MemberID: CapturedState] = [:]
     private var manifestCount: Int = 0
 
-    /// Restoring a state is slow, so it is done for one in this many manifests.
+    /// The checker restores a state machine from only one in this many snapshot manifests, because restoring is slow.
     private static var restoreInterval: Int { 4 }
 
     init(docket: Docket) { self.docket = docket }
@@ -68,7 +69,7 @@ struct ManifestChecker {
         }
     }
 
-    /// Checks that every value file that a manifest names exists.
+    /// Checks that every value file that one of a member's snapshot manifests refers to exists.
     ///
     /// This includes a deleted manifest whose deletion is not synced yet, because a power failure would bring it back.
     func checkFiles(of member: SimulatedMember) {
@@ -90,8 +91,8 @@ struct ManifestChecker {
         }
     }
 
-    /// Reads a manifest in parts as a backup does, and checks that the read returns its exact content or reports
-    /// damage.
+    /// Reads a snapshot manifest in parts as a backup does, and checks that the read returns the exact content of the
+    /// full snapshot or reports damage.
     func checkBackup(
         of index: LogIndex, partBytes: Int, by reader: inout LogReader, in files: SnapshotFiles,
         on member: MemberID
@@ -104,7 +105,7 @@ struct ManifestChecker {
             guard case .snapshotLent(let part?)? = done, !part.isEmpty else { break }
             backup += part
         }
-        // A disk read has failed, so there is nothing to check.
+        // A disk read has failed, so there is no backup to check.
         if case .snapshotLent(nil)? = done { return }
         let isRefused: Bool = if case .snapshotDamaged? = done { true } else { false }
         guard content.map({ $0 != backup }) ?? (!isRefused && !SnapshotFiles.isIntact(backup))

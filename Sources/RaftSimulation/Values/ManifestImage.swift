@@ -2,21 +2,23 @@
 
 internal import Raft
 
-/// A manifest file, decoded independently of the production code so that checkers can verify that code.
+/// A snapshot manifest, which refers to values in value files. It is decoded independently of the production code so
+/// that checkers can verify that code.
 struct ManifestImage {
     private enum Piece {
         case literal(ArraySlice<UInt8>)
         case value(ValueAddress, isContent: Bool)
     }
 
-    /// The manifest's blocks. The first holds the snapshot's header, and the last its trailer.
+    /// The snapshot manifest's blocks, each made of literal bytes and value addresses. The first holds the snapshot's
+    /// header, and the last its trailer.
     private var blocks: [[Piece]] = []
 
     static func isManifest(_ bytes: [UInt8]) -> Bool {
         bytes.starts(with: Array("RaftSnap".utf8) + [3, 0, 0, 0])
     }
 
-    /// Decodes a manifest, or returns nil unless the bytes are an intact manifest.
+    /// Decodes a snapshot manifest, or returns nil unless the bytes are an intact manifest.
     init?(_ bytes: [UInt8]) {
         guard Self.isManifest(bytes), bytes.count > 36, SnapshotFiles.isIntact(bytes) else {
             return nil
@@ -61,12 +63,12 @@ struct ManifestImage {
         return pieces + [.literal(bytes[next..<local.upperBound])]
     }
 
-    /// All value addresses in the manifest, including duplicates.
+    /// The addresses of all values in value files that the snapshot manifest refers to, including duplicates.
     var addresses: [ValueAddress] {
         blocks.joined().compactMap { if case .value(let address, _) = $0 { address } else { nil } }
     }
 
-    /// The paths of the value files that it names, sorted.
+    /// The paths of the value files that the snapshot manifest refers to, sorted.
     var paths: [String] { Set(addresses.map(\.file)).sorted().map { ValueDirectory.path($0) } }
 
     /// Rebuilds the full snapshot from the manifest and its value files. `body` is the range of the sessions and the
@@ -98,7 +100,7 @@ extension ValueAddress {
 
     var offsets: Range<Int> { Int(offset)..<Int(offset) + Int(length) }
 
-    /// Returns this value from the given contents of its file, or nil if it is missing or damaged.
+    /// Returns the value at this address from the given contents of its value file, or nil if it is missing or damaged.
     func value(in image: [UInt8]?) -> ArraySlice<UInt8>? {
         guard let image, offsets.upperBound <= image.count,
             CRC32C.checksum(image, in: offsets) == checksum
@@ -108,7 +110,7 @@ extension ValueAddress {
 }
 
 extension SnapshotFiles {
-    /// Returns the manifest at an index, or nil unless that snapshot is an intact manifest.
+    /// Returns the snapshot at a log index as a manifest that refers to value files, or nil unless it is an intact one.
     func manifest(at index: LogIndex) -> ManifestImage? {
         bytes(at: index).flatMap(ManifestImage.init)
     }
@@ -120,6 +122,6 @@ extension SnapshotFiles {
         return names.filter { $0.hasSuffix(".values") }.map { "\(ValueDirectory.name)/\($0)" }
     }
 
-    /// The paths of the value files that the intact manifests name.
+    /// The paths of the value files that the intact snapshot manifests on this disk refer to.
     var namedPaths: Set<String> { Set(indexes.flatMap { manifest(at: $0)?.paths ?? [] }) }
 }

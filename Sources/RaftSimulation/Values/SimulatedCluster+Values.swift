@@ -3,7 +3,7 @@
 internal import Raft
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// Requires that idle members free the memory and the disk space that they no longer need.
+    /// Fails the run unless idle members free the cached values and the value files that they no longer need.
     ///
     /// Only a snapshot frees value files, and an abandoned snapshot transfer keeps its files for two more snapshots. So
     /// this requests up to 20 snapshots from each member.

@@ -2,7 +2,8 @@
 
 internal import Raft
 
-// Damage to value files. A member notices it only when it reads the value.
+// Damage to value files, which hold the values that a member keeps on disk. A member notices it
+// only when it reads the value.
 extension SimulatedDisk {
     /// Corrupts durable bytes of a value file.
     /// - Returns: The affected files; none if there are no such bytes.
@@ -23,10 +24,10 @@ extension SimulatedDisk {
         return [write.path, target.path]
     }
 
-    /// Whether a manifest refers to a value that cannot be read.
+    /// Whether any snapshot manifest on this disk refers to a value that cannot be read from its value file.
     var hasDamagedValues: Bool { hasDamagedValues(in: SnapshotFiles(disk: self).indexes) }
 
-    /// Whether a manifest at one of the given indexes refers to a value that cannot be read.
+    /// Whether a snapshot manifest at one of the given log indexes refers to a value that cannot be read from its file.
     func hasDamagedValues(in indexes: some Sequence<LogIndex>) -> Bool {
         let files: SnapshotFiles = SnapshotFiles(disk: self)
         return indexes.contains { index in

@@ -2,29 +2,33 @@
 
 public import Raft
 
-/// The memory budgets and value files of simulated members. It affects only a `TieredStateMachine`.
+/// The memory budgets of simulated members, and the value files that hold what does not fit into memory. It affects
+/// only a `TieredStateMachine`.
 ///
 /// ```swift
 /// simulation.profile.valueFiles = .swarm(seed: seed)
 /// ```
 public struct ValueFileProfile: Hashable, Sendable {
-    /// The cache sizes in bytes from which each member draws its own. If it is empty, no member has a budget.
+    /// The value cache sizes in bytes from which each member picks one at random. If it is empty,
+    /// no member has a memory budget.
     public var cacheBytes: [Int] = []
-    /// One in this many members draws no budget, and keeps its whole state in memory. Zero disables this.
+    /// One in this many members gets no memory budget, and keeps its whole state in memory. Zero disables this.
     public var withoutBudgetOneIn: UInt64 = 6
-    /// At one in this many restarts, a member gets new random settings. Zero disables this.
+    /// At one in this many restarts, a member gets a new random memory budget and value file
+    /// settings. Zero disables this.
     public var redrawOneIn: UInt64 = 3
-    /// The largest size at which a value file is sealed, in bytes. Buffers and compaction rates follow from it.
+    /// The largest size at which a value file is sealed against further writes, in bytes. Buffers
+    /// and compaction rates follow from it.
     public var fileBytes: Int = 4096
-    /// The time to read or write a batch of values.
+    /// The time to read a batch of values from the value files, or to write one.
     public var delay: Delay = .microseconds(20, 1000, oddOneIn: 50, stretch: 50)
 
-    /// How many values a member can read at a time, or zero for any number.
+    /// How many values a member can read from its value files concurrently, or zero for any number.
     package var readerCount: Int = 0
 
-    /// The time between two scrubs of a member, or zero for none.
+    /// The time between two scrubs, in which a member checks its files for damage, or zero for no scrubs.
     public var scrubInterval: Interval = Interval(nanoseconds: 0)
-    /// Whether damage hits the values of all members but one, and nothing else.
+    /// Whether disk damage hits the value files of all members but one, and nothing else.
     ///
     /// The state machine needs a `valueRepairVersion`, and the members must not change.
     public var damagesMajority: Bool = false
@@ -42,10 +46,10 @@ public struct ValueFileProfile: Hashable, Sendable {
         return profile
     }
 
-    /// Whether some members may have a budget.
+    /// Whether some members may have a memory budget, and so keep values in value files.
     package var isEnabled: Bool { !cacheBytes.isEmpty }
 
-    /// Returns random settings for one process, with its own memory budget, or nil if the process has no budget.
+    /// Returns random value file settings for one process, with its own memory budget, or nil if it gets no budget.
     package func drawOptions(_ random: SplitMix64) -> ValueOptions? {
         var random: SplitMix64 = random
         guard let cache = random.pick(cacheBytes),
@@ -65,7 +69,7 @@ public struct ValueFileProfile: Hashable, Sendable {
 }
 
 extension NamedProfile {
-    /// Like ``swarm``, with value files and every kind of disk fault in each seed.
+    /// Like ``swarm``, with memory budgets that move values into files, and every kind of disk fault in each seed.
     public static let tiered: NamedProfile = NamedProfile(
         "tiered", summary: "like swarm, with a memory limit for each member and all disk faults"
     ) { seed in

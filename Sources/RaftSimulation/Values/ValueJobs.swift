@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Runs the members' jobs for value files, as `ValueLane` does.
+/// Runs the members' reads and writes of value files in virtual time, as the threads of `ValueLane` do in production.
 final class ValueJobs: GroupPart {
     /// Redirects two thirds of the damage that is scheduled for logs and snapshots to the member's value files, if any.
     /// - Returns: False if the damage was not redirected, so that the caller applies it to its original target.
@@ -21,13 +21,13 @@ final class ValueJobs: GroupPart {
         return true
     }
 
-    /// The member whose files stay intact if the profile damages a majority.
+    /// The one member whose value files stay intact if the profile damages those of all the others, and otherwise nil.
     var intactMember: SimulatedMember? {
         var random: SplitMix64 = group.random.split("intact member")
         return profile.valueFiles.damagesMajority ? members[random.below(profile.members)] : nil
     }
 
-    /// Damages the values of the members other than the ``intactMember``.
+    /// Damages the value files of the members other than the ``intactMember``.
     ///
     /// A member is spared unless the intact member has stored and applied all that it has committed, so that the intact
     /// member has the values or can compute them.
@@ -51,7 +51,8 @@ final class ValueJobs: GroupPart {
         return count > 0
     }
 
-    /// Requires that one scrub leaves each member with a snapshot whose values are intact.
+    /// Makes each member scrub its files for damage once, and fails the run unless each then has a
+    /// snapshot whose values are intact.
     func scrub(_ members: [SimulatedMember], meanwhile: () -> Void = {}) {
         guard failure == nil else { return }
         func isDone(_ member: SimulatedMember) -> Bool {
@@ -79,7 +80,7 @@ final class ValueJobs: GroupPart {
             expected: "a snapshot whose values are intact")
     }
 
-    /// Whether the member must not apply anything until a job has finished.
+    /// Whether the member must not apply entries until a read or write of its value files has finished.
     func waitsForValues(_ member: SimulatedMember) -> Bool {
         guard member.values.isActive, machines.waitsForValues(member.position) else { return false }
         if !member.applying.isEmpty, !member.values.jobs.isEmpty {
@@ -89,7 +90,7 @@ final class ValueJobs: GroupPart {
         return true
     }
 
-    /// Does the value file work of one event-loop iteration, and starts the jobs that it produces.
+    /// Does a member's value file work for one event-loop iteration, and starts the reads and writes that it produces.
     func serveValues(_ member: SimulatedMember, _ moment: Moment) {
         guard member.values.isActive || member.process.hasValueMessages else { return }
         let work: ValueWork = machines.serveValues(
@@ -104,8 +105,8 @@ final class ValueJobs: GroupPart {
         member.values.deadline = work.deadline
         if work.hasMore { group.loops.wake(member) }
         if member.hasActions { _ = group.actions.carryOut(member, moment) }
-        // A member that is not serving starts no loads. Reads that wait for values then stay pending until its state is
-        // replaced or its process ends.
+        // A member that is not serving loads no values from disk. Reads that wait for values then stay pending until
+        // its state is replaced or its process ends.
         member.nodeCalls?.awaitsValues =
             work.hasMore || !member.values.jobs.isEmpty || member.process.hasDamagedValues
             || member.values.isActive && !member.takesPart
@@ -146,7 +147,7 @@ final class ValueJobs: GroupPart {
         if job.loadCount == 0 { group.troubles.crashWhileWriting(member, before: due) }
     }
 
-    /// Finishes the first job that is due.
+    /// Finishes the member's first read or write of value files that is due, or postpones it while the disk is stalled.
     func finishValueJob(_ member: SimulatedMember) {
         guard let position = member.values.jobs.firstIndex(where: { $0.due == now }) else { return }
         guard now >= member.host.stalledUntil else {
@@ -175,7 +176,7 @@ final class ValueJobs: GroupPart {
         group.schedule(.valuesDone(member: member.position, life: member.life), at: due)
     }
 
-    /// Lets a write do some of its disk operations, in a process that is about to die.
+    /// Lets a pending write to the value files do only some of its disk operations, in a process that is about to die.
     func abandonValueJobs(of member: SimulatedMember) {
         guard
             let write = member.values.jobs.first(where: { $0.job.loadCount == 0 && $0.done == nil })
@@ -196,7 +197,8 @@ final class ValueJobs: GroupPart {
         mark(directory.options == nil ? .manifestReadWithoutBudget : .startedFromManifest)
     }
 
-    /// Tells the member that it cannot apply an entry or read its state. Only a fault may make a value unreadable.
+    /// Tells the member that it cannot apply an entry or read its state. If an unreadable value is the cause, the run
+    /// fails unless an injected fault explains it.
     func failState(of member: SimulatedMember, _ error: RaftError) {
         if member.values.isActive, member.takesPart, machines.stateFailure(member.position) != nil {
             mark(.valueDamageFound)

@@ -2,36 +2,39 @@
 
 internal import Raft
 
-/// Owns one member's settings for value files, and the jobs of its current incarnation.
+/// Owns one member's settings for value files, and the reads and writes of those files in its current incarnation.
 struct ValueThreads {
     struct Job {
         let job: ValueJob
-        /// The result, if the job ran as soon as it began and only its completion is delayed. Otherwise nil.
+        /// The result of the value file job, if it ran as soon as it began and only its completion
+        /// is delayed. Otherwise nil.
         let done: ValueJob.Done?
-        /// The ``ValueThreads/stateNumber`` when it began.
+        /// The member's ``ValueThreads/stateNumber`` when the job began, which shows whether the
+        /// state machine has been replaced since.
         let stateNumber: Int
         var due: MonotonicTime
     }
 
     var random: SplitMix64
-    /// nil while the process is down, and in runs without value files.
+    /// The member's directory of value files. It is nil while the process is down, and in runs without value files.
     private(set) var directory: ValueDirectory?
     var jobs: [Job] = []
-    /// The reads that wait for one of ``ValueFileProfile/readerCount`` readers.
+    /// The reads of value files that wait because ``ValueFileProfile/readerCount`` others are already in progress.
     var waitingLoads: LoadQueue = LoadQueue()
-    /// True if the current state has value files.
+    /// True if the member's current state machine keeps values in value files.
     private(set) var isActive: Bool = false
-    /// Counts the states that the member has had.
+    /// The number of times that the member's state machine has been replaced or discarded.
     private(set) var stateNumber: Int = 0
-    /// True if entries wait for a job, and no event that would apply them is scheduled.
+    /// True if committed entries wait for a read or write of value files, and no event that would
+    /// apply them is scheduled.
     var holdsEntries: Bool = false
-    /// When the value files need the next iteration, on the member's clock.
+    /// The time on the member's clock at which the work on value files needs the next event-loop iteration.
     var deadline: MonotonicTime?
-    /// True from a failed read of a value until the member has a state again.
+    /// True from a failed read of a value file until the member has replaced its state machine with an intact one.
     var isRepairing: Bool = false
-    /// The bytes that the current state's compaction had copied at the last write.
+    /// The bytes that value file compaction had copied for the current state machine when the last write finished.
     var compactedBytes: UInt64 = 0
-    /// Counts the draws of the member's settings.
+    /// How often the member has had new random value file settings. It selects the random stream for the current ones.
     private var drawCount: UInt64 = 0
     private let settings: SplitMix64
 
@@ -46,7 +49,8 @@ struct ValueThreads {
         directory = makeDirectory(on: disk, profile)
     }
 
-    /// Starts a member of a hosted group, which has the settings of its process.
+    /// Opens the value directory of a member of an additional (hosted) Raft group, which shares the settings and the
+    /// memory budget of its process.
     mutating func start(on disk: SimulatedDisk, sharingBudgetWith primary: ValueThreads) {
         directory = primary.directory.map { ValueDirectory(disk, options: $0.options) }
     }

@@ -69,7 +69,7 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
     private let commands: [Machine.Command]
     private var random: SplitMix64
     private let read: (Machine) throws -> State
-    /// The reference's state after each number of commands, and its outputs.
+    /// The reference instance's state and state hash after each number of commands. `outputs` has its outputs.
     private var states: [(value: State, hash: UInt64?)] = []
     private var outputs: [Machine.Output] = []
     private var directoryCount: Int = 0
@@ -120,7 +120,8 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
         }
     }
 
-    /// Interrupts an open transaction in two ways, by a crash and by releasing the instance, and checks both results.
+    /// Interrupts a durable state machine's open transaction in two ways, by a crash and by releasing the instance, and
+    /// checks that both undo exactly that transaction.
     private func crash(in directory: String, after start: Int) throws -> (String, Int) {
         let copy: String = try makeDirectory()
         let done: Int = try interrupt(in: directory, after: start, copyingTo: copy)
@@ -178,7 +179,8 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
         return parts
     }
 
-    /// Opens a transaction and applies some entries.
+    /// Opens a transaction, applies up to three entries, and compares their outputs with the reference instance's.
+    /// Returns the total number of commands applied.
     private func apply(to machine: Machine, after start: Int) throws -> Int {
         let end: Int = min(
             commands.count, start + Self.commandsPerEntry * Int(1 + random.next(below: 3)))
@@ -216,7 +218,7 @@ private final class DurableExamination<Machine: DurableStateMachine, State: Equa
 
     private func checkMetadata(of machine: Machine, after count: Int) throws {
         let expected: [(key: Int64, value: [UInt8]?)] = Self.metadata(after: count)
-        // A commit must keep the keys that it does not name.
+        // Commit an unrelated metadata key first, to check that a commit keeps the keys that it does not name.
         try call("beginTransaction()", machine.beginTransaction)
         try call("commit(metadata:)") { try machine.commit(metadata: [(1, [1])]) }
         for (key, value) in expected {

@@ -152,7 +152,8 @@ private struct TransportExamination {
             })
     }
 
-    /// Waits until `missing` returns nil, and fails after `patience` has passed without any frame arriving.
+    /// Waits until `missing`, which describes an outstanding event, returns nil. It fails after the timeout `patience`
+    /// has passed without any frame arriving.
     private func wait(
         for property: String, _ missing: (TransportWitness.Notes) -> String?,
         whenQuiet: () -> Void = {}

@@ -18,16 +18,16 @@ final class TransportWitness: Sendable {
         }
     }
 
-    /// The events so far. Frames are numbered from 1, separately for each `Way`.
+    /// The transport events observed so far. Frames are numbered from 1, separately for each direction of each channel.
     struct Notes {
         var failure: SimulationFailure?
         var sent: [Way: UInt64] = [:]
-        /// The highest frame number that has arrived.
+        /// The highest frame number that has arrived, for each direction of each channel.
         var arrived: [Way: UInt64] = [:]
-        /// Frames that must not arrive, and why.
+        /// The numbers of the frames that must not arrive, each with the reason.
         var vain: [Way: [UInt64: String]] = [:]
         var connected: Set<Way> = []
-        /// The reported refusals, each as the pair of the notified member and the refused peer.
+        /// The peers that transports reported as refused, each as the pair of the notified member and the refused peer.
         var refused: Set<[MemberID]> = []
         /// The number of reported disconnections, by the pair of the notified member and the peer.
         var endings: [[MemberID]: Int] = [:]
@@ -48,7 +48,7 @@ final class TransportWitness: Sendable {
 
     var notes: Notes { state.withLock { $0 } }
 
-    /// Makes any later delivery to this member a failure.
+    /// Makes any later delivery to this member a conformance failure, because its transport has stopped.
     func expectNothing(at member: MemberID) { state.withLock { $0.stopped = member } }
 
     // MARK: Sending

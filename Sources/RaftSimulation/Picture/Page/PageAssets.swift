@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The files in `Assets`, which the build embeds in the library.
+/// The HTML, CSS and JavaScript of the timeline page, which the build embeds in the library from `Assets`.
 enum PageAssets {
     static let page = text(of: PackageResources.page_html)
     static let failure = text(of: PackageResources.failure_html)
     static let style = text(of: PackageResources.page_css)
-    /// The scripts share one scope, and each may use what the earlier ones define.
+    /// The timeline page's scripts, concatenated. They share one scope, and each may use what the earlier ones define.
     static let script = [
         PackageResources.data_js, PackageResources.view_js, PackageResources.theme_js,
         PackageResources.layout_js, PackageResources.lanes_js, PackageResources.activity_js,
@@ -31,7 +31,7 @@ enum PageAssets {
         return result + rest
     }
 
-    /// A file without its first line, which names the license, and without its final newline.
+    /// Returns an embedded file's text without its first line, which names the license, and without its final newline.
     private static func text(of file: [UInt8]) -> String {
         let body = file.drop { $0 != UInt8(ascii: "\n") }.dropFirst().dropLast()
         return String(decoding: body, as: UTF8.self)

@@ -3,7 +3,7 @@
 internal import Raft
 internal import SwiftRaftJSON
 
-/// Encodes a recording for the page's script, as flat lists of numbers in which each item is a run of fields.
+/// Encodes a recording for the timeline page's script, as flat lists of numbers with several fields per item.
 ///
 /// Times are in nanoseconds, and each is a delta from the previous item's time. The end of a span is given as its
 /// length, or -1 if it has not ended. A member is its index in the member list, or -1 for none. Texts and names are
@@ -22,7 +22,7 @@ struct PageData {
     private init(recording: SimulationRecording) { self.recording = recording }
 
     private mutating func json() -> JSON {
-        // These fill the table of texts, so they are computed first.
+        // Encoding these lists fills the table of texts, so do it before that table is written.
         let lists: [(name: String, numbers: [Int64])] = [
             ("states", states()), ("progress", progress()), ("messages", messages()),
             ("disk", disk()), ("calls", calls()), ("faults", faults()), ("notes", notes()),
@@ -41,7 +41,8 @@ struct PageData {
         return .object(head + lists.map { ($0.name, Self.array($0.numbers)) })
     }
 
-    /// A list can hold millions of numbers, which take much less memory as text than as values.
+    /// Formats numbers directly as the text of a JSON array. Millions of them take much less memory
+    /// as text than as JSON values.
     private static func array(_ numbers: [Int64]) -> JSON {
         .verbatim("[\(numbers.lazy.map { String($0) }.joined(separator: ","))]")
     }
@@ -74,7 +75,7 @@ struct PageData {
 
     private mutating func text(_ text: String) -> Int64 { Int64(texts.number(of: text)) }
 
-    /// Delta-encodes the times of one list.
+    /// Encodes each time in a list as its difference from the previous one.
     private struct Clock {
         var last: Int64 = 0
 
@@ -100,7 +101,7 @@ struct PageData {
 
     // MARK: Lists
 
-    /// Encodes each state span as: member, state, term, leader, begin, length.
+    /// Encodes each period that a member spent in one role or state as: member, state, term, leader, begin, length.
     private func states() -> [Int64] {
         var clock = Clock()
         return recording.states.flatMap { span in
@@ -112,7 +113,7 @@ struct PageData {
         }
     }
 
-    /// Encodes each sample as: member, time, last index, durable index, commit index, applied index.
+    /// Encodes each sample of log positions as: member, time, last index, durable index, commit index, applied index.
     private func progress() -> [Int64] {
         var clock = Clock()
         return recording.progress.flatMap { sample in
@@ -168,7 +169,7 @@ struct PageData {
         return numbers
     }
 
-    /// Encodes each call as eleven numbers.
+    /// Encodes each client call as eleven numbers.
     ///
     /// They are: call id, kind of caller, caller's number, member, 1 if a read, text, begin, length, outcome, log
     /// index, answer text or -1.
@@ -217,7 +218,7 @@ struct PageData {
         return numbers
     }
 
-    /// Encodes each note as: time, member or -1, kind, text.
+    /// Encodes each notable event, such as a crash or an election, as: time, member or -1, kind, text.
     private mutating func notes() -> [Int64] {
         var clock = Clock()
         var numbers: [Int64] = []
@@ -231,7 +232,7 @@ struct PageData {
     }
 }
 
-/// Numbers each distinct text.
+/// Assigns an index to each distinct text, so that the timeline page stores the text only once.
 private struct TextTable {
     private(set) var texts: [String] = []
     /// The index of each text. The dictionary is never iterated, so its order cannot affect the page.
