@@ -4,18 +4,18 @@
 /// them.
 struct ApplyGate: Sendable {
     var decisions: SkipDecisions
-    /// The suspects after the applied index.
+    /// The commands after the applied index at which this member has crashed or was killed.
     private(set) var suspects: [CrashHistory.Suspect]
-    /// The commands that the state has skipped, until it applies their decisions.
+    /// The commands that this member has skipped, until it applies the later entries that decide to skip them.
     private(set) var skipped: [CommandPosition]
     private(set) var skipCount: Int = 0
     /// The first entry that must not be applied; nil if there is none.
     private(set) var barrier: LogIndex?
-    /// The entry at ``barrier``, once it is the next to be applied.
+    /// The first entry that must not be applied, once all entries before it have been.
     var heldEntry: LogEntry?
-    /// The suspect that closes the gate, if any.
+    /// The first command at which this member has crashed repeatedly and that keeps it from applying further, if any.
     private(set) var blocker: CrashHistory.Suspect?
-    /// The suspects that this run tries again.
+    /// The commands at which earlier runs crashed, and that this run tries again.
     private var retried: [CommandPosition] = []
 
     init(decisions: SkipDecisions, suspects: [CrashHistory.Suspect], skipped: [CommandPosition]) {
@@ -24,18 +24,19 @@ struct ApplyGate: Sendable {
         self.skipped = skipped
     }
 
-    /// True if nothing blocks applying, and there are no suspects or pending decisions.
+    /// True if nothing blocks applying, no unapplied command has crashed the member, and no skip decision is pending.
     var isIdle: Bool { barrier == nil && decisions.all.isEmpty && suspects.isEmpty }
 
-    /// The last entry to fetch for applying.
+    /// The last entry to fetch for applying. It is bounded only while a crashing command or a skip
+    /// decision blocks the log.
     var limit: LogIndex {
         guard let barrier else { return LogIndex(.max) }
         return heldEntry == nil ? barrier : barrier.previous
     }
 
-    /// Moves the barrier.
-    /// - Parameter settled: The last entry that is committed and on this member's disk. Only decisions up to there
-    ///   open the gate, so that a crash at a later command cannot bring an earlier one back.
+    /// Recomputes the first entry that must not be applied, from the recorded crashes and the skip decisions.
+    /// - Parameter settled: The last entry that is committed and on this member's disk. Only skip decisions up to there
+    ///   let applying continue, so that a crash at a later command cannot bring an earlier one back.
     mutating func update(applied: LogIndex, settled: LogIndex) {
         for decision in decisions.all where decision.index <= applied {
             skipped.removeAll { $0 == decision.command }
@@ -64,17 +65,18 @@ struct ApplyGate: Sendable {
         }
     }
 
-    /// Whether the log holds a decision about an entry that is not in effect yet.
+    /// Whether the log holds a decision to skip a command of `entry` that is not yet both committed and on disk.
     func isDeciding(_ entry: LogIndex, settled: LogIndex) -> Bool {
         decisions.all.contains { $0.command.index == entry && $0.index > settled }
     }
 
-    /// Records a command that was skipped after its entry had begun.
+    /// Records a command that was skipped while its entry was already being applied, because it needs a lost value.
     mutating func noteSkipped(_ command: CommandPosition) { skipped.append(command) }
 
     mutating func retry(_ position: CommandPosition) { retried.append(position) }
 
-    /// How to apply the next entry; nil if it is an ordinary one. Call it once, just before applying.
+    /// Returns which commands of the next entry to skip, and whether to hide the entry from watchers; nil if the entry
+    /// is an ordinary one. Call it once, just before applying.
     mutating func precautions(for entry: LogIndex, commit: LogIndex) -> Precautions? {
         let offsets: [UInt32] = decisions.offsets(in: entry, decidedThrough: commit)
         skipped += offsets.map { CommandPosition(index: entry, offset: $0) }

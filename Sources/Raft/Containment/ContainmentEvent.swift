@@ -4,11 +4,11 @@
 public struct ContainmentEvent: Sendable, CustomStringConvertible {
     /// What happened.
     public enum Kind: Hashable, Sendable {
-        /// The member has halted, or the halt's resolution has changed.
+        /// The member has stopped applying at a command that keeps crashing it, or the way to end that halt has changed.
         case halted(Halt)
-        /// The member tries the command again.
+        /// The member tries again to apply a command at which it has crashed.
         case retrying(CommandPosition)
-        /// The member skips the command, as the group has decided. Replay after a restart reports it again.
+        /// The member skips a command, as the group has decided. Replay after a restart reports it again.
         case skipped(CommandPosition)
         /// The member had applied a command that the group skipped, and rebuilds its state.
         case rebuilding(CommandPosition)
@@ -70,13 +70,14 @@ public struct ContainmentEvent: Sendable, CustomStringConvertible {
     }
 }
 
-/// What containment asks of a member's driver.
+/// What the handling of commands that crash members asks of a member's driver.
 package enum ContainmentOutput: Sendable {
     case event(ContainmentEvent)
-    /// The new ``CrashHistory/horizon``. Record it before sending the frames of the same output.
+    /// The new upper bound on the entries that earlier runs may have applied (``CrashHistory/horizon``). Record it
+    /// before sending the frames of the same output.
     case horizon(LogIndex?)
     /// The result for all pending calls to skip a command: nil for success.
     case skipEnded(SkipError?)
-    /// The next entries that the halt at `culprit` holds back.
+    /// The next entries that the member cannot apply, because it is halted at the crashing command `culprit`.
     case held([LogEntry], culprit: CommandPosition)
 }

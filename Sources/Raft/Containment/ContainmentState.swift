@@ -8,13 +8,13 @@ final class ContainmentState: @unchecked Sendable {
     var gate: ApplyGate
     var survey: HaltSurvey
     let inspector: CommandInspector
-    /// nil unless the member is halted.
+    /// Works out how to get past the command that keeps crashing this member; nil unless the member is halted at one.
     var resolver: HaltResolver?
     var scan: HeldLogScan?
     var filter: ProposalFilter = ProposalFilter()
     var nextReport: MonotonicTime = .zero
     var nextSnapshotRequest: MonotonicTime = .zero
-    /// Rejected commands are reported at most once a second.
+    /// The earliest time to report another rejected command. They are reported at most once a second.
     var nextRejectionEvent: MonotonicTime = .zero
     /// A command that the group has skipped but this member has executed. It is cleared when `Member` is told of it.
     var violation: CommandPosition?
@@ -29,18 +29,19 @@ final class ContainmentState: @unchecked Sendable {
         ContainmentSummary(limit: gate.limit, isActive: !gate.isIdle, isHalted: resolver != nil)
     }
 
-    /// When a halted member next has something to send; nil if the member is not halted.
+    /// When a member that is halted at a crashing command next sends a halt report or a snapshot request; nil if the
+    /// member is not halted.
     var deadline: MonotonicTime? {
         guard resolver != nil else { return nil }
         return resolver?.source == nil ? nextReport : min(nextReport, nextSnapshotRequest)
     }
 }
 
-/// What every event-loop iteration needs to know of a ``ContainmentState``.
+/// What every event-loop iteration needs to know about commands that crash the member. See ``ContainmentState``.
 struct ContainmentSummary: Sendable {
-    /// See ``ApplyGate/limit``.
+    /// The last entry to fetch for applying. See ``ApplyGate/limit``.
     var limit: LogIndex = LogIndex(.max)
-    /// False while there is no suspect and no decision.
+    /// False while no unapplied command has crashed the member, and no decision to skip a command is pending.
     var isActive: Bool = false
     var isHalted: Bool = false
 }

@@ -2,9 +2,10 @@
 
 /// How one run of a member ended, from its start to its stop or crash.
 package struct RunEnd: Sendable, Equatable {
-    /// The raw values are stored. They equal those of `CrashNote.Reason`.
+    /// The ways in which a run can end. The raw values are stored on disk, and equal those of `CrashNote.Reason`.
     package enum Kind: UInt64, Sendable {
-        /// `SIGKILL` or a power cut. The other fields are out of date unless the member was still catching up.
+        /// `SIGKILL` or a power cut. The recorded position and applied index are out of date, unless the member was
+        /// still catching up.
         case killed = 0
         case stopped = 1
         case trapped = 2
@@ -16,9 +17,10 @@ package struct RunEnd: Sendable, Equatable {
     }
 
     package var kind: Kind = .killed
-    /// What was being applied. `CommandPosition(endOf:)` stands for an entry's work outside its commands.
+    /// The command that was being applied when the run ended. `CommandPosition(endOf:)` stands for an entry's work
+    /// outside its commands.
     package var position: CommandPosition?
-    /// The member's ``CrashHistory/horizon``, not counting what this run applied.
+    /// An upper bound on the entries that earlier runs have applied (``CrashHistory/horizon``), not counting this run.
     package var horizon: LogIndex?
     /// The highest index that the run's state reached.
     package var applied: LogIndex = .zero
@@ -28,7 +30,7 @@ package struct RunEnd: Sendable, Equatable {
     /// True if the run certainly applied nothing after ``applied``.
     var isExact: Bool { kind != .killed && kind != .interrupted }
 
-    /// The position that may have caused the run to end, if any.
+    /// The position of the command that may have crashed this run, if any.
     var culprit: CommandPosition? {
         switch kind {
         case .killed, .trapped, .outOfMemory: position
@@ -39,25 +41,28 @@ package struct RunEnd: Sendable, Equatable {
 
 /// What a starting member knows about the commands at which its earlier runs crashed.
 package struct CrashHistory: Sendable, Equatable {
-    /// A position at which the member has crashed or was killed.
+    /// A command at which the member has crashed or was killed.
     package struct Suspect: Sendable, Equatable {
         package let position: CommandPosition
         var traps: UInt32 = 0
-        /// Deaths by a signal from outside, a power cut, or lack of memory.
+        /// How often the member died at this command by a signal from outside, a power cut, or lack of memory.
         var kills: UInt32 = 0
-        /// True if no run of this member, and no removed member that it served, has completed the entry.
+        /// True if the command's entry was never fully applied by a run of this member, or by a removed member that
+        /// this one replicated to.
         package var neverCompleted: Bool
-        /// True if the member was restarted while it was halted. It then tries the command once more.
+        /// True if the member was restarted while it was halted at this crashing command. It then tries it once more.
         package var mayRetry: Bool = false
-        /// True if the member trapped even when it only labeled or skipped the command. It then does neither again.
+        /// True if the member crashed even when it only read the command's name or skipped it. It then
+        /// does neither again.
         var isUntouchable: Bool = false
 
         package var halts: Bool { traps + kills >= 2 }
     }
 
-    /// The suspects, with the most recent last.
+    /// The commands at which the member has crashed or was killed, with the most recent last.
     package internal(set) var suspects: [Suspect] = []
-    /// No later entry was completed by an earlier run, or by a removed member that this one served; nil if unknown.
+    /// An upper bound on the entries that were fully applied by an earlier run, or by a removed member that this one
+    /// replicated to; nil if unknown.
     package internal(set) var horizon: LogIndex?
 
     static let maximumSuspects: Int = 8
@@ -65,7 +70,7 @@ package struct CrashHistory: Sendable, Equatable {
     /// - Parameter isNewMember: Whether the member has never applied an entry.
     package init(isNewMember: Bool) { horizon = isNewMember ? .zero : nil }
 
-    /// Adds the end of the run that began with this history.
+    /// Updates the crash history with the way in which the last run ended.
     package mutating func record(_ end: RunEnd) {
         horizon = end.isExact ? end.horizon.map { max($0, end.applied) } : nil
         let culprit: CommandPosition? = end.culprit
@@ -83,12 +88,13 @@ package struct CrashHistory: Sendable, Equatable {
         suspects.append(suspect)
     }
 
-    /// Notes that the next run has another executable, which may not have the bug.
+    /// Allows a retry of the crashing commands, because the next run has another executable, which may not have the bug.
     mutating func recordNewProgram() {
         for index in suspects.indices { suspects[index].allowRetry() }
     }
 
-    /// Adds runs that left no record, such as those of an older release.
+    /// Notes that there were runs without a crash record, such as those of an older release. They may
+    /// have applied any entry.
     package mutating func recordUnknownRuns() {
         horizon = nil
         for index in suspects.indices { suspects[index].neverCompleted = false }
@@ -96,7 +102,7 @@ package struct CrashHistory: Sendable, Equatable {
 }
 
 extension CrashHistory.Suspect {
-    /// True if a run that starts with this value does not execute the command.
+    /// True if the next run does not execute this command, because it has crashed the member repeatedly.
     package var isAvoided: Bool { halts && !mayRetry && !mayBeInnocent }
 
     /// True if the only evidence against the command is two kills, which can hit any long command by chance.
@@ -108,7 +114,8 @@ extension CrashHistory.Suspect {
 
     fileprivate mutating func outlive(_ end: RunEnd) {
         if end.applied >= position.index || !end.isExact && !isAvoided { neverCompleted = false }
-        // Without a bound, two groups in one process could keep killing it, and so keep restarting each other.
+        // A restart allows a retry of the command, but only up to a number of kills. Without that bound, two groups in
+        // one process could keep killing the process, and so keep restarting each other.
         let isRestart: Bool =
             end.kind == .stopped || end.kind == .killed && end.position == nil && kills <= 3
         if isRestart { allowRetry() }

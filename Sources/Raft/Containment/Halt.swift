@@ -4,45 +4,45 @@
 ///
 /// A halted member votes, replicates, and serves its status, stale reads and stale backups. See <doc:CrashingCommands>.
 public struct Halt: Hashable, Sendable {
-    /// What ends a halt, or what it waits for.
+    /// How a member that is halted at a crashing command will get past it, or what it waits for.
     public enum Resolution: Hashable, Sendable {
-        /// There is no leader with a majority, so nothing can be decided.
+        /// There is no leader with a majority, so the group cannot decide about the crashing command.
         case noLeader
-        /// These members are reachable, but have not reported whether they can apply the command.
+        /// These members are reachable, but have not reported whether they can apply the crashing command.
         case waiting(for: [MemberID])
-        /// The member was restarted, and is about to try the command again.
+        /// The member was restarted, and is about to try the crashing command again.
         case retrying
-        /// This other member has applied the command. Its snapshot ends the halt.
+        /// This other member has applied the crashing command, so the halted member installs its snapshot.
         case installingSnapshot(from: MemberID)
-        /// The group is skipping the command.
+        /// The group is skipping the crashing command.
         case skipping
-        /// An operator has to decide, with ``RaftNode/skipCommand(at:)``.
+        /// An operator has to decide whether to skip the crashing command, with ``RaftNode/skipCommand(at:)``.
         case needsOperator(Risks)
-        /// The crash is not in a client's command. Only a corrected program ends the halt.
+        /// The crash is not in a client's command, so it cannot be skipped. Only a corrected program ends the halt.
         case cannotSkip
     }
 
-    /// The reasons why a group does not skip a command by itself.
+    /// The reasons why a group does not skip a crashing command without an operator.
     public struct Risks: Hashable, Sendable {
-        /// The members that cannot be asked. They may have applied and acknowledged the command.
+        /// The members that cannot be asked. They may have applied and acknowledged the crashing command.
         public internal(set) var unreachable: [MemberID] = []
-        /// The members that cannot prove that the command never completed, as after an upgrade.
+        /// The members that cannot prove that they never completed the crashing command, as after an upgrade.
         public internal(set) var unproven: [MemberID] = []
-        /// The members that were killed or ran out of memory, so the command may not be at fault.
+        /// The members that were killed or ran out of memory at the command, so it may not be at fault.
         public internal(set) var killed: [MemberID] = []
-        /// Whether a member was removed after the command was logged. It may have applied the command.
+        /// Whether a member was removed after the crashing command was logged. That member may have applied it.
         public internal(set) var hasRemovedMember: Bool = false
     }
 
-    /// The command's position. It is the end of the entry if the crashes were outside the entry's commands.
+    /// The crashing command's position. It is the end of the entry if the crashes were outside the entry's commands.
     public let position: CommandPosition
     /// The command's name, from ``StateMachine/label(of:)``, or `nil` if there is none.
     public let command: String?
-    /// How often the member is known to have died there.
+    /// How often the member is known to have died at this command.
     public let crashCount: Int
     /// The file with the command's bytes, relative to the data directory, or `nil` if there is no command.
     public let file: String?
-    /// What ends the halt, or what it waits for.
+    /// How the member will get past the crashing command, or what it waits for.
     public internal(set) var resolution: Resolution
 }
 
@@ -67,7 +67,7 @@ extension Halt {
 }
 
 extension Halt.Resolution: CustomStringConvertible {
-    /// Whether the group cannot end the halt by itself.
+    /// Whether the group cannot get past the crashing command without an operator.
     public var needsIntervention: Bool {
         switch self {
         case .needsOperator, .cannotSkip: true
@@ -125,11 +125,11 @@ private func listed(_ members: [MemberID]) -> String {
 
 /// The reason why ``RaftNode/skipCommand(at:)`` failed.
 public enum SkipError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// This member is not halted at that position.
+    /// This member is not halted at a crashing command at that position.
     case notHalted
-    /// The halt does not wait for an operator.
+    /// The group does not need an operator's decision about this command, or cannot skip it. The value says why.
     case refused(Halt.Resolution)
-    /// The decision was not committed in time, but may still be.
+    /// The decision to skip the command was not committed in time, but may still be.
     case outcomeUnknown
 
     /// A sentence that describes the error.

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The status that a leader and a follower exchange while one of them is halted.
+/// The status that a leader and a follower exchange while one of them is halted at a command that keeps crashing it.
 package struct HaltReport: Sendable, Equatable {
-    /// What a halted member knows about its command.
+    /// What a halted member knows about the command that keeps crashing it.
     struct Evidence: Sendable, Equatable {
         var position: CommandPosition
         var isSkippable: Bool
         var wasKilled: Bool
         var neverCompleted: Bool
-        /// True if the member is about to retry the command or to install a snapshot. Its evidence then does not count.
+        /// True if the member is about to retry the crashing command or to install a snapshot. Its crashes then do not
+        /// count toward skipping the command.
         var isMovingOn: Bool
-        /// True while an operator on the member asks for the skip.
+        /// True while an operator on the member asks to skip the crashing command.
         var wantsSkip: Bool
     }
 
@@ -20,12 +21,12 @@ package struct HaltReport: Sendable, Equatable {
     package var applied: LogIndex
     var commit: LogIndex
     var lastIndex: LogIndex
-    /// nil if the sender is not halted.
+    /// What the sender knows about the command that keeps crashing it; nil if the sender is not halted.
     var evidence: Evidence?
-    /// The receiver's newest incarnation from which the sender has a report. The sender ignores reports of earlier
-    /// ones.
+    /// The receiver's newest incarnation from which the sender has a halt report. The sender ignores the reports of
+    /// earlier incarnations.
     var acknowledged: StreamID = StreamID(rawValue: 0)
-    /// How the sender expects its halt to end, if it is halted.
+    /// How the sender expects to get past the crashing command, if it is halted at one.
     var resolution: Halt.Resolution = .noLeader
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Ends one ``Halt``: by a retry, another member's snapshot, or a decision to skip the command.
+/// Gets a halted member past a crashing command: by a retry, another member's snapshot, or a decision to skip it.
 struct HaltResolver: Sendable {
-    /// What the member has to do.
+    /// What a halted member has to do next to get past the crashing command.
     enum Step: Sendable {
         case retry
         case requestSnapshot(from: MemberID)
@@ -10,23 +10,24 @@ struct HaltResolver: Sendable {
     }
 
     private(set) var halt: Halt
-    /// The member whose snapshot this one accepts for the halted entry, if any.
+    /// The member whose snapshot this one accepts in place of applying the crashing entry, if any.
     private(set) var source: MemberID?
-    /// When the pending calls of operators time out; nil if there are none.
+    /// When the operators' pending requests to skip the crashing command time out; nil if there are none.
     var skipDeadline: MonotonicTime?
-    /// nil if the crashes were not in a command.
+    /// The bytes of the crashing command; nil if the crashes were not in a command.
     let command: ByteReader?
-    /// When a leader tries the command again by itself; nil if it does not.
+    /// When a leader tries the crashing command again by itself; nil if it does not.
     private let retryTime: MonotonicTime?
     private let suspect: CrashHistory.Suspect
     private let isSkippable: Bool
-    /// The term of the last call of ``resolve(_:_:_:as:isInstalling:at:)``, and the first such call in it.
+    /// The term in which this member last tried to resolve its halt, and when it first tried in that term.
     private var asking: (term: Term, since: MonotonicTime)?
-    /// The leader's last index when it acknowledged this incarnation, and so stopped using the evidence of earlier
-    /// runs.
+    /// The leader's last index when it acknowledged this incarnation, and so stopped using the halt reports of earlier
+    /// runs. A retry of the crashing command waits until this index is committed.
     private var fence: LogIndex?
 
-    /// - Parameter label: nil if the crashes were not in a command, or it cannot be decoded safely.
+    /// - Parameter label: The crashing command's name, and whether it may be skipped; nil if the crashes were not in a
+    ///   command, or the command cannot be decoded safely.
     init(
         _ suspect: CrashHistory.Suspect, command: ByteReader?, label: CommandLabel?,
         at now: MonotonicTime
@@ -41,6 +42,7 @@ struct HaltResolver: Sendable {
             file: command.map { _ in SavedCommands.path(suspect.position) }, resolution: .noLeader)
     }
 
+    /// Returns what this member tells the others about the command that keeps crashing it.
     /// - Parameter isInstalling: Whether the member has received all of a snapshot.
     func evidence(isInstalling: Bool) -> HaltReport.Evidence {
         HaltReport.Evidence(
@@ -49,15 +51,15 @@ struct HaltResolver: Sendable {
             wantsSkip: skipDeadline != nil)
     }
 
-    /// Updates the halt's resolution, and returns the step that follows from it.
+    /// Decides how the halted member gets past the crashing command, and returns what it has to do now, if anything.
     mutating func resolve(
         _ core: RaftCore, _ gate: ApplyGate, _ survey: HaltSurvey, as stream: StreamID,
         isInstalling: Bool, at now: MonotonicTime
     ) -> Step? {
         if asking?.term != core.term { (asking, fence) = ((core.term, now), nil) }
         source = nil
-        // Once an entry of this term is committed, the log holds every decision of earlier leaders that can ever
-        // commit.
+        // Wait until an entry of this term is committed. The log then holds every skip decision of earlier leaders that
+        // can ever commit.
         guard let leader = core.leader, core.hasCommittedInTerm else { return wait(.noLeader) }
         guard !gate.isDeciding(suspect.position.index, settled: core.settledIndex) else {
             return wait(.skipping)
@@ -94,7 +96,7 @@ struct HaltResolver: Sendable {
     private mutating func follow(
         _ leader: MemberID, _ survey: HaltSurvey, at now: MonotonicTime
     ) -> Step? {
-        // A leader of an older release never halts.
+        // A leader of an older release never halts at a crashing command, so ask it for a snapshot.
         if survey[leader]?.takesReports == false { return fetch(from: leader) }
         let report: HaltReport? = survey.report(of: leader, at: now)
         if let report, report.applied >= suspect.position.index { return fetch(from: leader) }

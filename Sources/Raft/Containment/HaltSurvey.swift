@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The ``HaltReport``s that a member has received in one term, and what a halted leader concludes from them.
+/// The ``HaltReport``s about crashing commands that a member has received in one term, and what a halted leader
+/// concludes from them.
 struct HaltSurvey: Sendable {
     /// A peer that was heard in this term.
     struct Contact: Sendable {
         let member: MemberID
         var heardAt: MonotonicTime
-        /// False if it runs a release that does not know halt reports.
+        /// False if the peer runs a release that does not send or understand halt reports.
         var takesReports: Bool
         var report: HaltReport?
         var reportedAt: MonotonicTime = .zero
     }
 
-    /// A leader's conclusion.
+    /// A halted leader's conclusion about the command that keeps crashing it.
     struct Verdict: Sendable, Equatable {
         var resolution: Halt.Resolution
         /// The command to skip now, if any.
@@ -21,7 +22,7 @@ struct HaltSurvey: Sendable {
 
     let term: Term
     private(set) var contacts: [Contact] = []
-    /// A silent peer counts as unreachable after this long, and a report as out of date.
+    /// A silent peer counts as unreachable after this long, and a halt report as out of date.
     private let timeout: Interval
 
     init(term: Term, timeout: Interval) {
@@ -40,7 +41,7 @@ struct HaltSurvey: Sendable {
         (contacts[index].heardAt, contacts[index].takesReports) = (now, takesReports)
     }
 
-    /// Notes a report, unless a later incarnation of its sender has reported.
+    /// Stores a peer's halt report, unless a later incarnation of that peer has reported.
     mutating func take(_ report: HaltReport, from member: MemberID, at now: MonotonicTime) {
         if let known = self[member]?.report, known.stream > report.stream { return }
         heard(member, takesReports: true, at: now)
@@ -48,16 +49,16 @@ struct HaltSurvey: Sendable {
         (contacts[index].report, contacts[index].reportedAt) = (report, now)
     }
 
-    /// A member's report, if it is recent.
+    /// Returns a member's halt report, if it is recent.
     func report(of member: MemberID, at now: MonotonicTime) -> HaltReport? {
         guard let contact = self[member], contact.takesReports, now - contact.reportedAt < timeout
         else { return nil }
         return contact.report
     }
 
-    /// Decides about the entry at which the leader is halted.
+    /// Decides from the members' halt reports how to get past the entry that keeps crashing the leader.
     /// - Parameters:
-    ///   - own: The leader's evidence.
+    ///   - own: What the leader knows about its own crashes.
     ///   - since: When the leader began to ask in this term.
     ///   - lastDecision: The last skip in the leader's log. A member that has not committed it may have a wrong state.
     func verdict(
@@ -75,7 +76,8 @@ struct HaltSurvey: Sendable {
             if let report, report.applied >= entry, report.commit >= lastDecision {
                 return Verdict(resolution: .installingSnapshot(from: member))
             }
-            // An older release neither halts nor reports. If it leads, the others can ask it for a snapshot.
+            // An older release neither halts at a crashing command nor reports. If it leads, the others
+            // can ask it for a snapshot.
             if let contact = self[member], !contact.takesReports, now - contact.heardAt < timeout,
                 configuration.hasVote(member)
             {
@@ -93,11 +95,12 @@ struct HaltSurvey: Sendable {
             }
         }
         guard pending.isEmpty else { return Verdict(resolution: .waiting(for: pending)) }
-        // The unreachable members may have to rebuild their state after a skip, so the others must be a majority.
+        // The unreachable members may have to rebuild their state if the command is skipped, so the
+        // others must be a majority.
         guard configuration.quorumSatisfies({ !risks.unreachable.contains($0) }) else {
             return Verdict(resolution: .noLeader)
         }
-        // If members halt at different commands of the entry, only the last of those has completed on none of them.
+        // If members crash at different commands of the entry, choose the last: only that one has completed on no member.
         let commands: [HaltReport.Evidence] = halted.map(\.evidence).filter(\.isSkippable)
         guard let command = commands.map(\.position).max() else {
             return Verdict(resolution: .cannotSkip)

@@ -6,10 +6,10 @@ public struct HeldCommand: Sendable {
     public let position: CommandPosition
     /// The encoded command.
     public let bytes: ByteReader
-    /// Whether the member is halted at this command.
+    /// Whether this is the command that keeps crashing the member.
     public let isCulprit: Bool
 
-    /// The commands of an entry.
+    /// Returns the commands of an entry that a halted member has not applied, and marks the one that crashes it.
     static func all(in entry: LogEntry, culprit: CommandPosition) -> [HeldCommand] {
         ((try? CommandRecord.all(in: entry)) ?? []).enumerated().compactMap { offset, record in
             let position: CommandPosition = CommandPosition(
@@ -21,7 +21,7 @@ public struct HeldCommand: Sendable {
     }
 }
 
-/// How far a member has reported the entries that a halt holds back.
+/// How far a member has reported the entries that it cannot apply while it is halted at a crashing command.
 struct HeldLogScan: Sendable {
     let culprit: CommandPosition
     var next: LogIndex

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Keeps a member's ``CrashHistory/horizon`` up to date.
+/// Maintains an upper bound on the entries that earlier runs or removed members have applied: ``CrashHistory/horizon``.
 ///
 /// A killed run leaves no record of how far it applied the log, and a removed member cannot be asked. Both can only
 /// have applied committed entries, so any read index that is obtained afterwards is an upper bound.
@@ -11,7 +11,7 @@ struct HorizonTracker: Sendable {
 
     init(_ index: LogIndex?) { self.index = index }
 
-    /// Notes that the member is replicating to a removed member.
+    /// Discards the bound on applied entries, because this leader replicates to a removed member that may apply more.
     /// - Returns: Whether ``index`` has changed.
     mutating func invalidate() -> Bool {
         request = nil
@@ -27,7 +27,7 @@ struct HorizonTracker: Sendable {
         return request?.id
     }
 
-    /// Uses a read index as the new horizon, if it was requested by this tracker.
+    /// Uses a read index as the new bound on what earlier runs have applied, if this tracker requested it.
     /// - Returns: Whether it answers this tracker's request.
     mutating func confirmed(_ id: UInt64, at readIndex: LogIndex) -> Bool {
         guard id == request?.id else { return false }

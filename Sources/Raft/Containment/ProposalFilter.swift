@@ -2,7 +2,8 @@
 
 /// Rejects proposed commands that some member could not run.
 struct ProposalFilter: Sendable {
-    /// The last skipped command. A client that lost its connection in the crash is likely to send it again.
+    /// The last command that the group has skipped, which is rejected for a while. A client that lost its connection in
+    /// the crash is likely to send it again.
     private var banned: (bytes: [UInt8], until: MonotonicTime)?
 
     var hasBan: Bool { banned != nil }
@@ -11,7 +12,8 @@ struct ProposalFilter: Sendable {
         banned = (command.copy(command.position..<command.end), now + .seconds(60))
     }
 
-    /// Puts a ``RejectedRecord`` in the place of each command that is banned or needs a later version than `active`.
+    /// Puts a ``RejectedRecord`` in the place of each command that repeats a recently skipped one, or needs a later
+    /// machine version than `active`.
     /// - Returns: How many commands were replaced, and why the last one was.
     mutating func apply(
         to chunks: inout [OutboxChunk], active: MachineVersion, _ inspector: CommandInspector,
@@ -37,7 +39,8 @@ struct ProposalFilter: Sendable {
         against record: CommandRecord, active: MachineVersion, _ inspector: CommandInspector
     ) -> ContainmentEvent.Kind? {
         guard let command = record.command else { return nil }
-        // A command with a stamp or token may be the retry of one that was executed before the crash.
+        // Reject a repeat of the skipped command, unless it has a session stamp or an idempotency token. Such a command
+        // may be the retry of one that was executed before the crash.
         if !record.head.keepsOutput, command.remaining == banned?.bytes.count,
             command.copy(command.position..<command.end) == banned?.bytes
         {

@@ -3,7 +3,7 @@
 /// Finds the commands that a ``DisasterRecovery`` must not execute: those that the group has skipped, and those at which
 /// the member was halted.
 struct RecoverySkips {
-    /// The commands that were skipped without a decision of the group.
+    /// The commands that the recovery has skipped because they kept crashing the member, without a decision of the group.
     private(set) var undecided: [CommandPosition] = []
     private var decisions: SkipDecisions = SkipDecisions()
     private let suspects: [CrashHistory.Suspect]
@@ -20,6 +20,7 @@ struct RecoverySkips {
         _ = try log.replay(after: start) { decisions.note($0) }
     }
 
+    /// Returns which commands of an entry the disaster recovery skips; nil for an ordinary entry.
     /// - Throws: `.undecodableEntry` if the member was halted in the entry, but not at a command that can be skipped.
     mutating func precautions(for entry: LogEntry) throws(RaftError) -> Precautions? {
         var offsets: [UInt32] = decisions.offsets(in: entry.index, decidedThrough: LogIndex(.max))

@@ -6,7 +6,7 @@
 package enum RejectedRecord {
     package static let operation: SessionOperation = .close(SessionID(0xFFFF_FFFF_5245_4A43))
 
-    /// Replaces some of a sequence of well-formed records.
+    /// Replaces the rejected commands in a sequence of well-formed command records with records that have no effect.
     /// - Returns: The new bytes, and how many records were replaced.
     static func replacing(
         in bytes: [UInt8], where isRejected: (CommandRecord) -> Bool

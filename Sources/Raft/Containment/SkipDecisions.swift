@@ -5,12 +5,12 @@
 /// A decision comes after its command in the log, so a member has to look ahead for it before it applies the command.
 package struct SkipDecisions: Sendable, Equatable {
     struct Decision: Sendable, Equatable {
-        /// The entry that holds the decision.
+        /// The index of the entry that holds the decision to skip the command.
         let index: LogIndex
         let command: CommandPosition
     }
 
-    /// In log order.
+    /// The decisions to skip a command, in log order.
     private(set) var all: [Decision] = []
 
     package init() {}
@@ -34,7 +34,8 @@ package struct SkipDecisions: Sendable, Equatable {
 package struct Precautions: Sendable {
     /// The offsets of the commands to skip.
     package let skipped: [UInt32]
-    /// True if the member has trapped outside the entry's commands. A watcher may be the cause, so none sees the entry.
+    /// True if the member has crashed outside the entry's commands. An observer of applied entries may be the cause, so
+    /// none sees the entry.
     var isUnwatched: Bool = false
 
     package init(skipping skipped: [UInt32]) { self.skipped = skipped }

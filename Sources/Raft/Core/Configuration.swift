@@ -18,7 +18,7 @@ public struct Configuration: Sendable, Hashable {
     /// The highest id that any member has ever had. New members get higher ids, so no id is reused.
     package let highestID: UInt16
 
-    /// A replacement of voters that is in progress.
+    /// A membership change in progress that replaces voters.
     public struct Change: Sendable, Hashable {
         /// The members after the change, sorted by id.
         public let members: [MemberID]

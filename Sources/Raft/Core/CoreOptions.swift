@@ -35,7 +35,7 @@ public struct CoreOptions: Sendable, Hashable {
     public var inflightMessages = 256
     /// The maximum bytes of unacknowledged entries per follower.
     public var inflightBytes = 16 << 20
-    /// The maximum bytes of entries that a follower may have waiting for its disk and be sent more.
+    /// The leader sends a follower more entries only while fewer than this many bytes wait for that follower's disk.
     public var unwrittenBytes = 64 << 20
     /// The maximum number of reads that may wait for leadership to be confirmed.
     public var waitingReads = 16_384
@@ -64,14 +64,15 @@ public struct CoreOptions: Sendable, Hashable {
 
     /// The length of a lease on the leader's clock, measured from the sending of the heartbeat that earned it.
     ///
-    /// It is the minimum election timeout, shortened by the clock drift. So the lease ends before a voter's promise
-    /// does, even if the leader's clock is slow and the voter's is fast (dissertation §6.4.1).
+    /// It is the minimum election timeout, shortened by the clock drift. So the lease ends before a voter's promise not
+    /// to vote does, even if the leader's clock is slow and the voter's is fast (dissertation §6.4.1).
     var leaseDuration: Interval {
         let (part, whole) = (UInt64(1_000_000 - clockDrift), UInt64(1_000_000 + clockDrift))
         return Interval(nanoseconds: electionTimeoutMinimum.nanoseconds / whole * part)
     }
 
-    /// How long the leader waits for its fastest followers to confirm a read round before it asks all followers.
+    /// How long the leader waits for its fastest followers to confirm its leadership for a read, before
+    /// it asks all followers.
     var readPatience: Interval { Interval(nanoseconds: heartbeatInterval.nanoseconds / 16) }
 
     /// A one-sentence description of the first invalid option; nil if all options are valid.

@@ -15,7 +15,7 @@ package struct Durability: Sendable {
         case term
     }
 
-    /// A message that waits for a persist request.
+    /// An outgoing message that is held back until a disk write has completed.
     package enum Held: Sendable {
         case message(Message, MemberID)
         case promise(Promise, MemberID)
@@ -32,15 +32,15 @@ package struct Durability: Sendable {
         }
     }
 
-    /// The token of the newest persist request.
+    /// The sequence number of the newest request to write to disk.
     package private(set) var lastToken: UInt64 = 0
-    /// The token of the newest persist request that has completed.
+    /// The sequence number of the newest disk write that has completed.
     package private(set) var persistedToken: UInt64 = 0
     /// The index of the last log entry that is on disk.
     package private(set) var durableIndex: LogIndex
-    /// The token of the request that writes the current term and vote.
+    /// The sequence number of the disk write that stores the current term and vote.
     private var hardStateToken: UInt64 = 0
-    /// The token of the request that writes the current term.
+    /// The sequence number of the disk write that stores the current term.
     private var termToken: UInt64 = 0
 
     private var requests = Queue<(token: UInt64, last: LogIndex)>()
@@ -54,7 +54,7 @@ package struct Durability: Sendable {
     /// Whether the current term and the vote in it are on disk.
     package var isHardStateDurable: Bool { hardStateToken <= persistedToken }
 
-    /// Registers a new persist request and returns its token.
+    /// Registers a new request to write to disk, and returns its token, which is a sequence number.
     /// - Parameters:
     ///   - last: The last index of the log once the request has completed.
     ///   - hardState: Whether the request writes a new term or a new vote.
@@ -82,13 +82,14 @@ package struct Durability: Sendable {
         }
     }
 
-    /// Holds a message until all requests made so far have completed.
+    /// Holds back an outgoing message until all disk writes requested so far have completed.
     package mutating func hold(_ message: Held) { hold(message, until: lastToken) }
 
     /// Holds a message until the current term is on disk.
     package mutating func holdForTerm(_ message: Held) { hold(message, until: termToken) }
 
-    /// Holds a message until a request has completed, and drops older messages for that request that it supersedes.
+    /// Holds back a message until the disk write `token` has completed, and drops the older messages for that write
+    /// that the new one supersedes.
     ///
     /// So if the disk hangs, the number of held messages is bounded by the pending requests, and does not grow with
     /// time.
@@ -97,7 +98,7 @@ package struct Durability: Sendable {
         held.append((token, message))
     }
 
-    /// Records that all requests through `token` have completed.
+    /// Records that all disk writes through the sequence number `token` have completed.
     /// - Returns: The held messages that may be sent now. It is empty if this completion was already reported.
     package mutating func completed(through token: UInt64) -> [Held] {
         precondition(token <= lastToken, "completion \(token) of a request never made")

@@ -10,7 +10,7 @@ package enum Event: Sendable {
     case receivedEntries(AppendHeader, [EntryStub], from: MemberID)
     /// The core's timer has expired: the election timeout, or on a leader the heartbeat or read round timer.
     case deadlinePassed
-    /// All persist requests through this token are on disk.
+    /// All requested disk writes through this sequence number have completed.
     case persisted(through: UInt64)
     /// Append new entries to the log. Only a leader that is not transferring leadership may get this event.
     case append([EntryStub])
@@ -31,7 +31,7 @@ package enum Event: Sendable {
     case resign
     /// Tell a follower of the commit index now.
     case announceCommit(to: MemberID)
-    /// Send a ``SyncNotice`` to a follower that waits for an entry, if that is allowed.
+    /// Tell a follower that waits for an entry how far the leader has synced its log, if a ``SyncNotice`` is allowed.
     case announceSync(to: MemberID, through: LogIndex)
     /// A new connection to a member is open. Messages that were sent on the previous one may have been lost.
     case connected(MemberID)
@@ -64,7 +64,7 @@ package indirect enum EntryMeaning: Sendable, Hashable {
 package enum Effect: Sendable, Hashable {
     /// Send a message at once.
     case send(Message, to: MemberID)
-    /// Send a promise. The state that it depends on is already on disk.
+    /// Send a vote request, granted vote or append acceptance. The state that it reports is already on disk.
     case release(Promise, to: MemberID)
     /// Send the entries after `header.previous` up to `through`. They are in memory, or have just been fetched.
     case sendEntries(AppendHeader, through: LogIndex, to: MemberID)
@@ -103,7 +103,7 @@ package struct PersistRequest: Sendable, Hashable {
     package let appended: Range<LogIndex>
 }
 
-/// A buffer for the effects of a step. It is reused to avoid allocations.
+/// A buffer for the effects that the core emits while it handles an event. It is reused to avoid allocations.
 package struct Effects: Sendable {
     package var list: [Effect] = []
 
@@ -111,7 +111,7 @@ package struct Effects: Sendable {
 
     mutating func add(_ effect: Effect) { list.append(effect) }
 
-    /// Takes everything collected so far.
+    /// Removes and returns the effects collected so far.
     package mutating func drain() -> [Effect] {
         var taken: [Effect] = []
         swap(&taken, &list)

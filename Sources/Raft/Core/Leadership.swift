@@ -12,7 +12,7 @@ package struct Leadership: Sendable {
     /// The leadership transfer in progress, if any.
     package internal(set) var transfer: Transfer?
 
-    /// When the leader next has to act: to send the periodic heartbeat, or to extend a read round to all followers.
+    /// When the leader next has to act: to send the periodic heartbeat, or to ask all followers to confirm a read.
     var deadline: MonotonicTime {
         reads.patienceEnd.map { min($0, heartbeatDeadline) } ?? heartbeatDeadline
     }
@@ -47,20 +47,21 @@ extension [Progress] {
 ///
 /// While the lease holds, the leader serves reads without a heartbeat round.
 struct Lease: Sendable {
-    /// The heartbeat rounds that a majority has not yet answered with a promise, and when each was sent.
+    /// The heartbeat rounds that a majority has not yet answered with a lease promise, and when each was sent.
     private var sent = Queue<(round: UInt64, at: MonotonicTime)>()
     /// The end of the lease. Until then, a majority has promised to vote for no other candidate.
     private(set) var end = MonotonicTime.zero
     /// True once the leader has sent `TimeoutNow`, which disables the lease for the rest of the term.
     ///
-    /// Voters ignore their promises for a transfer, and the successor may receive that message at any later time.
+    /// Voters ignore their lease promises in a leadership transfer, and the successor may receive
+    /// `TimeoutNow` at any later time.
     var isVoid = false
 
     private static let mostSent = 64
 
     func holds(at now: MonotonicTime) -> Bool { !isVoid && now < end }
 
-    /// Ends the lease until a majority answers another round.
+    /// Ends the leader lease until a majority answers another heartbeat round.
     mutating func forget() { end = .zero }
 
     mutating func sending(_ round: UInt64, at now: MonotonicTime) {
@@ -94,27 +95,27 @@ struct ReadRounds: Sendable {
 
     struct Waiting: Sendable {
         let origin: Origin
-        /// The first round that can confirm this read.
+        /// The first heartbeat round that can confirm this read.
         let round: UInt64
         /// The read index at the time the read arrived; nil until the leader has committed an entry of its own term.
         var index: LogIndex?
     }
 
-    /// The newest round started.
+    /// The number of the newest heartbeat round that the leader has started.
     var started: UInt64 = 0
-    /// The newest round a majority has answered.
+    /// The number of the newest heartbeat round that a majority has answered.
     var confirmed: UInt64 = 0
     var waiting = Queue<Waiting>()
 
     /// The voters that replied first after the last broadcast heartbeat: just enough for a majority with the leader.
     ///
-    /// Read rounds go only to these voters. Replies from the others would arrive too late to matter, and would cost
-    /// extra messages.
+    /// Heartbeats that confirm reads go only to these voters. Replies from the others would arrive too late to matter,
+    /// and would cost extra messages.
     var quickest: [MemberID] = []
-    /// When to send the current round to all followers if `quickest` have not confirmed it; nil if no such round is
-    /// open.
+    /// When to send the current heartbeat round to all followers, if the fastest ones have not answered it by then; nil
+    /// if no round waits for the fastest followers alone.
     var patienceEnd: MonotonicTime?
 
-    /// Whether some read waits for a round that has not been started.
+    /// Whether some read waits for a heartbeat round that has not been started.
     var needsRound: Bool { (waiting.last?.round ?? 0) > started }
 }

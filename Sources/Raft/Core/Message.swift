@@ -52,7 +52,7 @@ package enum Promise: Sendable, Hashable {
     /// Acknowledges entries. The sender's log matches the leader's through the given index, and is on disk that far.
     case appendAccepted(AppendAccepted)
 
-    /// The sender's term when it made the promise.
+    /// The sender's term when it created this message.
     package var term: Term {
         switch self {
         case .voteRequest(let request): request.term
@@ -147,7 +147,8 @@ package struct Heartbeat: Sendable, Hashable {
     package var term: Term
     /// The leader's commit index. It may be beyond the end of the receiver's log.
     package var commit: LogIndex
-    /// The number of the newest read round. A reply confirms this round and all earlier ones.
+    /// The number of the newest heartbeat round that confirms leadership for reads. A reply confirms
+    /// this round and all earlier ones.
     package var round: UInt64
 }
 
@@ -157,13 +158,13 @@ package struct HeartbeatReply: Sendable, Hashable {
     /// The last index at which the follower knows that its log matches this leader's. The entries may not be on disk
     /// yet.
     package var received: LogIndex
-    /// The last of those entries that is on the follower's disk.
+    /// The last index at which the follower's log both matches the leader's and is on disk.
     package var durable: LogIndex
     /// How long the follower promises, by its own clock, to vote for no other candidate. Zero means no lease promise.
     package var promise = Interval(nanoseconds: 0)
 }
 
-/// Tells a follower that is waiting for it of a new commit index, ahead of the next heartbeat.
+/// Announces a new commit index, ahead of the next heartbeat, to a follower that waits for the commit.
 package struct CommitNotice: Sendable, Hashable {
     package var term: Term
     package var commit: LogIndex
@@ -174,7 +175,8 @@ package struct ReadIndexRequest: Sendable, Hashable {
     package var term: Term
     /// The id that the sender has given to this batch of reads. The reply repeats it.
     package var id: UInt64
-    /// Whether the leader may reply with a ``SyncNotice``. On the wire, this is a flag in the frame header.
+    /// Whether the leader may reply with a ``SyncNotice``, which lets the follower commit by itself, instead of a
+    /// committed read index. On the wire, this is a flag in the frame header.
     package var takesSyncNotice: Bool
 
     static var syncNoticeFlag: UInt16 { 128 }

@@ -4,7 +4,7 @@
 ///
 /// Invariant: `match < next`.
 package struct Progress: Sendable {
-    /// How entries are sent.
+    /// How the leader sends entries to a follower.
     package enum Mode: Sendable, Hashable {
         /// The leader does not know where the two logs diverge, so it sends one message at a time.
         case probe(isAwaitingReply: Bool)
@@ -24,13 +24,14 @@ package struct Progress: Sendable {
     package var lastContact: MonotonicTime { didSet { isDisconnected = false } }
     /// True if the follower's connection has broken since `lastContact`.
     ///
-    /// A timestamp could not show that order, because all events of one event-loop iteration have the same time.
+    /// Comparing timestamps could not show which came first, because all events of one event-loop
+    /// iteration have the same time.
     package var isDisconnected = false
-    /// The newest read round the follower confirmed.
+    /// The newest heartbeat round that the follower has answered. Reads wait for a majority to answer their round.
     package var confirmedRound: UInt64 = 0
-    /// The newest round whose reply included a lease promise.
+    /// The newest heartbeat round that the follower has answered with a lease promise.
     var promisedRound: UInt64 = 0
-    /// The newest round whose reply showed entries that the follower had received but not synced.
+    /// The newest heartbeat round whose reply showed entries that the follower had received but not synced.
     ///
     /// Only such a reply gives an upper bound on what the follower has synced. After a restart, other replies may
     /// report less than is on its disk.
@@ -60,11 +61,11 @@ package struct Progress: Sendable {
     /// backoff, on a connection whose delay exceeds the timeout, duplicates would pile up ahead of new entries
     /// indefinitely.
     private var patience: UInt64 = 1
-    /// True after a retransmission. The next acknowledgment may be for either copy, so it does not shorten the
-    /// timeout.
+    /// True after entries were retransmitted. The next acknowledgment may be for either transmission, so it does not
+    /// shorten the retransmission timeout.
     private var hasRepeated = false
 
-    /// The upper limit of ``patience``.
+    /// The upper limit of the retransmission timeout, in heartbeat intervals.
     private static let longestPatience: UInt64 = 64
     /// Each multiple of this many bytes in flight allows one more heartbeat interval for a reply.
     ///
@@ -186,7 +187,8 @@ package struct Progress: Sendable {
     ///
     /// The follower may still be installing the snapshot. The probe finds out when it has finished.
     package mutating func snapshotSent(through last: LogIndex) {
-        // The follower requested this snapshot itself, and may have ignored all append messages while it waited.
+        // Outside snapshot mode, the follower has requested the snapshot itself. It may have ignored all append
+        // messages while it waited, so probe again as after a reconnect.
         guard mode == .snapshot else { return connected() }
         startProbing(at: max(last, match).next)
     }

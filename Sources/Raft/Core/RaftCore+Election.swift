@@ -30,7 +30,7 @@ extension RaftCore {
 
     /// Starts a pre-vote, which asks the voters whether this member could win an election, without raising the term.
     mutating func startPreVote(at now: MonotonicTime, into effects: inout Effects) {
-        // A campaign includes a vote for itself, which a lease promise forbids.
+        // A campaign includes this member's vote for itself, so postpone it while a lease promise forbids voting.
         let earliest: MonotonicTime = max(promisedUntil, campaignsFrom)
         guard now >= earliest else {
             let delay = options.electionDelayAfterDisconnect
@@ -54,7 +54,8 @@ extension RaftCore {
         countVote(of: id, as: .preCandidate, at: now, into: &effects)
     }
 
-    /// Ends the wait for ``campaignsFrom``. An election that it has postponed starts soon.
+    /// Lets a newly started member campaign before ``campaignsFrom``. An election that was postponed
+    /// until then starts soon.
     mutating func allowCampaigns(at now: MonotonicTime) {
         let end: MonotonicTime = exchange(&campaignsFrom, with: .zero)
         guard now < end, electionDeadline >= end else { return }

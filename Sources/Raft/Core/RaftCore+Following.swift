@@ -32,7 +32,7 @@ extension RaftCore {
             term: term, round: isCurrent ? heartbeat.round : 0, received: matched,
             durable: min(matched, durability.durableIndex))
         if isCurrent, usesLeases {
-            // A promise from before a restart may last longer than this one.
+            // A lease promise from before a restart may last longer than the new one, so keep the later end.
             promisedUntil = max(promisedUntil, now + options.electionTimeoutMinimum)
             if isPromiseRecorded { reply.promise = options.electionTimeoutMinimum }
         }

@@ -39,11 +39,11 @@ extension RaftCore {
         replicateToAll(at: now, into: &effects)
     }
 
-    /// Handles the leader's timer: checks the quorum, maintains a transfer, and sends heartbeats.
+    /// Handles the leader's timer: checks the quorum, continues or abandons a leadership transfer, and sends heartbeats.
     mutating func leaderDeadlinePassed(at now: MonotonicTime, into effects: inout Effects) {
         guard let leadership else { return }
         guard now >= leadership.heartbeatDeadline else {
-            // The followers that were asked to confirm a read round have not replied in time, so ask all of them.
+            // The fastest followers have not confirmed the leadership for a read in time, so ask all followers.
             return broadcastHeartbeat(at: now, into: &effects)
         }
         let heard = configuration.reachedByQuorum { member in
@@ -63,8 +63,8 @@ extension RaftCore {
         for position in self.leadership?.progress.indices ?? 0..<0 {
             self.leadership?.progress[position].heartbeatIntervalPassed()
         }
-        // Only the periodic heartbeat moves this deadline. If heartbeats for read rounds moved it too, a steady
-        // stream of reads would postpone the checks above indefinitely.
+        // Only the periodic heartbeat moves this deadline. If heartbeats that confirm reads moved it too, a steady
+        // stream of reads would postpone the leader's quorum check and other periodic work indefinitely.
         self.leadership?.heartbeatDeadline = options.heartbeatDeadline(after: now)
         broadcastHeartbeat(at: now, into: &effects)
     }
@@ -74,7 +74,7 @@ extension RaftCore {
     private mutating func admitMembers(next: LogIndex, at now: MonotonicTime) {
         let others = configuration.members.map(\.id).filter { $0 != id }
         leadership?.admit(others, next: next, now: now)
-        // The voters whose promises support the lease may not be a majority of the new configuration.
+        // End the lease, because the voters that granted it may not be a majority of the new configuration.
         leadership?.lease.forget()
     }
 
@@ -102,7 +102,7 @@ extension RaftCore {
         !progress.isDisconnected && now - progress.lastContact < options.electionTimeoutMinimum
     }
 
-    /// Sends every follower a heartbeat with the number of the newest read round.
+    /// Sends every follower a heartbeat with the newest round number, which confirms leadership for reads.
     ///
     /// With leases, each broadcast starts a new round, whose replies renew the lease.
     mutating func broadcastHeartbeat(at now: MonotonicTime, into effects: inout Effects) {
@@ -263,8 +263,8 @@ extension RaftCore {
         guard let position = leadership?.position(of: sender) else { return }
         leadership?.progress[position].lastContact = now
         if reply.durable > leadership?.progress[position].match ?? .zero {
-            // The reply reports synced entries whose acknowledgment has not arrived and may be lost, so it counts as
-            // one.
+            // The heartbeat reply reports synced entries whose acknowledgment has not arrived and may be lost, so treat
+            // the reply as that acknowledgment.
             accepted(reply.durable, at: position, now, into: &effects)
         }
         leadership?.progress[position].heardReceived(

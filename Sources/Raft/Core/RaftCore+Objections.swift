@@ -4,9 +4,11 @@
 // could have sent. So a faulty or unknown peer cannot crash this process, or make it persist state that would prevent
 // its next start. This is not Byzantine fault tolerance: a peer that sends plausible lies can still do harm.
 extension RaftCore {
-    /// The most by which a peer's term may exceed this member's. It would take years of back-to-back elections.
+    /// The most by which a peer's term may plausibly exceed this member's. Such a gap would take years
+    /// of back-to-back elections.
     static let termLead: UInt64 = 1 << 32
-    /// The most by which a peer's index may exceed this member's last index. It would take decades of writes.
+    /// The most by which a peer's index may plausibly exceed this member's last index. Such a gap would
+    /// take decades of writes.
     static let indexLead: UInt64 = 1 << 48
 
     /// Checks an incoming message against this member's state.

@@ -3,14 +3,14 @@
 // Linearizable reads that bypass the log, using a read index (dissertation §6.4).
 extension RaftCore {
     /// Handles a request for a read index. It is answered at once if possible, and otherwise waits for the next
-    /// round.
+    /// heartbeat round to confirm the leadership.
     mutating func read(
         _ origin: ReadRounds.Origin, at now: MonotonicTime, into effects: inout Effects
     ) {
         guard let waiting = leadership?.reads.waiting.count, waiting < options.waitingReads,
             let started = leadership?.reads.started
         else {
-            // A follower gets no reply. It repeats its request after a timeout.
+            // Only a local read is refused explicitly. A follower gets no reply, and repeats its request after a timeout.
             if case .local(let id) = origin { effects.add(.readRefused(id)) }
             return
         }
@@ -71,7 +71,8 @@ extension RaftCore {
         configuration.quorumSatisfies { $0 == id || others.contains($0) }
     }
 
-    /// Adds a voter that has replied to the fastest followers, unless they already are a majority with the leader.
+    /// Records a voter that has replied as one of the fastest followers, which are asked to confirm reads, unless they
+    /// already are a majority with the leader.
     mutating func noteQuickness(of member: MemberID) {
         guard let quickest = leadership?.reads.quickest, !isMajority(quickest),
             !quickest.contains(member), configuration.hasVote(member)
@@ -79,7 +80,7 @@ extension RaftCore {
         leadership?.reads.quickest.append(member)
     }
 
-    /// Stops relying on a disconnected member for read rounds. If a round is waiting for it, all followers are asked.
+    /// Stops relying on a disconnected member to confirm reads. If a read is waiting for it, all followers are asked.
     mutating func forgetQuickness(
         of member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
@@ -96,20 +97,20 @@ extension RaftCore {
         leadership.flatMap { $0.lease.holds(at: now) ? $0.lease.end : nil }
     }
 
-    /// Turns leases on or off. A promise that this member has made still runs to its end.
+    /// Turns leader leases on or off. A lease promise that this member has made as a follower still runs to its end.
     mutating func setUsesLeases(_ isOn: Bool) {
         usesLeases = isOn
         if !isOn { leadership?.lease.forget() }
     }
 
-    /// Keeps a promise that this member may have made before its restart, when leases may have been on.
-    /// - Parameter length: The recorded length of its promises. Releases before 0.5.0 recorded none.
+    /// Keeps this member from voting while a lease promise that it may have made before its restart could still run.
+    /// - Parameter length: The recorded length of its lease promises. Releases before 0.5.0 recorded none.
     mutating func keepEarlierPromise(lasting length: Interval, at now: MonotonicTime) {
         guard term > .zero, configuration.voters != [id] else { return }
         promisedUntil = now + max(length, options.electionTimeoutMinimum)
     }
 
-    /// Extends the lease to the newest round that a majority has answered with a promise.
+    /// Extends the leader lease to the newest heartbeat round that a majority has answered with a lease promise.
     mutating func renewLease() {
         guard usesLeases, let leadership else { return }
         let round = configuration.reachedByQuorum { member in
@@ -120,7 +121,7 @@ extension RaftCore {
         self.leadership?.lease.renew(through: round, for: options.leaseDuration)
     }
 
-    /// Answers the reads whose round a majority has confirmed.
+    /// Answers the reads whose heartbeat round a majority has confirmed.
     mutating func confirmReads(at now: MonotonicTime, into effects: inout Effects) {
         // Move the value out of `self`, so that mutating it does not copy its arrays.
         guard

@@ -60,13 +60,14 @@ extension RaftCore {
             && maySucceed(progress, at: now)
     }
 
-    /// True if leadership can be transferred to a follower: it stays a voter, is responsive, and is not degraded.
+    /// True if leadership can be transferred to a follower: it stays a voter, is responsive, and is not degraded, that
+    /// is, held back by a slow disk, slow applying or bad links.
     func maySucceed(_ progress: Progress, at now: MonotonicTime) -> Bool {
         configuration.mayKeepLeading(progress.member) && isHeard(progress, at: now)
             && !degradedMembers.contains(progress.member)
     }
 
-    /// Abandons the transfer if its deadline has passed, so that the leader resumes appending.
+    /// Abandons the leadership transfer if its deadline has passed, so that the leader resumes appending.
     mutating func giveUpTransfer(at now: MonotonicTime) {
         guard let transfer = leadership?.transfer, now >= transfer.deadline else { return }
         leadership?.transfer = nil

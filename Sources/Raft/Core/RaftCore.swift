@@ -34,7 +34,7 @@ package struct RaftCore: Sendable {
     package internal(set) var matched: LogIndex = .zero
     /// The highest index that the current leader has announced as synced to its disk.
     var leaderSynced: LogIndex = .zero
-    /// The peers that run an older release, which does not support ``SyncNotice``.
+    /// The peers whose older release does not support ``SyncNotice``, with which followers commit by themselves.
     var olderPeers: [MemberID] = []
     /// Whether leases are enabled. The initial value is ``CoreOptions/usesLeases``.
     package internal(set) var usesLeases: Bool
@@ -43,22 +43,24 @@ package struct RaftCore: Sendable {
     package internal(set) var durability: Durability
     package internal(set) var sizes: EntrySizes
 
-    /// Exists while the role is ``Role/preCandidate`` or ``Role/candidate``.
+    /// The votes collected so far; nil unless the role is ``Role/preCandidate`` or ``Role/candidate``.
     var campaign: Campaign?
-    /// Exists while the role is ``Role/leader``.
+    /// The state that only a leader has; nil in any other role.
     package internal(set) var leadership: Leadership?
 
     var random: SplitMix64
     var electionDeadline: MonotonicTime
-    /// Until then, a connected member may be silent because it applies a ``LongEntry``. That only delays elections.
+    /// Until this time, a connected member may be silent because it is applying a slow entry (``LongEntry``). The only
+    /// effect is to delay elections.
     var busyUntil: MonotonicTime = .zero
-    /// True while this member is degraded. It then lets a few election timeouts pass before it campaigns.
+    /// True while this member is degraded, that is, held back by a slow disk, slow applying or bad links. It then lets
+    /// a few election timeouts pass before it campaigns, so that a healthy member can win.
     var yields: Bool = false
     /// A member that has not heard from a leader since its start does not campaign before this time. It still votes.
     var campaignsFrom: MonotonicTime = .zero
-    /// The election timeouts that this member has let pass because of `yields` since it last knew a leader.
+    /// The election timeouts that this member has let pass in favor of healthy members since it last knew a leader.
     var yieldCount: Int = 0
-    /// The members to which leadership is not transferred.
+    /// The members held back by a slow disk, slow applying or bad links. Leadership is not transferred to them.
     var degradedMembers: [MemberID] = []
     /// When this member last heard from the leader; nil if it knows no leader, or the leader's connection broke.
     var leaderContact: MonotonicTime?
@@ -128,7 +130,7 @@ package struct RaftCore: Sendable {
     /// True if an entry of the current term is committed. Until then, a leader serves no reads (dissertation §6.4).
     package var hasCommittedInTerm: Bool { log.term(at: commitIndex) == .term(term) }
 
-    /// When ``Event/deadlinePassed`` is due.
+    /// When the core's next timer expires, so that the caller has to pass in ``Event/deadlinePassed``.
     package var deadline: MonotonicTime {
         leadership?.deadline ?? electionDeadline
     }
@@ -263,7 +265,7 @@ extension RaftCore {
             case .message(let message, let receiver):
                 if message.term == term { effects.add(.send(message, to: receiver)) }
             case .promise(let promise, let receiver):
-                // Drop promises from an earlier term. The election or leader that they were for is obsolete.
+                // Drop held votes and acknowledgments of an earlier term. Their election or leader is obsolete.
                 if promise.term == term { effects.add(.release(promise, to: receiver)) }
             }
         }
@@ -289,7 +291,7 @@ extension RaftCore {
         }
     }
 
-    /// Sends a promise, or holds it until the term, the vote and the log through `index` are on disk.
+    /// Sends a vote request, vote or acknowledgment once the term, the vote and the log through `index` are on disk.
     mutating func promise(
         _ promise: Promise, coveringLogTo index: LogIndex, to receiver: MemberID,
         into effects: inout Effects

@@ -4,16 +4,16 @@
 package struct SyncNotice: Sendable, Hashable {
     package var term: Term
     package var index: LogIndex
-    /// The ``ReadIndexRequest`` for which `index` is the read index; 0 for none.
+    /// The id of the ``ReadIndexRequest`` that this notice answers with `index` as the read index; 0 for none.
     package var readID: UInt64 = 0
 }
 
-/// The ``SyncNotice``s that a leader has sent.
+/// The ``SyncNotice``s with which a leader has told followers how far its log is on disk.
 ///
 /// A receiver may commit the announced entries and answer its clients before the leader knows of the commit. So the
 /// read index has to cover those entries.
 struct SyncAnnouncements: Sendable {
-    /// The highest index that was announced to any member.
+    /// The highest index that the leader has announced to any member as synced to its disk.
     private(set) var highest: LogIndex = .zero
     private var receivers: [(member: MemberID, index: LogIndex)] = []
 
@@ -29,10 +29,11 @@ struct SyncAnnouncements: Sendable {
         receivers[position].index = max(receivers[position].index, index)
     }
 
-    /// True if the replies to `round` prove that no receiver had synced entries beyond `commit` when the round began.
+    /// True if the replies to a heartbeat round prove that no follower that was sent a sync notice had synced entries
+    /// beyond `commit` when the round began.
     ///
-    /// No receiver can then have committed those entries by itself, so `commit` is a valid read index. This keeps
-    /// reads available while the followers' disks are stalled.
+    /// No follower can then have committed those entries by itself, so `commit` is a valid read index. This keeps reads
+    /// available while the followers' disks are stalled.
     func areUnused(beyond commit: LogIndex, in round: UInt64, _ progress: [Progress]) -> Bool {
         receivers.allSatisfy { receiver in
             guard receiver.index > commit else { return true }
@@ -44,7 +45,7 @@ struct SyncAnnouncements: Sendable {
 
 // Commits by a follower. Tests/Models/follower_commit.pml is a model of these rules.
 extension RaftCore {
-    /// The most uncommitted bytes at which the leader still announces its syncs.
+    /// The most uncommitted bytes at which the leader still tells followers how far it has synced its log.
     ///
     /// Reads would have to wait until a larger backlog is replicated, and saving one round trip no longer matters
     /// then.
@@ -53,7 +54,7 @@ extension RaftCore {
     /// The highest index that any member may have committed. It is valid on a leader that has committed in its term.
     var readIndex: LogIndex { max(commitIndex, leadership?.announcements.highest ?? .zero) }
 
-    /// True if this leader may send a member a sync notice.
+    /// True if this leader may tell a member how far its log is synced, so that the member can commit by itself.
     ///
     /// Among other conditions, the two must be a majority of three voters, with no membership change in progress.
     func mayAnnounceSync(to member: MemberID) -> Bool {
@@ -63,8 +64,8 @@ extension RaftCore {
             && !olderPeers.contains { configuration.contains($0) }
     }
 
-    /// True if a member can commit through `index` by itself: it was sent a sync notice that far, and has synced that
-    /// far.
+    /// True if a follower can commit through `index` by itself: the leader has told it that the leader's log is synced
+    /// that far, and the follower has synced that far too.
     func commitsByItself(_ member: MemberID, through index: LogIndex) -> Bool {
         guard leadership?.announcements[member] ?? .zero >= index,
             let position = leadership?.position(of: member)
@@ -72,7 +73,8 @@ extension RaftCore {
         return leadership?.progress[position].match ?? .zero >= index
     }
 
-    /// Announces as much of the log through `awaited` as this leader has synced.
+    /// Tells a follower how far this leader has synced its log, at most through `awaited`, so that the follower can
+    /// commit by itself.
     mutating func announceSync(
         to member: MemberID, through awaited: LogIndex, into effects: inout Effects
     ) {
@@ -106,7 +108,7 @@ extension RaftCore {
         commit(through: index, into: &effects)
     }
 
-    /// Records whether a peer's release supports sync notices.
+    /// Records whether a peer's release supports sync notices, with which followers commit by themselves.
     @inline(__always)
     mutating func note(_ peer: MemberID, takesSyncNotices: Bool) {
         guard takesSyncNotices == olderPeers.contains(peer) else { return }

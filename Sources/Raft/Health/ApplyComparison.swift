@@ -4,17 +4,17 @@
 struct ApplyProgress: Sendable, Equatable {
     var index: LogIndex
     var nanoseconds: UInt64
-    /// The total covers the entries after this one.
+    /// The total apply time covers the entries after this index.
     var origin: LogIndex = .zero
 }
 
-/// The recent progress of a peer, oldest first.
+/// The recent samples of how far a peer has applied the log and how long that took, oldest first.
 struct ApplyHistory: Sendable {
     private var samples: [ApplyProgress] = []
 
     mutating func add(_ progress: ApplyProgress) {
         if let last = samples.last {
-            // The peer has restarted.
+            // If the peer has restarted, its total apply time starts over, so discard the old samples.
             if progress.nanoseconds < last.nanoseconds || progress.origin != last.origin {
                 samples = []
             } else if progress.index <= last.index {
@@ -25,12 +25,12 @@ struct ApplyHistory: Sendable {
         samples.append(progress)
     }
 
-    /// An upper bound for the time that the peer took for some entries; nil if it has not applied them.
+    /// An upper bound for the time that the peer took to apply a range of entries; nil if it has not applied them.
     func nanoseconds(after start: LogIndex, through end: LogIndex) -> UInt64? {
         guard let last = samples.first(where: { $0.index >= end }), last.origin <= start else {
             return nil
         }
-        // The total covers entries that are older than the history.
+        // If no sample is as old as `start`, use the peer's total apply time, which includes the older entries.
         return last.nanoseconds - (samples.last { $0.index <= start }?.nanoseconds ?? 0)
     }
 }
@@ -43,17 +43,17 @@ struct ApplyComparison: Sendable {
     /// When the state machine began to wait for the disk; nil if it is not waiting.
     private var waitingSince: MonotonicTime?
     private var origin: LogIndex?
-    /// This member's progress when a majority of the others was ahead of it, and how far they were.
+    /// This member's apply progress when it fell behind a majority of the others, and the index that they had applied.
     private var lag: (start: ApplyProgress, target: LogIndex)?
 
-    /// A member is degraded if it takes this many times as long.
+    /// A member counts as degraded if it takes this many times as long as a majority to apply the same entries.
     private static var factor: UInt64 { 4 }
 
     mutating func beginWait(at now: MonotonicTime) { waitingSince = waitingSince ?? now }
 
-    /// Adds a slice of applying that began at `now`.
-    /// - Parameter isTakingSnapshot: If true, the slice does not count against this member. It includes copies of the
-    ///   changed values, which the others make at other times.
+    /// Adds the time that the state machine has spent applying entries since `now`, and any wait for the disk before it.
+    /// - Parameter isTakingSnapshot: If true, the applying time does not count against this member. It includes copying
+    ///   changed values for the snapshot, which the other members do at other times.
     mutating func add(_ slice: Interval, isTakingSnapshot: Bool, at now: MonotonicTime) {
         if isTakingSnapshot { lag?.start.nanoseconds &+= slice.nanoseconds }
         nanoseconds &+=

@@ -6,7 +6,7 @@ public struct GroupHealth: Hashable, Sendable {
     public struct Link: Hashable, Sendable {
         /// The member whose messages do not arrive.
         public let sender: MemberID
-        /// The member that misses them.
+        /// The member that does not receive the sender's messages.
         public let receiver: MemberID
     }
 
@@ -32,11 +32,11 @@ public struct DegradedMember: Hashable, Sendable {
     public struct Cause: Hashable, Sendable, CustomStringConvertible {
         let number: UInt8
 
-        /// Its links drop or delay messages, while those between the other members work.
+        /// The member's links drop or delay messages, while those between the other members work.
         public static let network: Cause = Cause(number: 1)
-        /// It applies entries much more slowly than the others, because of its CPU or its disk reads.
+        /// The member applies entries much more slowly than the others, because of its CPU or its disk reads.
         public static let applying: Cause = Cause(number: 2)
-        /// Its disk does not sync entries that the others have synced.
+        /// The member's disk does not sync entries that the others have synced.
         public static let disk: Cause = Cause(number: 3)
 
         /// The cause's name in metrics and status output.
@@ -60,8 +60,8 @@ public struct DegradedMember: Hashable, Sendable {
         }
     }
 
-    /// The member.
+    /// The id of the slow member.
     public let member: MemberID
-    /// What holds it back.
+    /// What holds the member back: its network, its speed of applying, or its disk.
     public let cause: Cause
 }

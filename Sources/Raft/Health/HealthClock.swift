@@ -2,13 +2,13 @@
 
 /// The times and thresholds of the health checks.
 struct HealthClock: Sendable {
-    /// How long a link, the disk or the state machine may stall before that counts as a symptom: three election
-    /// timeouts.
+    /// How long a link, the disk or the state machine may stall before that counts as a sign of a degraded member:
+    /// three election timeouts.
     let limit: Interval
     /// The longest delay that is expected on a healthy link: one election timeout.
     let quick: Interval
     let probeBytes: Int
-    /// The time of the last check.
+    /// The time of the last health check.
     private(set) var now: MonotonicTime
     /// A clock that stops while the process is paused or applies a ``LongEntry``, so that links are not blamed for
     /// that time.
@@ -16,7 +16,8 @@ struct HealthClock: Sendable {
 
     init(_ options: CoreOptions, at now: MonotonicTime) {
         (quick, limit) = (options.electionTimeoutMinimum, options.electionTimeoutMinimum * 3)
-        // The groups of a host share its links, and all of them may probe at once.
+        // Use smaller link probes where many Raft groups share a process. They share its links, and all
+        // may probe at once.
         probeBytes = min(
             options.alignsHeartbeats ? 32 << 10 : 128 << 10, max(4096, options.appendBytes))
         self.now = now

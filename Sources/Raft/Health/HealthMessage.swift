@@ -31,21 +31,21 @@ package enum HealthMessage: Sendable, Equatable {
 
 /// The state of a link, as its receiver sees it.
 enum LinkState: UInt8, Sendable {
-    /// The sender runs an older release, is starting, or has just stopped.
+    /// The link cannot be judged, because its sender runs an older release, is starting, or has just stopped.
     case unknown
-    /// Reports arrive.
+    /// Health reports arrive over the link, but no recent probe has shown that long messages arrive quickly.
     case open
-    /// A recent probe has arrived quickly.
+    /// A recent probe has shown that long messages arrive quickly over the link.
     case verified
-    /// Reports arrive, but late or without their probes.
+    /// Health reports arrive over the link, but late or without the long probe messages that they announce.
     case blocked
-    /// Nothing arrives.
+    /// No message arrives over the link.
     case silent
 
     var isWorking: Bool { self == .open || self == .verified }
 }
 
-/// One member's periodic report to another. The fields are encoded in this order.
+/// One member's periodic health report to another. The fields are encoded in this order.
 package struct HealthReport: Sendable, Equatable {
     struct Link: Sendable, Equatable {
         let sender: MemberID
@@ -54,18 +54,19 @@ package struct HealthReport: Sendable, Equatable {
 
     var progress: ApplyProgress
     var cause: DegradedMember.Cause?
-    /// True if all members should probe their links.
+    /// True if all members should test their links with long probe messages.
     var wantsProbes: Bool
-    /// The links to the reporting member.
+    /// The state of each link from a peer to the reporting member.
     var links: [Link]
-    /// The number of the last probe sent to the receiver; 0 if there is none.
+    /// The number of the last link probe sent to the receiver of this report; 0 if there is none.
     var probe: UInt32 = 0
-    /// The extra time for that probe, because a large entry is ahead of it.
+    /// The extra time that the announced link probe may take, because a large entry is ahead of it.
     var probeGrace: Interval = .seconds(0)
-    /// True while a probe that the receiver has announced has not arrived.
+    /// True while the reporting member still waits for a link probe that the receiver of this report has announced.
     var awaitsProbe: Bool = false
     var sentAt: MonotonicTime = .zero
-    /// The ``sentAt`` of the receiver's last report plus the time since it arrived; zero if there is none.
+    /// The ``sentAt`` of the receiver's last health report plus the time since it arrived, from which the receiver
+    /// computes the round-trip time; zero if there is no such report.
     var echo: MonotonicTime = .zero
 
     func state(from sender: MemberID) -> LinkState {

@@ -1,30 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides whether this member is degraded, and exchanges reports and probes with the others. See `docs/internals/health.md`.
+/// Decides whether this member is degraded by a slow disk, slow applying or bad links, and exchanges health reports and
+/// link probes with the others. See `docs/internals/health.md`.
 ///
 /// It has no deadline of its own. Heartbeats and election timeouts wake the member often enough.
 struct HealthMonitor: Sendable {
     var applying: ApplyComparison = ApplyComparison()
     var clientLoad: ClientLoad = ClientLoad()
-    /// See ``GroupHealth/lostEntry``.
+    /// A committed entry of this member that the leader lacks, if any. See ``GroupHealth/lostEntry``.
     var lostEntry: LogIndex?
     private(set) var nextCheck: MonotonicTime
     private(set) var summary: GroupHealth = GroupHealth()
-    /// True until ``summary`` has been reported after a change.
+    /// True if the group's health ``summary`` has changed since it was last reported.
     var hasChanged: Bool = true
     /// The current cause of this member's degradation, and when its symptoms began.
     private(set) var symptom: (cause: DegradedMember.Cause, since: MonotonicTime)?
-    /// True if this member is degraded, and the others can do without it.
+    /// True if this member should leave leadership to others: it is degraded, and they form a healthy majority.
     private(set) var yields: Bool = false
-    /// A leader whose messages this follower drops. Its queued heartbeats would prevent an election long after it has resigned.
+    /// A leader behind a congested link, whose messages this follower drops. Its queued heartbeats would prevent an
+    /// election long after it has resigned.
     private(set) var ignored: (leader: MemberID, term: Term)?
 
     private var clock: HealthClock
     private var peers: [PeerHealth] = []
-    /// The last symptom, which keeps the member degraded for a period after it ends. An early relapse doubles the
-    /// period.
+    /// The last cause of degradation, which keeps the member degraded for a period after the symptoms end. An early
+    /// relapse doubles the period.
     private var probation: (cause: DegradedMember.Cause, until: MonotonicTime, length: Interval)?
-    /// The last leader that a check has seen.
+    /// The last leader that a health check has seen.
     private var leader: MemberID?
     private var retest: LinkRetest = LinkRetest()
     private var diskStalledSince: MonotonicTime?
@@ -32,7 +34,8 @@ struct HealthMonitor: Sendable {
     /// The time until which a large entry may still occupy a link.
     private var largeEntryUntil: MonotonicTime = .zero
     private var lastReport: (time: MonotonicTime, index: LogIndex, wantsProbes: Bool)
-    /// The missing links, and since when. One is reported only after a while, because members connect one after the other.
+    /// The links that do not work, and since when. A link is reported only after a while, because members connect one
+    /// after the other.
     private var suspectLinks: [(link: GroupHealth.Link, since: MonotonicTime)] = []
 
     init(_ options: CoreOptions, at now: MonotonicTime) {
@@ -68,7 +71,8 @@ struct HealthMonitor: Sendable {
         }
     }
 
-    /// Resets a peer's state after a reconnect. A probe may have been lost, and the peer may now run another release.
+    /// Resets a peer's health state after a reconnect. A link probe may have been lost, and the peer may now run
+    /// another release.
     mutating func connected(_ id: MemberID) {
         guard let index = position(of: id) else { return }
         peers[index].outgoing.expedite(to: .zero)
@@ -79,10 +83,10 @@ struct HealthMonitor: Sendable {
         if let index = position(of: id) { peers[index].disconnect() }
     }
 
-    /// Asks all members to probe their links.
+    /// Asks all members to test their links with long probe messages.
     mutating func suspectNetwork() { wantsProbesUntil = clock.now + clock.limit }
 
-    /// Gives probes extra time while a large message is being sent: one second per megabyte.
+    /// Gives link probes extra time to arrive while a large message is being sent: one second per megabyte.
     mutating func sending(byteCount: Int, at now: MonotonicTime) {
         largeEntryUntil = max(
             largeEntryUntil, now + Interval(nanoseconds: 1000 * UInt64(byteCount)))
@@ -90,7 +94,8 @@ struct HealthMonitor: Sendable {
 
     // MARK: Checks
 
-    /// - Returns: The messages to send. nil stands for a greeting, which every release accepts.
+    /// Updates the health of this member and its links.
+    /// - Returns: The health reports and link probes to send. nil stands for a greeting, which every release accepts.
     mutating func check(
         _ core: RaftCore, applied: LogIndex, isDiskStalled: Bool, at now: MonotonicTime
     ) -> [(peer: MemberID, message: HealthMessage?)] {
@@ -117,7 +122,8 @@ struct HealthMonitor: Sendable {
             peers.append(PeerHealth(member.id))
         }
         if let new = core.leader, exchange(&leader, with: new) != new {
-            // Probes back off for seconds, and an outdated verdict on its links would make the new leader resign.
+            // Probe the new leader's links at once. Probes back off for seconds, and an outdated verdict on those links
+            // would make it resign.
             for index in peers.indices where new == core.id || new == peers[index].id {
                 peers[index].outgoing.expedite(to: .zero)
             }
@@ -180,7 +186,7 @@ struct HealthMonitor: Sendable {
             \.link)
         if let cause { new.degradedMembers = [DegradedMember(member: map.own, cause: cause)] }
         for index in peers.indices {
-            // A member whose reports do not arrive cannot report that it is degraded, so infer that from its links.
+            // A member whose health reports do not arrive cannot say that it is degraded, so infer that from its links.
             let isCutOff: Bool =
                 peers[index].report == nil && peers[index].link == .blocked
                 && map.isCutOff(peers[index].id)
@@ -200,7 +206,7 @@ struct HealthMonitor: Sendable {
         for index in peers.indices where peers[index].takesReports {
             guard let report = peers[index].report else { continue }
             let isFailing: Bool = report.awaitsProbe || report.state(from: own) == .blocked
-            // The backoff ends with the fault, but not at once: a congested link seems to work after each arrival.
+            // Once the link works, probe it sooner, but not at once: a congested link seems to work after each arrival.
             if !isFailing { peers[index].outgoing.expedite(to: clock.now + clock.limit * 3) }
             // Probe blocked links while any member is degraded. That member can recover only if its own links are
             // found to work, and can give up leadership only if the links between the others are.

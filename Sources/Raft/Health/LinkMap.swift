@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The links between all members, from one member's own measurements and its peers' reports.
+/// The state of the links between all members, from one member's own measurements and its peers' health reports.
 struct LinkMap {
     let own: MemberID
     let peers: [PeerHealth]
     let configuration: Configuration
 
-    /// Whether blocked links keep a member from a majority.
+    /// Whether links that delay or drop long messages keep a member from reaching a majority.
     func isCutOff(_ member: MemberID) -> Bool {
         func isBlocked(_ id: MemberID) -> Bool {
             state(from: id, to: member) == .blocked || state(from: member, to: id) == .blocked
@@ -58,7 +58,8 @@ struct LinkMap {
         if receiver == own { return peers.first { $0.id == sender }?.link ?? .unknown }
         guard let peer = peers.first(where: { $0.id == receiver }) else { return .unknown }
         if let report = peer.report { return report.state(from: sender) }
-        // A peer greets, and sends no reports, until it has heard from this member.
+        // A peer sends greetings instead of health reports until it has heard from this member. So if it is running but
+        // sends no report, this member's messages do not reach it.
         return sender == own && peer.takesReports && peer.link.isWorking ? .silent : .unknown
     }
 }

@@ -4,18 +4,18 @@
 ///
 /// The peer announces each probe on the control channel. Any bulk bytes count towards it, so a link that is busy but fast passes.
 struct ProbeReceiver: Sendable {
-    /// The bulk bytes since the measurement began.
+    /// The bytes that have arrived on the bulk channel since the wait for a link probe began.
     var bulkBytes: Int = 0
     private var announced: UInt32?
     private var arrived: UInt32 = 0
-    /// When the oldest probe that is still missing was announced, and when it is late.
+    /// When the oldest link probe that is still missing was announced, and when it counts as late.
     private var measurement: (start: MonotonicTime, deadline: MonotonicTime)?
-    /// The same for the newest probe.
+    /// When the newest link probe was announced, and when it counts as late.
     private var newest: (start: MonotonicTime, deadline: MonotonicTime) = (.zero, .zero)
     private var verifiedUntil: MonotonicTime = .zero
     private var blockedUntil: MonotonicTime = .zero
 
-    /// True until the newest probe has arrived.
+    /// True until the newest link probe that the peer has announced arrives.
     ///
     /// Older probes do not count. Otherwise the sender would not back off, and would overload a slow link with
     /// probes.
@@ -28,7 +28,7 @@ struct ProbeReceiver: Sendable {
     }
 
     mutating func announce(_ number: UInt32, grace: Interval, _ clock: HealthClock) {
-        // The probe of the first report may have gone to an earlier incarnation.
+        // Do not wait for the probe that the first health report announces. It may have gone to an earlier incarnation.
         if announced == nil, arrived == 0 { arrived = number }
         guard let previous = exchange(&announced, with: number), number != previous, number != 0
         else { return }
@@ -58,13 +58,13 @@ struct ProbeReceiver: Sendable {
     }
 }
 
-/// Paces the probes to one peer. It backs off on a bad link, so that probes do not fill it.
+/// Paces the long messages that probe the link to one peer. It backs off on a bad link, so that probes do not fill it.
 struct ProbeSender: Sendable {
     private(set) var number: UInt32 = 0
     private var pause: Interval = .seconds(0)
     private var next: MonotonicTime = .zero
 
-    /// - Returns: Whether to send a probe with the new ``number``.
+    /// Returns true if a link probe is due. It then increments the probe ``number``, and schedules the next probe.
     mutating func takeDue(isFailing: Bool, _ clock: HealthClock) -> Bool {
         guard clock.now >= next else { return false }
         pause = max(clock.quick * 2, isFailing ? min(pause * 2, clock.limit * 12) : .seconds(0))
@@ -72,6 +72,6 @@ struct ProbeSender: Sendable {
         return true
     }
 
-    /// Brings the next probe forward to `time`, if it is scheduled later.
+    /// Brings the next link probe forward to `time`, if it is scheduled later.
     mutating func expedite(to time: MonotonicTime) { next = min(next, time) }
 }

@@ -4,19 +4,21 @@
 ///
 /// Probes back off on blocked links. So the links between the others may be found to work again before the leader's are.
 struct LinkRetest: Sendable {
-    /// When the leader became cut off with no other member able to lead.
+    /// When bad links cut the leader off from a majority while no other member was able to lead.
     private var strandedSince: MonotonicTime?
-    /// The end of the wait for new probes. It is set only once while the leader is cut off, which bounds the delay.
+    /// When a cut-off leader stops waiting for new link probes, and may resign. It is set only once while the leader is
+    /// cut off, which bounds the delay.
     private var end: MonotonicTime?
 
-    /// - Returns: True while the leader should wait for the next probes of its links.
+    /// Returns true while a cut-off leader should wait for the next probes of its links before it resigns.
     mutating func isPending(isCutOff: Bool, hasSuccessor: Bool, _ clock: HealthClock) -> Bool {
         if !isCutOff {
             self = LinkRetest()
         } else if !hasSuccessor {
             strandedSince = strandedSince ?? clock.now
         } else if let since = strandedSince.take(), end == nil, clock.now - since > clock.limit {
-            // A link that works again is probed within three times `limit`, and its report takes less than one more.
+            // Wait long enough to learn of a link that works again: it is probed within three times `limit`, and the
+            // health report with the result takes less than one more.
             end = clock.now + clock.limit * 4
         }
         return end.map { clock.now < $0 } ?? false

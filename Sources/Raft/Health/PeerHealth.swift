@@ -3,26 +3,27 @@
 /// What a member knows about one peer, and about the link from it.
 struct PeerHealth: Sendable {
     let id: MemberID
-    /// False until a frame shows that the peer's release knows ``HealthMessage``.
+    /// False until a frame shows that the peer's release understands health reports and link probes (``HealthMessage``).
     var takesReports: Bool = false
     /// When the last frame of any kind arrived.
     var lastFrame: MonotonicTime?
-    /// When the last report or greeting arrived.
+    /// When the peer's last health report, or a greeting in its place, arrived.
     var lastSign: MonotonicTime?
     var incoming: ProbeReceiver = ProbeReceiver()
     var outgoing: ProbeSender = ProbeSender()
-    /// The link from the peer, as of the last check.
+    /// The state of the link from the peer, as of the last health check.
     private(set) var link: LinkState = .unknown
-    /// The latest report; nil if it is outdated.
+    /// The peer's latest health report; nil if it is outdated.
     private(set) var report: HealthReport?
     private(set) var history: ApplyHistory = ApplyHistory()
     private var reportArrival: MonotonicTime = .zero
     private var roundTrip: Interval = .seconds(0)
-    /// The number of consecutive reports with a long round trip, and when the first arrived.
+    /// The number of consecutive health reports with a long round trip, and when the first arrived.
     private var slowReports: (count: Int, since: MonotonicTime) = (0, .zero)
-    /// The start of the current period in which frames arrive but no timely report does; nil before the first report.
+    /// The start of the current period in which frames arrive but no timely health report does; nil
+    /// before the first report.
     private var awaitsReportSince: MonotonicTime?
-    /// True if even short messages spend too long in queues, as of the last check.
+    /// True if even short messages to or from the peer spend too long in queues, as of the last health check.
     private(set) var isDelayed: Bool = false
     private var isReportOverdue: Bool = false
     /// An entry that this leader has sent, and that the peer has not received.
@@ -30,15 +31,16 @@ struct PeerHealth: Sendable {
 
     init(_ id: MemberID) { self.id = id }
 
-    /// See ``HealthReport/echo``.
+    /// Returns the timestamp to send back to the peer, from which it computes the round-trip time. See
+    /// ``HealthReport/echo``.
     func echo(at now: MonotonicTime) -> MonotonicTime {
         report.map { $0.sentAt + (now - reportArrival) } ?? .zero
     }
 
-    /// True if a round trip has been too long lately.
+    /// True if the peer's last health report had too long a round trip, or a timely one is overdue.
     var isSlow: Bool { slowReports.count > 0 || isReportOverdue }
 
-    /// Records a greeting. A peer sends greetings instead of reports, so no report is expected from it.
+    /// Records a greeting. A peer sends greetings in place of health reports, so no report is expected from it.
     mutating func greet(at now: MonotonicTime) { (lastSign, awaitsReportSince) = (now, nil) }
 
     mutating func receive(_ new: HealthReport, at now: MonotonicTime, _ clock: HealthClock) {
@@ -54,14 +56,14 @@ struct PeerHealth: Sendable {
         if roundTrip <= clock.limit { awaitsReportSince = clock.running }
     }
 
-    /// Clears the state that may be wrong after the peer restarts.
+    /// Forgets the peer's health report and whether it supports such reports, because the peer may restart.
     mutating func disconnect() {
         (takesReports, lastSign, report, slowReports.count) = (false, nil, nil, 0)
         awaitsReportSince = nil
     }
 
-    /// Updates ``link``.
-    /// - Returns: Whether it has changed.
+    /// Updates the state of the link from the peer.
+    /// - Returns: Whether that state has changed.
     mutating func check(_ clock: HealthClock) -> Bool {
         if clock.now - reportArrival > clock.limit * 3 {
             (report, incoming, slowReports.count) = (nil, ProbeReceiver(), 0)
@@ -73,12 +75,14 @@ struct PeerHealth: Sendable {
     }
 
     private mutating func checkDelay(_ clock: HealthClock) {
-        // A peer that sends nothing may be paused.
+        // Restart the wait for a health report if the peer sends nothing at all. It may be paused,
+        // which is no fault of the link.
         if awaitsReportSince != nil, clock.now - (lastFrame ?? .zero) > clock.quick * 2 {
             awaitsReportSince = clock.running
         }
         isReportOverdue = clock.running - (awaitsReportSince ?? clock.running) > clock.limit * 2
-        // A peer with a longer election timeout also reports rarely, but with short round trips.
+        // The link is delayed if health reports keep having long round trips, or if one is overdue after a slow round
+        // trip. Overdue reports alone prove nothing: a peer with a longer election timeout sends them rarely.
         isDelayed =
             slowReports.count > 2 && clock.now - reportArrival <= clock.limit * 2
             && clock.running - slowReports.since > clock.limit
@@ -90,7 +94,7 @@ struct PeerHealth: Sendable {
         guard let lastFrame, clock.now - lastFrame <= clock.limit * 3 else { return .silent }
         if isDelayed { return .blocked }
         guard let lastSign, clock.now - lastSign <= clock.limit * 2 else {
-            // On a congested link, other frames can crowd out the reports for seconds.
+            // Without recent health reports, a blocked link stays blocked: other frames can crowd them out for seconds.
             return link == .blocked && lastSign != nil ? .blocked : .unknown
         }
         let probed: LinkState = incoming.state(clock)

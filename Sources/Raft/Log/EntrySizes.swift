@@ -8,7 +8,7 @@ package struct EntrySizes: Sendable {
     private var totals = Queue<UInt64>()
     private var totalBefore: UInt64 = 0
 
-    /// Creates the sizes of an empty window that will begin with `first`.
+    /// Creates an empty list of entry sizes, whose first entry will have the index `first`.
     package init(first: LogIndex) { self.first = first }
 
     /// The last entry in memory; the one before ``first`` if there is none.

@@ -48,7 +48,7 @@ public struct LogEntry: Sendable, Equatable {
         case tick = 2
         /// The group's configuration from this entry on (dissertation §4.1).
         case configuration = 3
-        /// The versions that are active from the next entry on, in 8 bytes. See ``MachineVersion``.
+        /// The machine and framework versions that are active from the next entry on, in 8 bytes. See ``MachineVersion``.
         case versions = 4
     }
 
@@ -79,7 +79,7 @@ public struct LogEntry: Sendable, Equatable {
         self.init(Self.format, kind, group, term, index, time, commandCount, commands)
     }
 
-    /// Encodes the decision to skip a command.
+    /// Encodes an entry with the group's decision to skip an earlier command, such as one that crashes members.
     package init(
         skipping command: CommandPosition, group: GroupID, term: Term, index: LogIndex,
         time: ClusterTime
@@ -171,7 +171,7 @@ public struct LogEntry: Sendable, Equatable {
     /// The bytes after the header.
     var payload: ByteReader { ByteReader(bytes, in: Self.headerLength..<bytes.count) }
 
-    /// What the entry's ``StandbyStep`` does; nil if it has none.
+    /// The change that this entry makes to the group's state as a standby of another cluster; nil if it makes none.
     @inline(__always)
     package var standbyAction: StandbyStep.Action? {
         guard kind == .tick, bytes[8] == Self.standbyFormat, bytes.count > Self.headerLength else {

@@ -12,7 +12,7 @@ package struct LogWindow: Sendable {
     /// The bytes of evicted entries that the queue may not have freed yet.
     private var unreleasedBytes = 0
 
-    /// Creates an empty window that will begin with `first`.
+    /// Creates an empty in-memory tail of the log, which will begin at the index `first`.
     package init(first: LogIndex) { self.first = first }
 
     /// The last entry in memory; the one before ``first`` if there is none.
@@ -72,7 +72,8 @@ package struct LogWindow: Sendable {
         index >= first && index <= last ? entries[index - first] : nil
     }
 
-    /// Calls `body` with the commands of other streams after an index. It stops before 256 KiB of entries.
+    /// Calls `body` with each command after `index`, except those that this incarnation proposed on `stream`. It stops
+    /// before 256 KiB of entries.
     func visitCommands(after index: LogIndex, except stream: StreamID, _ body: (ByteReader) -> Void)
     {
         guard index < last else { return }

@@ -27,9 +27,9 @@ package struct TermIndex: Sendable, Equatable {
 
     /// The last compacted entry, after which the log begins. Its index is zero if nothing has been compacted.
     package private(set) var base: LogEnd
-    /// The runs in log order, with strictly increasing terms.
+    /// One run of consecutive entries for each term, in log order, with strictly increasing terms.
     package private(set) var runs: [Run] = []
-    /// The index of the last entry, or of the base if the log is empty.
+    /// The index of the last entry, or of the last compacted entry if the log is empty.
     package private(set) var lastIndex: LogIndex
 
     /// Creates the index of an empty log that begins after `base`.

@@ -16,9 +16,9 @@ package struct Bootstrap: Sendable {
     /// An action for the caller to perform.
     package enum Action: Sendable, Equatable {
         case send(BootstrapMessage, to: MemberID)
-        /// Write this record to disk, then call ``stored()``.
+        /// Write this bootstrap record, which has the cluster id, to disk. Then call ``stored()``.
         case store(Founding)
-        /// The bootstrap is complete, with this record as its result.
+        /// The bootstrap is complete. The record has the member's identity and the group's initial members.
         case finished(Founding)
         case fail(RaftError)
     }
@@ -26,12 +26,12 @@ package struct Bootstrap: Sendable {
     private enum Phase: Sendable {
         /// Waiting for all initial members to announce themselves.
         case greeting
-        /// On the lowest member: storing the cluster id, then offering it until all have accepted.
+        /// On the member with the lowest id: storing the cluster id, then offering it until all have accepted.
         case founding(Founding, isStored: Bool)
-        /// On the other members: storing the offered id, then repeating the acceptance until the bootstrap is
-        /// complete.
+        /// On all members but the one with the lowest id: storing the offered cluster id, then repeating the acceptance
+        /// until the bootstrap is complete.
         case joining(Founding, isStored: Bool)
-        /// Storing the fact that all members have accepted.
+        /// Storing the fact that all members have accepted the cluster id.
         case establishing(Founding)
         /// A peer has a different member list or backup. This member sends greetings for some more rounds before it
         /// fails, so that the peer also detects the mismatch and does not wait forever.
@@ -48,12 +48,13 @@ package struct Bootstrap: Sendable {
     private var random: SplitMix64
     private var phase: Phase
     private var present: [MemberID]
-    /// The versions that each peer supports, according to its latest greeting.
+    /// The machine and framework versions that each peer supports, according to its latest greeting.
     var told: [(member: MemberID, abilities: Abilities)] = []
     private var accepted: [MemberID] = []
-    /// True until the members of an earlier cluster have had time to call.
+    /// True while the bootstrap is delayed, so that members of an earlier cluster have time to contact this one.
     private var isListening: Bool
-    /// The number of greetings sent after a mismatch. There are several, because the connection may not be open yet.
+    /// How many more greetings a member sends before it fails because a peer has another member list or backup. There
+    /// are several, because the connection may not be open yet.
     private static let objectionRounds = 10
 
     /// When unanswered messages are next sent again.
@@ -158,7 +159,8 @@ package struct Bootstrap: Sendable {
         }
     }
 
-    /// True if a peer's fingerprint matches this member's. If not, this member fails after some more greetings.
+    /// True if a peer has the same hash of the initial members and the backup. If not, this member
+    /// fails after some more greetings.
     private mutating func agrees(_ theirs: UInt64, _ peer: MemberID) -> Bool {
         guard let refusal = mismatch(theirs, peer) else { return true }
         if case .objecting = phase { return false }
@@ -166,8 +168,8 @@ package struct Bootstrap: Sendable {
         return false
     }
 
-    /// Handles a message that is not part of the bootstrap. Its sender is already serving, so all members have
-    /// accepted.
+    /// Handles a message that is not part of the bootstrap. Its sender is already serving, so all
+    /// members have accepted the cluster id.
     package mutating func receivedOther(from peer: MemberID) -> [Action] {
         if case .joining(let founding, true) = phase { return begin(founding.identity.cluster) }
         return []
@@ -212,8 +214,8 @@ package struct Bootstrap: Sendable {
         return [.store(founding)]
     }
 
-    /// The versions in which the group starts: the backup's, or else the newest common ones. Nil if a member lacks
-    /// them.
+    /// The machine and framework versions in which the group starts: the backup's, or else the newest common ones. Nil
+    /// if a member does not support them.
     private var commonVersions: Versions? {
         guard let versions = backup?.origin.versions else {
             return Abilities.newestCommon([own] + told.map(\.abilities))
@@ -260,7 +262,7 @@ package struct Bootstrap: Sendable {
         of cluster: ClusterID, from peer: MemberID
     ) -> [Action] {
         if case .greeting = phase, isLowest {
-            // Only this member can have offered that id, so it has lost its data since.
+            // Only this member can have offered the cluster id that the peer accepts, so it has lost its data since.
             return receiveEstablished(cluster, from: peer)
         }
         guard case .founding(let founding, true) = phase, founding.identity.cluster == cluster

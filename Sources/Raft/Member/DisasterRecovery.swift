@@ -24,12 +24,12 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     public var owner: StoredMember { StoredMember(identity) }
     /// The index of the last recovered entry.
     public var index: LogIndex { origin.last.index }
-    /// The term of that entry. Of several survivors, recover the one with the highest term, and
-    /// among those the one with the highest index.
+    /// The term of the last recovered entry. Of several survivors, recover the one with the highest term, and among
+    /// those the one with the highest index.
     public var term: Term { origin.last.term }
-    /// The cluster time of that entry.
+    /// The cluster time of the last recovered entry.
     public var time: ClusterTime { origin.time }
-    /// The members of the lost cluster at that entry.
+    /// The members of the lost cluster at the last recovered entry.
     public var members: [Peer] { origin.members }
     /// The entries that damage has made unreadable, or `nil` if there are none.
     public let loss: Loss?
@@ -101,7 +101,8 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
             guard error.code == .logDamaged, Machine._tiering != nil else { throw error }
             options.toleratesDamage = true
             let salvaged: Replay = try replay(source, environment, options)
-            // Otherwise the snapshot was put aside because its state differs from that of other members.
+            // If no value is damaged, the first replay failed because the snapshot was put aside for differing from the
+            // state of other members. So report that error.
             guard salvaged.hasDamagedValues else { throw error }
             return salvaged
         }

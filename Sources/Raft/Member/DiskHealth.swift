@@ -4,7 +4,8 @@
 ///
 /// A *finding* is one damaged value, snapshot file or log segment.
 public struct DiskHealth: Hashable, Sendable {
-    /// The part of the current scrub that is done, in percent, or `nil` if none is running or requested.
+    /// The part of the current scrub (a check of all files for damage) that is done, in percent, or `nil` if none is
+    /// running or requested.
     public var scrubPercent: Int?
     /// The number of full scrubs that have finished.
     public var scrubCount: Int = 0
@@ -14,17 +15,17 @@ public struct DiskHealth: Hashable, Sendable {
     public var scrubAge: Interval = Interval(nanoseconds: 0)
     /// The number of bytes that scrubs have read.
     public var scrubbedBytes: Int = 0
-    /// The number of findings.
+    /// The number of damaged values, snapshot files and log segments that were found.
     public var foundCount: Int = 0
-    /// The number of findings that were repaired, or that the member no longer needs.
+    /// The number of damaged values and files that were repaired, or that the member no longer needs.
     public var repairedCount: Int = 0
-    /// The number of findings whose repair is in progress.
+    /// The number of damaged values and files whose repair is in progress.
     public var repairingCount: Int = 0
-    /// The number of findings whose repair has failed so far. The member keeps trying.
+    /// The number of damaged values and files whose repair has failed so far. The member keeps trying.
     public var unrepairedCount: Int = 0
     /// The size of the values that this member has sent to repair others, in bytes.
     public var sentBytes: Int = 0
-    /// The size of the values that it has received from others, in bytes.
+    /// The size of the values that this member has received from others for repairs, in bytes.
     public var receivedBytes: Int = 0
 
     /// Creates figures that are all zero.

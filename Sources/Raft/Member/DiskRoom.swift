@@ -63,10 +63,10 @@ struct DiskRoom: Sendable {
                 isCertain: isCertain))
     }
 
-    /// Records that a need no longer lacks space.
+    /// Records that one kind of write no longer lacks disk space.
     mutating func found(_ need: Need) { lacks.removeAll { $0.need == need } }
 
-    /// Records that the deletions have finished, so the retries that waited for them are due.
+    /// Records that files have been deleted to free space, so the writes that waited for that can be retried.
     mutating func madeRoom(at now: MonotonicTime) {
         for place in lacks.indices where lacks[place].attempt == .awaitsRoom {
             lacks[place].attempt = .due(now)
@@ -76,7 +76,7 @@ struct DiskRoom: Sendable {
     @inline(__always)
     var lacksNothing: Bool { lacks.isEmpty }
 
-    /// Returns the needs whose retry is due, and marks those retries as in progress.
+    /// Returns the kinds of write that lacked disk space and are due for a retry, and marks those retries as in progress.
     mutating func takeDue(at now: MonotonicTime) -> [Need] {
         var due: [Need] = []
         for place in lacks.indices {

@@ -7,7 +7,7 @@ struct DiskWatch: Sendable {
 
     private var asked: UInt64 = 0
     private var answered: UInt64 = 0
-    /// When the current wait began: at the last completion, or when a job was submitted to an idle disk.
+    /// When the current wait for the disk began: at the last completion, or when a job was submitted to an idle disk.
     private var waitingSince = MonotonicTime.zero
     private var isTold = false
 
@@ -27,8 +27,8 @@ struct DiskWatch: Sendable {
         return isTold ? silence : nil
     }
 
-    /// Stops waiting for the submitted jobs.
-    /// - Returns: As ``answered(through:at:)``.
+    /// Stops waiting for the submitted log jobs.
+    /// - Returns: The length of the disk stall that this ends, if that stall was reported.
     mutating func forget(at now: MonotonicTime) -> Interval? { answered(through: asked, at: now) }
 
     /// Returns how long the disk has made no progress on pending jobs; nil if none are pending.
@@ -36,7 +36,7 @@ struct DiskWatch: Sendable {
         asked == answered ? nil : now - waitingSince
     }
 
-    /// Returns the length of the current stall when it first reaches the threshold. Each stall is returned only once.
+    /// Returns the length of the current disk stall once it is long enough to report. Each stall is returned only once.
     mutating func takeSilence(at now: MonotonicTime) -> Interval? {
         guard !isTold, let silence = silence(at: now), silence >= Self.patience else { return nil }
         isTold = true

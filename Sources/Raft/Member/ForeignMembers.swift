@@ -12,7 +12,7 @@ package struct ForeignMembers: Sendable {
     private var foreign: [(member: MemberID, cluster: ClusterID)] = []
     private var familiar: [MemberID] = []
 
-    /// Creates a tracker that has seen no handshakes.
+    /// Creates a tracker of peers from other clusters that has seen no handshakes.
     package init() {}
 
     /// Records that a peer reported another cluster id, on an incoming or outgoing connection.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Debug builds assert these after every iteration, and the simulator checks them in every build.
+// Invariants that debug builds assert after every event-loop iteration. The simulator checks them in every build.
 
 extension Replica {
     /// The first invariant that does not hold; nil if all do.

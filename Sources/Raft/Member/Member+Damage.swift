@@ -2,13 +2,13 @@
 
 // The member's part in scrubs and in the repair of damaged values and files.
 extension Member {
-    /// Starts a full scrub at once, in place of one that is running.
+    /// Starts a full scrub, which checks all files for damage, at once. It replaces one that is running.
     package mutating func requestScrub() { scrub.request() }
 
-    /// Whether messages about values wait for ``Applier/serveValues(of:isBeingRead:at:)``.
+    /// Whether peers' messages about the repair of values wait for ``Applier/serveValues(of:isBeingRead:at:)``.
     package var hasValueMessages: Bool { !damage.inbox.isEmpty }
 
-    /// Whether commands may be waiting for a repair.
+    /// Whether any value is being repaired or is lost, so that commands may be waiting for it.
     package var hasDamagedValues: Bool { damage.values != (0, 0) }
 
     package func diskHealth(at now: Moment) -> DiskHealth {
@@ -30,7 +30,7 @@ extension Member {
         actions.append(.send(frame))
     }
 
-    /// When ``maintainFiles(at:)`` next has something to do.
+    /// When the next scrub job or postponed backup read is due. ``maintainFiles(at:)`` starts it.
     @inline(__always)
     var fileDeadline: MonotonicTime? {
         guard let until = damage.postponed?.until else { return scrub.deadline }
@@ -49,7 +49,7 @@ extension Member {
             damage.postponed = nil
             actions.append(.read(.snapshot(job)))
         }
-        // Pause the scrub while many findings wait for repair, because each takes memory.
+        // Pause the scrub while many damaged values wait for repair, because each takes memory.
         let isHeld: Bool =
             damage.values.repairing > DamagedValues.capacity / 2 || damage.fileChecks.pending > 0
         let isReplacing: Bool = damage.replacement?.hasFailed == false
@@ -142,7 +142,8 @@ extension Member {
         actions.append(.read(.snapshot(.keepOnly(snapshot))))
     }
 
-    /// The older snapshot stays while a value of the new one needs a repair. The replacement is then tried again.
+    /// Ends the replacement of damaged files if the older snapshot was deleted. That snapshot stays while a value of
+    /// the new one needs a repair, and the replacement is then tried again.
     mutating func noteForReplacement(hasDeletedOlder: Bool, at now: MonotonicTime) {
         guard damage.replacement?.stage == .deleting else { return }
         guard !hasDeletedOlder else { return endReplacement() }
@@ -171,7 +172,8 @@ extension Member {
         }
         guard index != nil else { return damage.neededFiles.append(file) }
         guard case .serving = phase else { return }
-        // Queued jobs may still delete that snapshot. So search again behind them, and use only that second result.
+        // Queued reader jobs may still delete the snapshot that was found. So search again behind them, and use only
+        // that second result.
         damage.avoidedFile = file
         findSnapshot(without: file)
         take(

@@ -18,7 +18,8 @@ extension Member {
         guard header.group == configuration.options.group else { return }
         switch message {
         case .bootstrap(.offer(_, _, let versions)) where !abilities.include(versions):
-            // If the member stored this offer, this program could never start from the data directory again.
+            // Refuse a cluster in an unsupported version. If the member stored this offer, this program could never
+            // start from the data directory again.
             throw DecodingFailure(
                 "a bootstrap offer for a supported version (\(abilities.words)), not \(versions)",
                 at: 0)

@@ -18,8 +18,8 @@ extension Member {
                 actions.append(.tell(.diskAnswers(after: silence)))
                 replica?.disks.isStalled = false
             }
-            // Schedule the sync watermark only once the disk is idle. Otherwise the next write would have to wait for
-            // the watermark's write, which takes long on a slow disk.
+            // Schedule the sync watermark, which records the log's end as durable, only once the disk is idle.
+            // Otherwise the next write would have to wait for the watermark's write, which takes long on a slow disk.
             if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
             if takesPart { replica?.logJobsDone(done, at: now) }
         case .needsSpare(let part, let isForBulk):
@@ -68,7 +68,7 @@ extension Member {
             replica?.snapshots.local.markDamaged(at: index)
             actions.append(.tell(.diskTrouble("\(error)")))
         case .snapshotCorrupt(let snapshot, let error):
-            // An older one may have been deleted in the meantime.
+            // Only damage to the newest snapshot counts. An older one may have been deleted in the meantime.
             guard snapshot.last.index == replica?.snapshotIndex else { break }
             replica?.snapshots.local.markDamaged(at: snapshot.last.index)
             actions.append(.tell(.diskTrouble("\(error)")))
@@ -220,8 +220,8 @@ extension Member {
         replica?.health.clientLoad.traffic = configuration.clientTraffic
         promises.recovered(recovered.promise, at: now.monotonic)
         updateLeases()
-        // The new replica requests the space that it needs again, and will not complete the previous replica's log
-        // jobs. So forget the earlier shortages and the wait for the disk.
+        // The new replica requests the disk space that it needs again, and will not complete the previous replica's log
+        // jobs. So forget the earlier shortages of space and the wait for the disk.
         hasRoom(for: .spare)
         hasRoom(for: .values)
         hasRoom(for: .reserve)
@@ -263,7 +263,8 @@ extension Member {
     private mutating func take(_ refusal: TransportRefusal, of peer: MemberID?, at now: Moment) {
         let advice: String = refusal.isMisplaced ? ". " + CopyGuard.advice(for: location) : ""
         actions.append(.tell(.refused(peer, refusal.text + advice)))
-        // The entry that moves this member does not arrive if its connections were closed first.
+        // Learn of an address change from the peer's refusal. The entry that changes this member's address does not
+        // arrive if its connections were closed first.
         if let address = refusal.loggedAddress {
             stopIfMoved(to: address, isCertain: refusal.isLasting)
         }
@@ -303,7 +304,8 @@ extension Member {
     ///
     /// The check needs the current voters, so it does nothing until the log has been recovered.
     private mutating func judgeForeignMembers() {
-        // A restored cluster may share ids and addresses with its predecessor.
+        // Skip the check in a cluster that was restored from a backup. It may share ids and addresses
+        // with its predecessor.
         guard !isReady, founding?.origin.last == .zero, let cluster = replica?.cluster,
             let voters = replica?.core.configuration.voters
         else { return }

@@ -11,24 +11,24 @@ extension Member {
     }
 
     /// Frees disk space by deleting the retained log and other files that the member can do without.
-    /// - Returns: See ``Replica/makeRoom(at:)``.
+    /// - Returns: Whether space may become free soon. See ``Replica/makeRoom(at:)``.
     mutating func makeRoom(at now: Moment) -> Bool {
         retention.requestReview(freeingSpace: true, at: now.monotonic)
         return takesPart && replica?.makeRoom(at: now) ?? false
     }
 
     private mutating func note(lackOf need: DiskRoom.Need, isMakingRoom: Bool, at now: Moment) {
-        // The nodes on this disk give up their retained logs before the next attempt.
+        // The shortage may pass by itself: the nodes on this disk delete their retained logs before the next attempt.
         let mayPass: Bool = !room.isLacking(need) && configuration.logRetentionBudget.usedBytes > 0
         changeRoom {
             $0.lacks(need, isMakingRoom: isMakingRoom, mayPass: mayPass, at: now.monotonic)
         }
     }
 
-    /// Records that a need no longer lacks space.
+    /// Records that one kind of write no longer lacks disk space.
     mutating func hasRoom(for need: DiskRoom.Need) { changeRoom { $0.found(need) } }
 
-    /// A write of value files has ended.
+    /// Handles the result of a write of value files. A full disk is retried, and any other error stops the member.
     mutating func valuesWritten(_ error: FileError?, at now: Moment) {
         guard let error else { return hasRoom(for: .values) }
         guard error.reason != .noSpace else { return lacksRoom(for: .values, at: now) }
@@ -38,7 +38,8 @@ extension Member {
                 "stopping after a disk error (\(error)). Check the disk, then restart the member"))
     }
 
-    /// Handles the result of comparing the free space with the ``ValueSpace/Reserve``.
+    /// Records whether the disk lacks the space that snapshots and compaction need (``ValueSpace/Reserve``), and if so
+    /// tries to free some.
     mutating func noteReserve(isLacking: Bool, at now: Moment) {
         guard isLacking else { return hasRoom(for: .reserve) }
         if !room.isLacking(.reserve) { lacksReserve(at: now) }
@@ -64,11 +65,12 @@ extension Member {
         replica?.prepareSegment(part, isForBulk: isForBulk)
     }
 
-    /// Tells the other nodes on this disk what this one needs, and notes what they need.
+    /// Tells the other nodes on this disk how much free space this one reserves, and notes how much they reserve.
     mutating func shareReserve() {
         let stateBytes: Int = replica?.snapshots.local.nextSizeBound ?? 0
         replica?.disks.logBudget.fit(toStateBytes: stateBytes)
-        // Hundreds of small groups must not claim a whole disk for logs that they do not write.
+        // Reserve no more for the log than the size of the state. Hundreds of small groups must not claim a whole disk
+        // for logs that they do not write.
         let logBytes: Int = min(stateBytes, replica?.disks.logBudget.reserve ?? 0)
         let others: Int = diskShare.claim(stateBytes + logBytes)
         replica?.snapshots.sharedReserve = others
@@ -90,9 +92,9 @@ extension Member {
         let due = room.takeDue(at: now.monotonic)
         for need in due {
             switch need {
-            // The value files try again by themselves.
+            // Writes of value files are retried by their own code.
             case .values: break
-            // The reserve counts as lacking until a measurement of the free space shows otherwise.
+            // The space for snapshots and compaction counts as lacking until a measurement shows otherwise.
             case .reserve: lacksReserve(at: now)
             case .log: actions.append(.write(.tryAgain))
             // Only a serving member needs a spare segment, because recovery discards it. Request the whole segment,

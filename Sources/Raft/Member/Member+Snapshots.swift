@@ -2,7 +2,7 @@
 
 // Taking and installing snapshots, and rebuilding the state after damage or divergence.
 extension Member {
-    /// Returns the work that this member's own snapshot needs next. See ``Replica/glanceAtSnapshot()``.
+    /// Returns the next work for taking this member's own snapshot, if there is any.
     package mutating func snapshotNeed() -> SnapshotNeed {
         guard takesPart else { return .nothing }
         return replica?.glanceAtSnapshot() ?? .nothing

@@ -20,7 +20,7 @@ package struct Member: Sendable {
         case loading
         /// The member is bootstrapping a new group.
         ///
-        /// The large payloads are indirect, because the phase is read very often.
+        /// The large payloads of the phases are indirect, because the phase is read very often.
         indirect case founding(Bootstrap)
         /// The member is reading its snapshot and log, after a start or after receiving a snapshot.
         indirect case recovering(Founding)
@@ -40,10 +40,10 @@ package struct Member: Sendable {
         /// Start listening, and connect to the peers. Report a failure with ``couldNotStartTransport(_:)``.
         case startTransport(as: Introduction, peers: [Peer])
         case introduce(as: Introduction)
-        /// See ``Transport/connect(to:)``; for a member that has no replica.
+        /// Connect to these peers, for a member that has no replica to do so. See ``Transport/connect(to:)``.
         case connect(to: [Peer])
         case stopTransport
-        /// See ``AddressedTransport/advertise(_:)``.
+        /// Set the address that the transport gives to peers. See ``AddressedTransport/advertise(_:)``.
         case advertise(String)
         case send(Frame)
         /// Close the connection on which this frame arrived. See ``Transport/refuse(_:because:)``.
@@ -53,7 +53,7 @@ package struct Member: Sendable {
         /// Start the reader thread, which reads old entries, and writes and receives snapshots.
         case openReader(Identity)
         /// Install the state machine: the restored one if there is one, and otherwise a new one that starts at the
-        /// origin.
+        /// given snapshot metadata.
         case begin(Origin, (any RestoredState)?)
         /// Free the state machine, so that it is not in memory beside the one that ``begin(_:_:)`` will bring.
         case discardState
@@ -61,7 +61,8 @@ package struct Member: Sendable {
         case rest(on: StoredState)
         case tell(NodeEvent)
         case report(GroupHealth)
-        /// Call ``Replica/correctClock(sparingTimers:at:)``, unless the state has sessions or tokens.
+        /// Move cluster time forward to the members' wall clocks with ``Replica/correctClock(sparingTimers:at:)``,
+        /// unless the state has sessions or idempotency tokens.
         case correctClock
         case carryOut(ReplicaOutput)
         /// Shut down the disk threads, then call ``closed(because:)``.
@@ -87,10 +88,11 @@ package struct Member: Sendable {
     package var replica: Replica?
     /// True once the member has known a leader and caught up with it.
     package private(set) var isReady = false
-    /// Where earlier runs have died; nil if the driver records no crashes. Set it before the log is recovered.
+    /// The commands at which earlier runs have crashed; nil if the driver records no crashes. Set it
+    /// before the log is recovered.
     package var crashes: CrashHistory?
     package var inspector: CommandInspector = CommandInspector()
-    /// The versions that this program supports.
+    /// The machine and framework versions that this program supports.
     package let abilities: Abilities
     /// The member's bootstrap record; nil until the log has first been recovered.
     var founding: Founding?
@@ -109,7 +111,7 @@ package struct Member: Sendable {
     var knownMembers: [Peer]?
     /// The address that the transport has been told to advertise, if any.
     package var advertisedAddress: String?
-    /// When the last log write completed; nil if no sync watermark is waiting to be written.
+    /// When the last log write completed; nil unless a sync watermark still has to record the log's end as durable.
     var unmarkedSince: MonotonicTime?
     var disk = DiskWatch()
     var room = DiskRoom()
@@ -196,7 +198,7 @@ extension Member {
         assert(invariantViolation() == nil, invariantViolation() ?? "")
     }
 
-    /// Returns the latest time for the next iteration; nil if the member only waits for input.
+    /// Returns the latest time for the next event-loop iteration; nil if the member only waits for input.
     package mutating func nextDeadline(at now: Moment) -> MonotonicTime? {
         switch phase {
         case .founding(let bootstrap): return bootstrap.deadline
@@ -238,14 +240,15 @@ extension Member {
         actions.popFirst()
     }
 
-    /// False if ``takeOutput(at:)`` would have no effect.
+    /// True if the replica may have output for the driver, or readiness has yet to be reported. If false, the driver
+    /// can skip ``takeOutput(at:)``.
     mutating func hasOutput() -> Bool { !isReady || replica?.glanceAtOutput() == true }
 
     /// Takes the replica's pending output; nil if there is no replica.
     package mutating func takeOutput(at now: Moment) -> ReplicaOutput? {
         guard var output = replica?.takeOutput() else { return nil }
-        // This is the last output of a closed replica. Its reads are no longer needed, and preparing a spare segment
-        // would interfere with the recovery.
+        // Drop the reader jobs in the last output of a closed replica. Its reads are no longer needed, and preparing a
+        // spare segment would interfere with the recovery.
         if !takesPart { output.readerJobs.removeAll() }
         if let last = output.logJobs.last {
             unmarkedSince = nil
@@ -306,7 +309,7 @@ extension Member {
 
 // Requests from callers.
 extension Member {
-    /// Accepts commands, see ``Replica/propose(_:deadline:at:)``.
+    /// Proposes a batch of commands, or rejects it unless the member is serving. See ``Replica/propose(_:deadline:at:)``.
     package mutating func propose(
         _ batch: consuming ProposalBatch, deadline: MonotonicTime?, at now: Moment
     ) -> Result<Range<UInt64>, RejectedProposal> {
@@ -335,7 +338,7 @@ extension Member {
         try replica?.changeMembers(changes, after: expected, for: token, at: now)
     }
 
-    /// Asks the leader to skip a command, see ``Replica/skipCommand(at:at:)``.
+    /// Asks the leader to skip a command at which this member keeps crashing. See ``Replica/skipCommand(at:at:)``.
     package mutating func skipCommand(at position: CommandPosition, at now: Moment)
         throws(SkipError)
     {

@@ -9,9 +9,9 @@
 /// consensus, not even in elections. To the other members it looks down.
 package struct Mending: Sendable {
     let founding: Founding
-    /// The members to ask while no leader is known.
+    /// The members to ask for a snapshot while no leader is known.
     private let members: [MemberID]
-    /// The last index that the snapshot has to cover.
+    /// The last index that the requested snapshot has to cover.
     let needed: LogIndex
     /// The member to ask for a snapshot: normally the leader, as known from its heartbeats.
     private(set) var leader: MemberID?
@@ -21,13 +21,14 @@ package struct Mending: Sendable {
     var receiver = SnapshotReceiver()
     var repair: LogRepair?
     var lending: LendingLimit = LendingLimit()
-    /// The peers whose release knows ``LogRepairMessage``.
+    /// The peers whose release can send missing log entries in a ``LogRepairMessage``.
     var helpers: [MemberID] = []
-    /// See ``Member/addressVersion``.
+    /// How current this member's list of peer addresses is. See ``Member/addressVersion``.
     var addressVersion: LogEnd = .zero
-    /// What the snapshot has to cover if ``leader`` is only a member that has compacted the missing entries.
+    /// The index that the snapshot has to cover if it comes from a peer that does not lead, but has compacted the
+    /// missing entries; otherwise nil.
     private var neededFromPeer: LogIndex?
-    /// When to repeat the request. Each part of a snapshot that arrives postpones it.
+    /// When to repeat the request for a snapshot. Each part of a snapshot that arrives postpones it.
     private(set) var nextRequest: MonotonicTime
     private var lastHeard = MonotonicTime.zero
 
@@ -47,7 +48,7 @@ package struct Mending: Sendable {
         nextRequest = now
     }
 
-    /// When the next request is due.
+    /// When the next request for a snapshot is due.
     var deadline: MonotonicTime { nextRequest }
 
     /// Learns the current leader from a heartbeat.
@@ -57,7 +58,7 @@ package struct Mending: Sendable {
         guard heartbeat.term > term || neededFromPeer != nil,
             heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
         else { return }
-        // The transfer in progress continues if the new leader sends the same snapshot.
+        // Switch to the new leader. A snapshot transfer in progress continues if that leader sends the same snapshot.
         (leader, term, nextRequest, neededFromPeer) = (sender, heartbeat.term, now, nil)
         lastHeard = now
     }

@@ -29,7 +29,7 @@ public struct NodeConfiguration: Sendable {
     public var bootstrapInterval: Interval = .milliseconds(50)
     /// How long a member without data listens for members of an earlier cluster before it bootstraps.
     ///
-    /// The default, `nil`, is long enough for a `TCPTransport` to call, and zero for other transports.
+    /// The default, `nil`, is long enough for a peer's `TCPTransport` to connect, and zero for other transports.
     public var bootstrapDelay: Interval?
     /// The size of a log segment in bytes. Segments are smaller on a small file system.
     public var segmentBytes = 64 << 20
@@ -55,7 +55,7 @@ public struct NodeConfiguration: Sendable {
     public var scrubRate: ScrubRate = ScrubRate(bytesPerSecond: 8 << 20)
     /// The disk space for the entries and snapshots that ``RaftNode/holdLog(_:)`` keeps.
     public var logRetentionBudget: LogRetentionBudget = LogRetentionBudget()
-    /// What your server sends to its clients. Set it if replies can fill the network link.
+    /// A counter of the bytes that your server sends to its clients. Set it if replies can fill the network link.
     public var clientTraffic: ClientTraffic?
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes
@@ -121,7 +121,7 @@ public struct NodeConfiguration: Sendable {
     /// - Parameter capacity: The size of the file system, if known. A small one gets a short log.
     func fitting(_ capacity: Int?) -> NodeConfiguration {
         var fitting = self
-        // The command that fills an entry may have the maximum size.
+        // Leave space in a log entry for its last command, which may have the maximum size.
         fitting.options.entryBytes = min(
             options.entryBytes, LogEntry.maximumLength - options.commandBytes - 256 << 10)
         guard let capacity else { return fitting }

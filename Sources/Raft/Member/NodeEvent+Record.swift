@@ -14,14 +14,14 @@ extension NodeEvent {
     /// How the text of ``diskTrouble(_:)`` starts if the cause is the state machine.
     package static let stateNotEncoded: String = "the state cannot be encoded"
 
-    /// The prefix of that text if it names a ``LogHold`` that has lost entries, or its state.
+    /// The prefix of a ``diskTrouble(_:)`` text that names a ``LogHold`` whose retained entries or state were deleted.
     package static let heldEntriesDeleted: String = "deleted entries that were held for "
     package static let heldStateDeleted: String = "deleted the state that was held for "
-    /// The prefix of that text if it reports the number of repaired values.
+    /// The prefix of a ``diskTrouble(_:)`` text that reports the number of repaired values.
     package static let valuesRepaired: String = "repaired damaged values: "
-    /// The whole text, once a snapshot has made damaged files unnecessary.
+    /// The whole ``diskTrouble(_:)`` text that reports that a snapshot has made damaged files unnecessary.
     package static let filesReplaced: String = "a new snapshot has replaced the damaged data"
-    /// The prefix of that text if it names a value that could not be repaired.
+    /// The prefix of a ``diskTrouble(_:)`` text that names a value that could not be repaired.
     package static let valueLost: String = "cannot repair a value of "
 
     /// The event's log message, which contains none of its values.

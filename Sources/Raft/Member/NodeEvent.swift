@@ -48,7 +48,7 @@ public enum NodeEvent: Sendable, CustomStringConvertible {
     /// Members have different states after applying the same entries, which indicates a state
     /// machine bug or a hardware fault. <doc:Determinism> says what to do.
     case statesDiffer(Divergence)
-    /// A clock event occurred.
+    /// Cluster time was set from the wall clocks, or a clock alarm was raised or cleared.
     case clock(ClockEvent)
     /// The machine version is active after the given index. Replay after a restart reports it
     /// again.

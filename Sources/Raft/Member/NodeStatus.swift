@@ -18,7 +18,7 @@ public struct NodeStatus: Sendable, Hashable {
     public var commitIndex: LogIndex
     /// The index of the last entry that the state machine has applied.
     public var appliedIndex: LogIndex
-    /// A hash of the replicated state at the applied index, including sessions and tokens.
+    /// A hash of the replicated state at the applied index, including sessions and idempotency tokens.
     ///
     /// The value is `nil` if no hash is currently available from the state machine.
     public var stateHash: UInt64?
@@ -71,7 +71,7 @@ public struct NodeStatus: Sendable, Hashable {
     public var durableIndex = LogIndex.zero
     /// The command that this member does not apply because it keeps crashing there, if any.
     public var halt: Halt?
-    /// How many commands this member has skipped since it last loaded its state.
+    /// How many commands this member has skipped by the group's decision since it last loaded its state.
     public var skippedCommands: Int = 0
     /// The term of the last entry in the member's log.
     public var lastTerm: Term = .zero
@@ -81,22 +81,22 @@ public struct NodeStatus: Sendable, Hashable {
     public var isLoading: Bool = false
     /// What the member has verified, found and repaired in its files.
     public var disk: DiskHealth = DiskHealth()
-    /// The degraded members, missing links and lost entries that this member knows of.
+    /// The slow members, broken links and lost committed entries that this member knows of.
     public var health: GroupHealth = GroupHealth()
     /// How far the wall clocks of a majority are ahead of cluster time, in milliseconds, or `nil` if no majority agrees.
     public var agreedClockOffset: Int64?
-    /// A member of another cluster that has recently called this member as one of its own.
+    /// A member of another cluster that has recently connected to this member, taking it for one of its own peers.
     ///
     /// Both clusters may be serving the same clients. Only `TCPTransport` reports this.
     public var foreignCaller: Introduction?
     /// The address that this member gives to its peers, if it was started with one.
     ///
-    /// They refuse the member while their logs have another address for it. See ``MembershipChange/move(_:to:)``.
+    /// The peers refuse the member while their logs have another address for it. See ``MembershipChange/move(_:to:)``.
     public var advertisedAddress: String?
     /// Whether leases are turned on for this member.
     public var usesLeases: Bool = false
     /// Whether this member leads and currently holds a lease.
     public var holdsLease: Bool = false
-    /// The holds on this member's log, and what it keeps for them.
+    /// The claims of log shipping receivers on this member's log, and what the member keeps on disk for them.
     public var retention: LogRetentionStatus = LogRetentionStatus()
 }

@@ -18,6 +18,6 @@ public enum ReadConsistency: Sendable, Hashable {
 public struct ReadContext: Sendable, Hashable {
     /// The index of the last applied entry.
     public let appliedIndex: LogIndex
-    /// The cluster time of that entry.
+    /// The cluster time of the last applied entry.
     public let now: ClusterTime
 }

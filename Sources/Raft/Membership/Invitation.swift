@@ -4,8 +4,8 @@
 public struct MembershipOutcome: Sendable, Hashable {
     /// The index of the committed entry that started the change.
     public let index: LogIndex
-    /// The configuration at that entry. If voters are replaced, further entries follow
-    /// automatically.
+    /// The configuration in the entry that started the change. If voters are replaced, further entries
+    /// follow automatically.
     public let configuration: Configuration
     /// An invitation for each added member, in the order of the request.
     public let invitations: [Invitation]
@@ -115,7 +115,8 @@ public struct Invitation: Sendable, Hashable {
         // complete setup without a log knows that the log was lost.
         try founding.store(in: fileSystem)
         var options = WriteAheadLog.Options()
-        // Many groups may be created at once, and the first start replaces this segment anyway.
+        // Keep the first log segment of a new group small. Many groups may be created at once, and the first start
+        // replaces this segment anyway.
         if origin.last == .zero { options.firstSegmentBytes = 64 << 10 }
         try Storage.makeLog(of: founding, options: options, in: fileSystem)
         founding.isEstablished = true

@@ -13,7 +13,7 @@ public struct JoinRequest: Hashable, Sendable {
     /// Whether the new member stays a learner instead of becoming a voter.
     public let isLearner: Bool
 
-    /// Creates a request.
+    /// Creates a request to join the cluster.
     public init(address: String, isLearner: Bool = false) {
         self.address = address
         self.isLearner = isLearner

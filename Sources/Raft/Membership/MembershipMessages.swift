@@ -4,7 +4,7 @@
 package enum MembershipMessage: Sendable, Equatable {
     /// Forwards a request for a membership change to the leader.
     case request(MembershipRequest)
-    /// The leader's reply to a request.
+    /// The leader's reply to a forwarded membership change.
     case reply(MembershipReply)
     /// Tells a removed member that still asks for votes or a snapshot that it is not in the configuration at this
     /// index.

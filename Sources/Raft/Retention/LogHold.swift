@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A receiver's claim on a member's log. See <doc:LogShipping>.
+/// A claim by a receiver of shipped entries, which keeps a member from deleting the log that the receiver still needs.
+/// See <doc:LogShipping>.
 public struct LogHold: Codable, Hashable, Sendable {
     /// The receiver's name, of at most ``maximumNameBytes``.
     public let name: String
     /// The receiver needs the entries after this index.
     public let index: LogIndex
-    /// Whether it also needs the state at that index: an earlier snapshot, and the log from there.
+    /// Whether the receiver also needs the state at its index: an earlier snapshot, and the log from there.
     public let needsState: Bool
 
-    /// The maximum number of holds that a member keeps. Beyond that, it drops those with the lowest indexes.
+    /// The maximum number of log holds that a member keeps. Beyond that, it drops those with the lowest indexes.
     public static var maximumCount: Int { 16 }
-    /// The length of the longest name. A member ignores a hold with a longer one.
+    /// The maximum length of a receiver's name, in bytes. A member ignores a log hold with a longer name.
     public static var maximumNameBytes: Int { 255 }
 
-    /// Creates a hold.
+    /// Creates a claim that keeps a member from deleting the entries after `index`.
     /// - Parameters:
     ///   - name: The receiver's name.
     ///   - index: The last entry that the receiver has stored.
@@ -26,26 +27,26 @@ public struct LogHold: Codable, Hashable, Sendable {
 
 /// What a member keeps on its disk only because of ``LogHold``s.
 public struct LogRetentionStatus: Hashable, Sendable {
-    /// The holds, sorted by name.
+    /// The receivers' claims on the log, sorted by name.
     public var holds: [LogHold] = []
-    /// The last entry that the member has deleted. A hold before it has no effect until it advances.
+    /// The last entry that the member has deleted. A log hold before that entry has no effect until the hold advances.
     public var deletedIndex: LogIndex = .zero
     /// The size of the retained segments and snapshots, in bytes.
     public var byteCount: Int = 0
-    /// The current size of the ``LogRetentionBudget`` in bytes, for all nodes that share it. It is 0 without holds.
+    /// The current size of the ``LogRetentionBudget`` in bytes, for all nodes that share it. It is 0 without log holds.
     public var budgetBytes: Int = 0
-    /// How often the member has deleted something that a hold needed, since it started.
+    /// How often the member has deleted entries or a snapshot that a receiver had claimed, since it started.
     public var lossCount: Int = 0
 
-    /// Creates the status of a member without holds.
+    /// Creates the status of a member that retains nothing for receivers.
     public init() {}
 
-    /// The holds that have an effect.
+    /// The receivers' claims that have an effect, because the member has not deleted the entries that they need.
     public var activeHolds: [LogHold] { holds.filter { $0.index >= deletedIndex } }
 }
 
 package enum LogHoldChange: Sendable {
-    /// Adds a hold, or advances the one with its name.
+    /// Adds a receiver's claim on the log, or advances the existing claim with the same name.
     case advance(LogHold)
     case release(String)
 

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks the reader thread to delete what no hold needs, and what exceeds the budget.
+/// Asks the reader thread to delete the retained segments and snapshots that no receiver needs, or that
+/// exceed the disk budget.
 package struct RetentionReview: Sendable {
     var changes: [LogHoldChange] = []
     /// The last entry before the log that the member itself uses.
     let base: LogIndex
     /// The free space that the member needs for itself.
     let reserveBytes: Int
-    /// True if something has failed for lack of space.
+    /// True if a write has failed for lack of disk space, so that all retained files are to be deleted.
     var mustFreeSpace: Bool = false
-    /// The first segment of the log, if that has just been recovered.
+    /// The first segment of the log if the log has just been recovered; otherwise nil.
     var firstSegment: UInt64?
 }
 
 package struct RetentionReport: Sendable {
     var status: LogRetentionStatus = LogRetentionStatus()
-    /// The holds that have lost entries, and those that have lost only their state.
+    /// The names of the receivers whose retained entries were deleted, and of those that have lost only their snapshot.
     var lostEntries: [String] = []
     var lostStates: [String] = []
-    /// True if the review has to be repeated because of a disk error.
+    /// True if the review of the retained files has to be repeated because of a disk error.
     var isIncomplete: Bool = false
 }
 
@@ -31,15 +32,15 @@ struct RetainedLog: Sendable {
     private let identity: Identity
     private let share: LogRetentionBudget.Share
     private var state: HoldsFile = HoldsFile()
-    /// The state that was last read from or written to the holds file.
+    /// The log holds and the deleted index, as last read from or written to `wal/holds`.
     private var stored: HoldsFile = HoldsFile()
-    /// The oldest is first. There is a gap where the member has installed a snapshot.
+    /// The retained segments, oldest first. There is a gap where the member has installed a snapshot.
     private var segments: [RetainedSegment] = []
     private var snapshots: RetainedSnapshots
     private var isLoaded: Bool = false
     private var report: RetentionReport = RetentionReport()
 
-    /// This limit bounds the memory use, and the number of index files that are read after a start.
+    /// The most segments that are retained. It bounds the memory use, and the number of index files read after a start.
     private static var maximumSegments: Int { 16_384 }
 
     init(
@@ -56,7 +57,7 @@ struct RetainedLog: Sendable {
 
     // MARK: Keeping and deleting
 
-    /// Retains the compacted segments that a hold needs, before the member deletes the others.
+    /// Retains the compacted segments that a receiver still needs, before the member deletes the others.
     mutating func retain(_ compacted: [RetainedSegment]) {
         try? refreshSnapshots()
         for var segment in compacted {
@@ -97,7 +98,8 @@ struct RetainedLog: Sendable {
         return exchange(&report, with: RetentionReport(status: report.status))
     }
 
-    /// Reports the holds whose snapshot the member has deleted itself, because of a full disk or damage.
+    /// Rereads the list of snapshots, and reports the log holds whose snapshot the member has deleted itself, because
+    /// of a full disk or damage.
     private mutating func refreshSnapshots() throws(FileError) {
         let served: [LogHold] = state.active.filter { $0.needsState && hasState($0) }
         try snapshots.refresh()
@@ -129,14 +131,15 @@ struct RetainedLog: Sendable {
         }
     }
 
-    /// The entry after which a hold needs the log. Zero also stands for the initial state, which has no file.
+    /// The entry after which the log must be kept for a receiver. Zero also stands for the initial
+    /// state, which has no file.
     private func start(of hold: LogHold) -> LogIndex {
         guard hold.needsState else { return hold.index }
         return snapshots.newest(in: state.deletedIndex...hold.index)
             ?? (state.deletedIndex == .zero ? .zero : hold.index)
     }
 
-    /// The entry after which any hold needs the log.
+    /// The earliest entry after which any receiver needs the log.
     private var firstNeeded: LogIndex { state.active.map(start).min() ?? LogIndex(.max) }
 
     private mutating func removeUnneeded() {
@@ -147,8 +150,8 @@ struct RetainedLog: Sendable {
             RetainedSegment.remove(segment.number, in: fileSystem)
             state.deletedIndex = max(state.deletedIndex, segment.last)
         }
-        // Also keep the first snapshot after each hold. Otherwise a receiver that always lags behind the member's own
-        // snapshots could never release the earlier one.
+        // Also keep the first snapshot after each receiver's position. Otherwise a receiver that always lags behind the
+        // member's own snapshots could never release the earlier one.
         let wanted: [LogIndex?] = state.active.filter(\.needsState).flatMap { hold in
             [start(of: hold), snapshots.all.first { $0.index > hold.index }?.index]
         }

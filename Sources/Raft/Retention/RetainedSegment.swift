@@ -14,7 +14,8 @@ package struct RetainedSegment: Sendable {
     let last: LogIndex
     private(set) var decisions: [SkipDecisions.Decision] = []
     var byteCount: Int = 0
-    /// Empty once the index file has them, so that memory does not grow with the retained bytes.
+    /// Where the entries are in the segment file. It is emptied once the index file has that information, so that
+    /// memory does not grow with the retained bytes.
     var placements: [LogPlacement]
 
     /// Returns the segments before segment number `end` that hold entries.
@@ -55,7 +56,7 @@ package struct RetainedSegment: Sendable {
         }
     }
 
-    /// - Returns: nil if the index is missing or damaged.
+    /// Reads the index file of a retained segment. Returns nil if that file is missing or damaged.
     static func readIndex(of number: UInt64, in fileSystem: any FileSystem) throws(FileError)
         -> RetainedSegment?
     {

@@ -15,7 +15,7 @@ struct RetainedSnapshots: Sendable {
 
     var byteCount: Int { all.reduce(0) { $0 + $1.byteCount } }
 
-    /// The newest snapshot of any kind in a range of indexes.
+    /// The newest snapshot in a range of indexes, whether the member uses it itself or only retains it for a receiver.
     func newest(in range: ClosedRange<LogIndex>) -> LogIndex? {
         (current + all.map(\.index)).filter(range.contains).max()
     }

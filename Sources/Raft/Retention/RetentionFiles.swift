@@ -45,7 +45,7 @@ enum RetentionFiles {
             ? snapshotPath(index) : SnapshotStore.path(index)
     }
 
-    /// Removes a snapshot from those that a start may load.
+    /// Removes a snapshot from those that a start may load. If a receiver needs it, it is renamed instead of deleted.
     static func retire(snapshot index: LogIndex, isHeld: Bool, in fileSystem: any FileSystem)
         throws(FileError)
     {
@@ -85,6 +85,7 @@ enum RetentionFiles {
         try fileSystem.sync(file)
     }
 
+    /// Reads a holds file or a segment's index file, and verifies its checksum.
     /// - Returns: The body; nil if the file is missing, damaged or of another format.
     static func read(_ path: String, in fileSystem: any FileSystem) throws(FileError) -> ByteReader?
     {
@@ -115,7 +116,7 @@ enum RetentionFiles {
 /// An outdated file is safe, because it only retains more. So the file is not written each time that a hold advances.
 struct HoldsFile: Equatable, Sendable {
     var holds: [LogHold] = []
-    /// See ``LogRetentionStatus/deletedIndex``.
+    /// The last log entry that the member has deleted. See ``LogRetentionStatus/deletedIndex``.
     var deletedIndex: LogIndex = .zero
 
     var active: [LogHold] { holds.filter { $0.index >= deletedIndex } }
@@ -139,7 +140,7 @@ struct HoldsFile: Equatable, Sendable {
         }
     }
 
-    /// Removes the file if there are no holds.
+    /// Writes `wal/holds` atomically, or removes that file if there are no log holds.
     func store(in fileSystem: any FileSystem) throws(FileError) {
         let (path, next): (String, String) = (
             RetentionFiles.holdsPath, RetentionFiles.holdsPath + ".next"

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides when a member's reader thread reviews the ``RetainedLog``. At most one review is in flight.
+/// Decides when a member's reader thread reviews which files of the ``RetainedLog`` to delete. At most
+/// one review is in flight.
 struct RetentionSchedule: Sendable {
     private(set) var status: LogRetentionStatus = LogRetentionStatus()
-    /// False while the member has no holds.
+    /// False while no receiver has a claim on the member's log.
     private(set) var isActive: Bool = false
     private var released: [String] = []
     private var advanced: [LogHold] = []
-    /// The changes of the review in progress. They are sent again if the review fails.
+    /// The changes of log holds that the reader thread is processing. They are sent again if its review fails.
     private var inFlight: [LogHoldChange]?
     private var mustFreeSpace: Bool = false
     private var nextReview: MonotonicTime?
 
-    /// The time between reviews.
+    /// The time between reviews of which retained files to delete.
     ///
     /// It is shorter than the time for which a lack of space goes unreported while retained files can still be deleted.
     private static var interval: Interval { .milliseconds(500) }
@@ -66,7 +67,9 @@ extension Member {
         retention.add(change, at: now.monotonic)
     }
 
-    /// - Parameter firstSegment: The first segment of the log, if that has just been recovered.
+    /// Asks the reader thread to apply the changed log holds, and to delete the retained files that are
+    /// unneeded or over budget.
+    /// - Parameter firstSegment: The first segment of the log, if the log has just been recovered.
     @inline(never)
     mutating func reviewRetention(firstSegment: UInt64? = nil) {
         guard let base = replica?.core.log.base.index, let reserve = replica?.snapshots.reserve

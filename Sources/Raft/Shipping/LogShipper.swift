@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Answers the receivers of a replica's log, and remembers which entries they still need.
+/// Answers the log shipping requests of receivers such as standbys, and remembers which entries they still need.
 struct LogShipper: Sendable {
-    /// All skip decisions in the log on disk, including those that have been applied.
+    /// All decisions to skip a command in the log on disk, including those that have been applied.
     var decisions: SkipDecisions
-    /// True while the member has ``LogHold``s, so that compacted entries may still be on its disk.
+    /// True while the member retains log for receivers (``LogHold``), so that compacted entries may still be on its disk.
     var isRetaining: Bool = false
-    /// The lowest positions that were asked for in the current period and in the one before.
+    /// The lowest log indexes that receivers have asked for in the current two-second period and in the one before.
     private var positions: (current: LogIndex?, earlier: LogIndex?)
     private var periodEnd: MonotonicTime = .zero
 
@@ -66,6 +66,8 @@ struct LogShipper: Sendable {
         }
     }
 
+    /// Finds the newest snapshot at or before `wanted` whose following log still exists, or else the
+    /// oldest such snapshot.
     /// - Parameter initial: The snapshot at index zero, if the log may still begin there.
     static func snapshot(notAfter wanted: LogIndex, base: LogIndex, initial: [UInt8]?)
         -> ShippingWork
@@ -86,7 +88,8 @@ struct LogShipper: Sendable {
 }
 
 extension Member {
-    /// - Parameter initialState: Returns ``Applier/initialState(_:at:)``.
+    /// Handles a receiver's request for log entries or a snapshot.
+    /// - Parameter initialState: Returns the encoded state before the first entry. See ``Applier/initialState(_:at:)``.
     package mutating func ship(
         _ request: ShippingRequest, at now: Moment, initialState: (Origin) -> [UInt8]?
     ) -> ShippingWork {
@@ -118,7 +121,8 @@ extension Member {
 }
 
 extension Applier where Machine: ~Copyable {
-    /// True if the state is a value, or in the library's files, so that creating an instance cannot affect another.
+    /// True if creating a second state machine cannot affect the first, because its state is a value or is in the
+    /// library's files.
     static var allowsSecondInstance: Bool {
         Machine.applyScheduling != .blocking
             && (Machine._tiering != nil || Machine.Capture.self == Machine.self)

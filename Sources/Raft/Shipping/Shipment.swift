@@ -12,9 +12,9 @@ public enum ShippingRequest: Sendable, Hashable {
 
 /// The answer to a ``ShippingRequest``.
 public struct Shipment: Sendable, Hashable {
-    /// For entries, the member's applied index. For a snapshot, its index.
+    /// In an answer with entries, the member's applied index. In an answer with a snapshot, the snapshot's index.
     public let index: LogIndex
-    /// For entries, the part of the stream.
+    /// In an answer with entries, the requested part of the encoded stream of entries.
     ///
     /// The snapshot at index zero is the initial state. It has no file, so its bytes are here. Read any other
     /// snapshot with ``RaftNode/readSnapshot(at:from:count:completion:)``.
@@ -37,7 +37,7 @@ package enum ShippingWork: Sendable {
     package typealias Answer = Result<Shipment, ShippingError>
 
     case done(Answer)
-    /// Run the job like a read for a backup, and pass its result to the closure.
+    /// Run the job on the reader thread, like a read for a backup, and pass its result to the closure to get the answer.
     case read(LogReader.SnapshotJob, @Sendable ([UInt8]?) -> Answer)
 }
 
@@ -68,11 +68,13 @@ package struct ShipmentRange: Sendable {
 /// The work of the reader thread for log shipping.
 package enum ShippingJob: Sendable {
     case entries(LogReadJob, ShipmentRange)
-    /// The result is empty if the entries are gone, and otherwise a zero byte and the stream.
+    /// Reads entries from the retained segments. The result is empty if the entries are gone, and otherwise a zero byte
+    /// and the encoded entries.
     case retainedEntries(after: LogIndex, ShipmentRange)
-    /// The result is the index after which the member has every entry, followed by the snapshot indexes, newest first.
+    /// Lists the snapshots. The result is the index after which the member has every entry, followed by the snapshot
+    /// indexes, newest first.
     case listSnapshots(base: LogIndex)
-    /// Writes the snapshot whose parts are in the log.
+    /// Writes a standby's snapshot from the parts of the source cluster's snapshot that are in the log.
     case install(CompletedCopy, Origin, LogMap)
 
     func run(on snapshots: inout SnapshotStore, _ retained: RetainedLog) -> LogReader.Done {

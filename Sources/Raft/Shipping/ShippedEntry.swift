@@ -14,7 +14,7 @@
 public struct ShippedEntry: Sendable, Equatable {
     /// The entry, unchanged.
     public let entry: LogEntry
-    /// The offsets of the commands that must not be executed.
+    /// The offsets of the entry's commands that the source has skipped, and that must not be executed.
     public var skipped: [UInt32]
 
     /// Creates a value from an entry and the offsets of its skipped commands.
@@ -69,9 +69,9 @@ public struct ShippedEntry: Sendable, Equatable {
 
 /// Decodes a stream of ``ShippedEntry`` values that arrives in parts, and verifies their checksums and their order.
 public struct ShipmentDecoder: Sendable {
-    /// The last entry that is complete.
+    /// The index of the last entry that has arrived completely.
     public private(set) var index: LogIndex
-    /// The start of the next entry.
+    /// The bytes of the next entry that have arrived so far.
     private(set) var partial: [UInt8] = []
 
     /// Creates a decoder for the entries after an index.
@@ -100,7 +100,7 @@ public struct ShipmentDecoder: Sendable {
         return entries
     }
 
-    /// - Returns: nil if the entry is incomplete.
+    /// Decodes the shipped entry at `start`, and advances `start`. Returns nil if the entry is incomplete.
     private static func entry(in bytes: [UInt8], at start: inout Int) throws(DecodingFailure)
         -> ShippedEntry?
     {

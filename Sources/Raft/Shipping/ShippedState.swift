@@ -11,7 +11,7 @@ public struct ShippedState<Machine: StateMachine & ~Copyable>: ~Copyable {
 
     /// The index of the last applied entry.
     public var index: LogIndex { last.index }
-    /// The cluster time of that entry.
+    /// The cluster time of the last applied entry.
     public var time: ClusterTime { applier.now }
     /// The commands that this state has executed, although the source decided later to skip them.
     ///

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A source's snapshot whose parts are in this group's log.
+/// A snapshot of the source cluster that a standby is receiving. Its parts are stored in the standby's own log.
 struct IncomingCopy: Sendable {
-    /// The entries with the first and the latest part.
+    /// The log entries with the first and the latest part of the source cluster's snapshot.
     private(set) var entries: ClosedRange<LogIndex>
     private(set) var byteCount: Int = 0
     private var checksum: UInt32 = 0
-    /// The start of the file, which has the snapshot metadata and the header of the session table.
+    /// The start of the snapshot file, which has the snapshot metadata and the header of the session table.
     private var head: [UInt8] = []
 
     init(first: LogIndex) { entries = first...first }
@@ -18,12 +18,13 @@ struct IncomingCopy: Sendable {
         byteCount += part.count
     }
 
-    /// Checks the complete file.
+    /// Verifies the checksum and the headers of the source cluster's snapshot, once all its parts have arrived.
     /// - Returns: The contents of its headers, and the range of the bytes between the headers and the trailer.
     func verified() throws(DecodingFailure) -> (
         source: SourceCursor, header: SessionHeader, body: Range<Int>
     ) {
-        // Any data that is followed by its own CRC has the same CRC. Four zero bytes are the shortest example.
+        // The running checksum includes the file's own CRC. Any data that is followed by its own CRC has the same CRC,
+        // and four zero bytes are the shortest example.
         guard checksum == CRC32C.checksum([0, 0, 0, 0], in: 0..<4) else {
             throw DecodingFailure("a correct checksum", at: byteCount)
         }
@@ -47,17 +48,17 @@ struct IncomingCopy: Sendable {
     }
 }
 
-/// A complete copy of the source's snapshot, from which this group's own snapshot is built.
+/// A complete copy of the source cluster's snapshot, from which a standby builds its own snapshot.
 ///
 /// The source's headers are replaced, and the rest is unchanged.
 package struct CompletedCopy: Sendable {
     package let entries: ClosedRange<LogIndex>
-    /// The header of the session table, and the ``StandbyState``.
+    /// The headers that replace the source's in the standby's snapshot: the session table's, and the ``StandbyState``.
     package let preamble: [UInt8]
     private let body: Range<Int>
     private var offset: Int = 0
 
-    /// - Returns: nil unless the group has a complete copy.
+    /// Prepares the standby's own snapshot. Returns nil unless all of the source cluster's snapshot has arrived.
     init?(_ metadata: ReplicatedMetadata) {
         var state: StandbyState = metadata.standby
         guard state.position != nil, let copy = state.copy, var found = try? copy.verified() else {
@@ -73,7 +74,8 @@ package struct CompletedCopy: Sendable {
         (entries, preamble, body) = (copy.entries, writer.bytes, found.body)
     }
 
-    /// Returns the bytes that the next of the ``entries`` adds after the ``preamble``.
+    /// Returns the part of the source snapshot's body that a log entry holds. Call it for each of the
+    /// ``entries`` in order.
     package mutating func part(in entry: LogEntry) -> [UInt8] {
         guard entry.standbyAction == .copy, let bytes = StandbyStep(entry)?.bytes else { return [] }
         defer { offset += bytes.count }

@@ -10,14 +10,15 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
     private let entry: LogEntry
     private let step: StandbyStep?
     private let holder: ApplierState
-    /// The source's entry that is partly applied, if any.
+    /// The source cluster's entry that is partly applied, if any.
     private var begun: Applier<Machine>.Begun?
 
     init(_ entry: LogEntry, _ holder: ApplierState) {
         (self.entry, self.holder, step) = (entry, holder, StandbyStep(entry))
     }
 
-    /// - Returns: nil if the applier has to call ``proceed(_:)``.
+    /// Starts to apply the entry of the group's own log.
+    /// - Returns: nil if the entry is unfinished, so that the applier has to call ``proceed(_:)``.
     func begin(_ applier: inout Applier<Machine>, awaiting stream: StreamID?) throws(RaftError)
         -> Applied?
     {
@@ -40,7 +41,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
             entry, outputs, through: outputs.last?.sequence, hasSessions: false)
     }
 
-    /// Applies one slice of the source's entries.
+    /// Applies the source cluster's entries for one event-loop iteration. Returns nil if more remain.
     func proceed(_ applier: inout Applier<Machine>) throws(RaftError) -> Applied? {
         guard try applySlice(&applier) else {
             (applier.standbyWork, applier.isHalfway) = (self, true)
@@ -124,11 +125,12 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         return outputs
     }
 
-    /// - Returns: Whether the step's entries are all applied.
+    /// Applies as many of the source cluster's pending entries as fit in one event-loop iteration.
+    /// - Returns: Whether all entries that the standby step asks for are applied.
     private func applySlice(_ applier: inout Applier<Machine>) throws(RaftError) -> Bool {
         guard var source = holder.standby.source, let step else { return true }
-        // Remove the cursor, so that a crash is not attributed to a command. The standby then never decides to skip
-        // one.
+        // Stop recording which command is running, so that a crash is not attributed to a command. The standby then
+        // never decides to skip one.
         let (cursor, records): (CommandCursor?, Bool) = (
             applier.cursor.take(), exchange(&applier.recordsCommands, with: false)
         )
@@ -175,7 +177,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
 extension Applier where Machine: ~Copyable {
     package var standby: StandbyState { holder.standby }
 
-    /// The copy that must replace this applier's state before the next entry is applied, if any.
+    /// The source cluster's snapshot that must replace this standby's state before the next entry is applied, if any.
     package var completedCopy: CompletedCopy? { holder.completedCopy }
 
     /// The replicated metadata, in the form in which a snapshot stores it.

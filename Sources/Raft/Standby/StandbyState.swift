@@ -2,35 +2,37 @@
 
 /// A group's replicated record of how far it follows another cluster. See <doc:LogShipping>.
 public struct StandbyState: Sendable {
-    /// The number of steps that have been applied.
+    /// The number of standby steps, which are the log entries that change this record, that have been applied.
     public internal(set) var stepCount: UInt64 = 0
-    /// Your own data, such as the source's address. It is kept through copies and promotions.
+    /// Your own data, such as the source cluster's address. It is kept through snapshot copies and promotions.
     public internal(set) var note: [UInt8] = []
-    /// Whether the group rejects commands.
+    /// Whether the group is a standby, which follows another cluster and rejects commands.
     public internal(set) var isStandby: Bool = false
-    /// Where the source's stream continues; `nil` until a copy is complete.
+    /// Where the source cluster's stream of entries continues; `nil` until a copy of its snapshot is complete.
     public private(set) var position: ShipmentDecoder?
-    /// Whether the source's last entry has arrived. See ``ShippedEntry/endsHistory``.
+    /// Whether the source cluster's last entry has arrived. See ``ShippedEntry/endsHistory``.
     public private(set) var hasEnded: Bool = false
-    /// Why the group cannot follow any further without a new copy, if so.
+    /// Why the standby cannot follow any further without a new copy of the source cluster's snapshot, if so.
     public internal(set) var failure: String?
     /// The size of ``pending`` in bytes.
     public private(set) var pendingBytes: Int = 0
 
-    /// nil until a copy has been installed.
+    /// How far the source cluster's log is applied; nil until a copy of its snapshot has been installed.
     var source: SourceCursor?
-    /// The copy in progress. It is not saved, because members take no snapshots while it exists.
+    /// The source cluster's snapshot that is being received. It is not saved, because members take no
+    /// snapshots meanwhile.
     private(set) var copy: IncomingCopy?
-    /// ``StandbyStateMachine/localState``. It is set only in a snapshot.
+    /// The state machine's data that belongs to the standby and not to its source (``StandbyStateMachine/localState``).
+    /// It is set only in a snapshot.
     var localState: [UInt8] = []
     private var queue: Queue<ShippedEntry> = Queue()
 
     /// Creates the state of a group that has never been a standby.
     public init() {}
 
-    /// The entries that have arrived and are not applied yet. They are held in memory.
+    /// The source cluster's entries that have arrived and are not applied yet. They are held in memory.
     public var pending: ArraySlice<ShippedEntry> { queue.elements }
-    /// The source's last entry that is applied; `nil` until a copy has been installed.
+    /// The source cluster's last entry that is applied; `nil` until a copy of its snapshot has been installed.
     public var appliedIndex: LogIndex? { source?.index }
     /// How much of the source's snapshot has arrived; `nil` if no copy is in progress.
     public var copiedBytes: Int? { copy?.byteCount }
@@ -59,7 +61,8 @@ public struct StandbyState: Sendable {
         }
     }
 
-    /// - Parameter versions: The group's own; nil to accept any.
+    /// Decodes the next part of the source cluster's log, and queues its entries for applying.
+    /// - Parameter versions: The standby's own versions, which the source's must not exceed; nil to accept any.
     mutating func receive(_ bytes: [UInt8], supporting versions: Versions?) {
         guard !bytes.isEmpty, !hasEnded, failure == nil else { return }
         do throws(DecodingFailure) {
@@ -78,7 +81,8 @@ public struct StandbyState: Sendable {
         }
     }
 
-    /// Takes the next entry to apply.
+    /// Removes and returns the source cluster's next entry to apply; nil if there is none through `index`, or while a
+    /// snapshot is being copied.
     mutating func next(through index: LogIndex) -> ShippedEntry? {
         guard copy == nil, let first = queue.first, first.entry.index <= index else {
             queue.releaseRemoved()
@@ -99,8 +103,8 @@ public struct StandbyState: Sendable {
     }
 }
 
-/// The source's applied position, and the other state that its applier holds besides the sessions and the state
-/// machine.
+/// The source cluster's applied position, and the other state that its applier holds besides the
+/// sessions and the state machine.
 struct SourceCursor: Sendable {
     var index: LogIndex
     var time: ClusterTime

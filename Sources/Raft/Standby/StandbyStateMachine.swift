@@ -11,15 +11,15 @@ public protocol StandbyStateMachine: StateMachine, ~Copyable {
 
     /// Applies a command that was proposed on the standby itself. It must change only the ``localState``.
     /// - Parameters:
-    ///   - command: A command without a session stamp or token.
+    ///   - command: A command without a session stamp or idempotency token.
     ///   - context: The position and the time in the standby's own log.
     /// - Returns: The output, or `nil` to reject the command.
     mutating func applyOnStandby(_ command: consuming Command, _ context: ApplyContext) -> Output?
 
-    /// The state that belongs to the standby, and not to its source. Keep it out of your captures.
+    /// The state that belongs to the standby, and not to its source cluster. Keep it out of your captures for snapshots.
     var localState: [UInt8] { get }
 
-    /// Restores the ``localState`` after the standby has loaded a snapshot or a copy.
+    /// Restores the ``localState`` after the standby has loaded its own snapshot or a copy of the source cluster's.
     mutating func restore(localState: [UInt8])
 
     /// Tells the state machine that the group has been promoted, and executes its own commands from now on.

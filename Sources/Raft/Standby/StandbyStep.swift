@@ -13,15 +13,16 @@ public struct StandbyStep: Sendable {
     /// For `copy`, it is 1 in the last part. For `receive`, it is the last index to apply. For `promote`, it is 1 if
     /// `keepingRetries` was set.
     private(set) var number: UInt64 = 0
-    /// If it is not `nil`, it replaces ``StandbyState/note`` in the same step.
+    /// Your own data, such as the source's address. If it is not `nil`, it replaces
+    /// ``StandbyState/note`` in the same step.
     public var note: [UInt8]?
 
-    /// The maximum number of bytes that a step can carry: 16 MiB.
+    /// The maximum number of bytes of a snapshot, entries or an argument that one standby step can carry: 16 MiB.
     public static var maximumBytes: Int { 16 << 20 }
-    /// The maximum size of a note: 32 KiB.
+    /// The maximum size of the note, which is your own data in the standby's state: 32 KiB.
     public static var maximumNoteBytes: Int { 32 << 10 }
 
-    /// Changes only the note.
+    /// A step that changes only the note, which is your own data in the standby's state.
     public static var annotate: StandbyStep { StandbyStep(action: .annotate) }
 
     /// Makes the group a standby. From then on it rejects commands, and its state machine's time stands still.
@@ -40,13 +41,16 @@ public struct StandbyStep: Sendable {
         StandbyStep(action: .copy, bytes: part, number: isLast ? 1 : 0)
     }
 
-    /// Drops the copy, the pending entries and the failure. The state machine stays, but only a new copy can change it.
+    /// Drops the copy of the source's snapshot, the pending entries and the failure. The state machine stays, but only
+    /// a new copy can change it.
     public static var discard: StandbyStep { StandbyStep(action: .discard) }
 
-    /// Replaces the state with the complete copy. Every member loads it in the same way as a snapshot at startup.
+    /// Replaces the state with the complete copy of the source's snapshot. Every member loads it in the same way as a
+    /// snapshot at startup.
     public static var install: StandbyStep { StandbyStep(action: .install) }
 
-    /// Adds entries to ``StandbyState/pending``, and then applies some of those.
+    /// Adds the source cluster's entries to ``StandbyState/pending``, and then applies the pending
+    /// entries through `index`.
     /// - Parameters:
     ///   - bytes: The source's stream from ``StandbyState/position`` on. It may be empty.
     ///   - index: The last entry to apply. Nothing is applied while a copy waits to be installed.
@@ -56,7 +60,7 @@ public struct StandbyStep: Sendable {
         StandbyStep(action: .receive, bytes: bytes, number: index.rawValue)
     }
 
-    /// Makes the group execute commands again, and drops what it has not applied.
+    /// Makes the standby a primary that executes commands again, and drops the source's entries that it has not applied.
     /// - Parameter argument: For ``StandbyStateMachine/becomePrimary(_:_:)``.
     public static func promote(_ argument: [UInt8] = []) -> StandbyStep {
         StandbyStep(action: .promote, bytes: argument)
@@ -65,8 +69,8 @@ public struct StandbyStep: Sendable {
     /// Like ``promote(_:)``, for a standby whose clocks may be ahead of its source's.
     /// - Parameters:
     ///   - argument: For ``StandbyStateMachine/becomePrimary(_:_:)``.
-    ///   - keepsRetries: If `true`, the time since the source's last entry does not count against sessions and tokens.
-    ///     All members must run release 0.5.0 or later.
+    ///   - keepsRetries: If `true`, the time since the source's last entry does not count toward the expiry of sessions
+    ///     and idempotency tokens. All members must run release 0.5.0 or later.
     public static func promote(_ argument: [UInt8] = [], keepingRetries keepsRetries: Bool)
         -> StandbyStep
     {
@@ -87,7 +91,7 @@ extension StandbyStep {
         return [writer.bytes[...], bytes[...]]
     }
 
-    /// - Returns: nil if the entry holds no step.
+    /// Decodes the standby step in a log entry. Returns nil if the entry holds none.
     init?(_ entry: LogEntry) {
         var reader: ByteReader = entry.payload
         guard let action = entry.standbyAction, (try? reader.skip(1)) != nil,
