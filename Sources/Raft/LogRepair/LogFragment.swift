@@ -37,7 +37,7 @@ package struct LogFragment: Sendable {
         throw .damage(Storage.logDirectory, at: 0, "entry \(range.lowerBound) cannot be found")
     }
 
-    /// Answers a request for an entry that the fragment contains; nil if that cannot be read.
+    /// Builds the reply to a peer that repairs its log: entry `last` and some before it; nil if they cannot be read.
     func reply(through last: LogIndex, in fileSystem: any FileSystem, of identity: Identity)
         -> LogRepairMessage?
     {
@@ -56,11 +56,12 @@ package struct LogFragment: Sendable {
     }
 }
 
-/// Limits the concurrent reads for other members' repairs, because peers repeat their requests even if the disk is
-/// slow.
+/// Limits the concurrent disk reads that serve other members' log repairs, because peers repeat their requests even if
+/// the disk is slow.
 struct LendingLimit: Sendable {
     private(set) var count: Int = 0
 
+    /// Counts the start of a read for a peer's log repair.
     /// - Returns: False if too many reads are in progress.
     mutating func begin() -> Bool {
         guard count < 8 else { return false }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Collects the entries between a member's snapshot and the end of its log, from its own files and from any peer.
+/// Repairs a damaged log by collecting the entries after the member's snapshot, from its own files and from any peer.
 ///
 /// It works backwards from the end of the log, which is certain. Each entry names the index and term of the one before it. So
 /// the result is exactly the log that the member had, and no entry is truncated.
@@ -16,12 +16,12 @@ package struct LogRepair: Sendable {
     let fragments: [LogFragment]
     /// The last entry that is still missing.
     private(set) var missing: LogEnd
-    /// The entries after ``missing``, newest first.
+    /// The entries after ``missing`` that have been collected, newest first.
     private(set) var pieces: [Piece] = []
     private let isStateLost: Bool
     private var fetchedBytes: Int = 0
 
-    /// Fetched entries wait in memory. A larger gap needs a snapshot.
+    /// The limit on entries fetched from peers, because they wait in memory. A larger gap in the log needs a snapshot.
     private static var maximumBytes: Int { 512 << 20 }
 
     init(_ recovered: RecoveredLog) {
@@ -34,7 +34,8 @@ package struct LogRepair: Sendable {
 
     var isComplete: Bool { missing == origin.last && !isStateLost }
 
-    /// - Returns: False if the entries do not end with the missing one.
+    /// Adds entries that a peer has sent, and then any earlier ones that the member's own files still have.
+    /// - Returns: False if the entries do not end with the last missing entry.
     mutating func add(_ entries: [LogEntry], after previous: LogEnd) -> Bool {
         guard let last = entries.last, LogEnd(term: last.term, index: last.index) == missing,
             missing.index > origin.last.index, fetchedBytes < Self.maximumBytes

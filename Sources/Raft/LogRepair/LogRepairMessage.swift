@@ -6,7 +6,7 @@ package enum LogRepairMessage: Sendable, Equatable {
     case request(LogEnd)
     /// Consecutive entries that end with the requested one, and the entry before them.
     case entries(after: LogEnd, [LogEntry])
-    /// The sender, which is in this term, has only a snapshot that covers the requested entry.
+    /// The sender has compacted the requested entry into a snapshot. The value is the sender's current term.
     case compacted(Term)
 
     init(from reader: inout ByteReader, group: GroupID) throws(DecodingFailure) {

@@ -9,6 +9,7 @@ struct LogRewriter {
     private var state: LogState
     private var end: LogMark
 
+    /// Tries to replace the damaged log with the entries that a repair has collected.
     /// - Returns: A description of the outcome, for logging. A failure leaves either the damaged log or the repaired
     ///   one.
     static func attempt(

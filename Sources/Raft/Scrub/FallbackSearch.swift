@@ -2,17 +2,18 @@
 
 /// Looks for a snapshot from which the log rebuilds the state without a damaged value file.
 ///
-/// A rebuild puts the newer snapshots aside, so everything that it may need is verified first.
+/// Rebuilding the state renames the newer snapshots to `*.damaged`, so everything that it may need is verified first.
 package struct FallbackSearch: Sendable {
     package let file: UInt32
-    /// The last entry before the log, and the last one that is committed and durable.
+    /// The index just before the log's first entry, and the last index that is committed and durable.
     let base: LogIndex
     let end: LogIndex
     let map: LogMap
 
-    /// A larger manifest would keep the reader thread busy for too long.
+    /// The size limit for a candidate snapshot. Verifying a larger one would keep the reader thread busy for too long.
     private static var maximumBytes: Int { 1 << 30 }
 
+    /// Finds a snapshot that does not need the damaged value file, and verifies it and the log entries after it.
     /// - Returns: The newest such snapshot, zero for the start of the log, or nil.
     func run(in fileSystem: any FileSystem, of identity: Identity, _ values: ValueDirectory)
         -> LogIndex?

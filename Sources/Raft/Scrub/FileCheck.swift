@@ -3,12 +3,13 @@
 /// The part of a scrub that runs on the log thread: it makes sure that the files which a restart needs exist.
 package struct FileCheck: Sendable {
     package struct Result: Sendable {
-        /// What was missing or damaged.
+        /// Descriptions of the files that were missing or damaged.
         var findings: [String] = []
-        /// Why the files could not be written again.
+        /// Why the missing or damaged files could not be written again.
         var failure: RaftError?
         var isSnapshotMissing: Bool = false
-        /// The last entry before a new segment, if the open one was replaced. A snapshot has to cover it.
+        /// Set if the open log segment was damaged and replaced: the last entry before the new one. A snapshot has to
+        /// cover that entry.
         var lostThrough: LogIndex?
         /// The end of the part of the log that is durable.
         var logEnd: LogPosition
@@ -16,11 +17,12 @@ package struct FileCheck: Sendable {
 
     let founding: Founding
     let members: ConfigurationHistory.Step
-    /// The newest snapshot; zero if there is none.
+    /// The index of the newest snapshot, whose file must exist; zero if there is none.
     let snapshot: LogIndex
     /// A segment that the scrub could not read.
     let damagedSegment: UInt64?
 
+    /// Rewrites the missing metadata files, and starts a new log segment if the open one is missing or damaged.
     /// - Throws: If the log cannot be written any more.
     func run(in fileSystem: any FileSystem, log: inout WriteAheadLog, start: StartID?)
         throws(FileError) -> Result
@@ -45,7 +47,7 @@ package struct FileCheck: Sendable {
             }
             result.findings.append("\(Storage.segmentPath(number)) is missing or damaged")
         }
-        // The header of the new segment has the term and the vote.
+        // Replace the lost segment. The header of the new one makes the term and the vote durable again.
         do throws(FileError) { try log.roll(toHold: 0) } catch {
             guard error.reason == .noSpace else { throw error }
             result.failure = RaftError(error)

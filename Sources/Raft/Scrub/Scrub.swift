@@ -2,7 +2,7 @@
 
 /// Decides when a member verifies its files, and which step comes next. At most one job is in progress.
 struct Scrub: Sendable {
-    /// What a step depends on.
+    /// The facts about the member's log and snapshots that decide the next step of a scrub.
     struct Files {
         /// The first segment that holds entries.
         let firstSegment: UInt64?
@@ -19,31 +19,32 @@ struct Scrub: Sendable {
     private struct Pass {
         enum Stage {
             case starting
-            /// A manifest is being written, so that the pass finds the addresses of all values.
+            /// A snapshot manifest is being written, so that the scrub finds the current addresses of all values in it.
             case awaitingSnapshot(until: MonotonicTime)
             case snapshots
-            /// Where to continue in the log.
+            /// The scrub is verifying the log, and continues at this position.
             case log(LogPosition)
         }
 
-        /// nil for a full pass.
+        /// The value files that this scrub pass verifies; nil for a full pass over all files.
         let files: [UInt32]?
-        /// True unless it is a periodic pass.
+        /// True if the scrub pass was requested or follows suspected damage, so it reads faster than a periodic pass.
         let isUrgent: Bool
         var stage: Stage = .starting
         var percent: Int = 0
-        /// A pass that meets a damaged manifest starts again, once, with the manifest that replaces it.
+        /// True if a damaged manifest has kept values from being verified. The scrub pass then starts again, once, with
+        /// the manifest that replaces it.
         var hasMissedValues: Bool = false
         var hasRestarted: Bool = false
     }
 
     /// When ``next(_:isHeld:at:)`` has something to do; nil while a job is in progress, or if nothing is planned.
     private(set) var deadline: MonotonicTime?
-    /// The number of passes that have begun.
+    /// The number of scrub passes that have begun.
     private(set) var passCount: Int = 0
     /// Whether the state has value files.
     var hasValueFiles: Bool = false
-    /// The durable end of the log at the last ``FileCheck``. A pass verifies the log up to there.
+    /// The durable end of the log at the last ``FileCheck``. A scrub pass verifies the log up to there.
     var logEnd: LogPosition = LogPosition(segment: 0, offset: 0)
     private let interval: Interval?
     private let rate: ScrubRate
@@ -51,7 +52,7 @@ struct Scrub: Sendable {
     private var isRequested: Bool = false
     private var suspectFiles: [UInt32] = []
     private var isBusy: Bool = false
-    /// The stored time, or that of the last full pass; nil until it is known.
+    /// When the last full scrub ended or, without one, when the member began to wait for it; nil until read from disk.
     private var lastTime: ClusterTime?
     private var nextPeriodic: MonotonicTime?
     /// The log segments whose damage has been reported. Compaction deletes them eventually.
@@ -59,11 +60,11 @@ struct Scrub: Sendable {
     private var finishedCount: Int = 0
     private var readBytes: Int = 0
 
-    /// The size of one step.
+    /// The number of bytes that one step of a scrub reads.
     static var stepBytes: Int { 256 << 10 }
-    /// How much faster than the rate an urgent pass reads.
+    /// How many times faster than the configured scrub rate an urgent pass reads.
     private static var speedup: Int { 8 }
-    /// The time from a start to a periodic pass that is overdue.
+    /// How long after the member's start an overdue periodic scrub begins.
     private static var startDelay: Interval { .seconds(600) }
 
     init(_ configuration: NodeConfiguration) {
@@ -72,7 +73,7 @@ struct Scrub: Sendable {
 
     var isInFullPass: Bool { pass != nil && pass?.files == nil }
 
-    /// Whether some files wait to be verified.
+    /// Whether value files suspected of damage wait to be verified, or an urgent scrub pass is in progress.
     var verifiesFiles: Bool { !suspectFiles.isEmpty || pass?.isUrgent == true }
 
     mutating func request() {
@@ -80,7 +81,7 @@ struct Scrub: Sendable {
         if !isBusy { deadline = .zero }
     }
 
-    /// Schedules a pass that verifies the values in these files.
+    /// Schedules an urgent scrub pass that verifies the values in these value files.
     mutating func verify(files: [UInt32]) {
         suspectFiles += files.filter { !suspectFiles.contains($0) }
         if !isBusy, pass?.isUrgent != true { deadline = .zero }
@@ -106,7 +107,8 @@ struct Scrub: Sendable {
 
     // MARK: Steps
 
-    /// - Parameter isHeld: Whether repairs have to catch up first.
+    /// Returns the next step of the scrub, and starts a pass if one is due; nil if there is nothing to do now.
+    /// - Parameter isHeld: Whether the scrub must pause until the repairs of damaged values have caught up.
     mutating func next(_ files: Files, isHeld: Bool, at now: Moment) -> Step? {
         guard let due = deadline, now.monotonic >= due else { return nil }
         // Check again soon, unless a job begins below.
@@ -120,10 +122,10 @@ struct Scrub: Sendable {
         guard !isHeld else { return nil }
         let firstSegment: UInt64 = files.firstSegment ?? max(1, logEnd.segment)
         switch current.stage {
-        // The pass leaves damaged segments out, so a snapshot has to cover their entries.
+        // Take a snapshot first, to list all values and to cover the entries of damaged segments, which a pass skips.
         case .starting
         where (hasValueFiles || hasDamagedLog(from: firstSegment)) && !files.isSnapshotCurrent:
-            // The wait needs a timeout, because no snapshot can begin while an entry waits for a value.
+            // Wait for the snapshot with a timeout, because none can begin while an entry waits for a value.
             pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
             return .takeSnapshot
         case .awaitingSnapshot(let end) where files.isTakingSnapshot && now.monotonic < end:
@@ -144,7 +146,7 @@ struct Scrub: Sendable {
         if exchange(&isRequested, with: false) {
             (pass, suspectFiles) = (Pass(files: nil, isUrgent: true), [])
         } else if !suspectFiles.isEmpty, pass?.isUrgent != true {
-            // A periodic pass that this interrupts is still due afterwards.
+            // Verify the suspect value files first. A periodic pass that this interrupts is still due afterwards.
             pass = Pass(files: exchange(&suspectFiles, with: []), isUrgent: true)
         } else if pass == nil, let nextPeriodic, now >= nextPeriodic {
             pass = Pass(files: nil, isUrgent: false)

@@ -4,7 +4,7 @@
 package enum ScrubJob: Sendable {
     /// Reads the time of the last full scrub. If none is stored, it stores this time.
     case recall(ClusterTime)
-    /// Opens the snapshots. With `files`, only the values in those files are verified.
+    /// Begins a scrub pass by opening the snapshots. With `files`, only the values in those value files are verified.
     case begin(files: [UInt32]?)
     /// Verifies the next values, or the next part of a snapshot file.
     case proceed
@@ -17,24 +17,24 @@ package enum ScrubJob: Sendable {
 /// The result of a ``ScrubJob``.
 package struct ScrubReport: Sendable {
     enum Subject: Sendable {
-        /// The stored time, and whether it is the time of a finished scrub.
+        /// The time in the scrub's record file, and whether a scrub finished then or the member began to wait for one.
         case recalled(ClusterTime, hasFinished: Bool)
-        /// The bytes of values and snapshots that are done, and their total.
+        /// How many bytes of values and snapshots have been verified, and how many there are in total.
         case snapshots(done: Int, total: Int, isFinished: Bool)
-        /// Where to continue; nil if the segment is damaged.
+        /// Where the verification of the log continues; `next` is nil if the segment is damaged.
         case log(segment: UInt64, next: LogPosition?)
         case recorded
     }
 
     var subject: Subject
     var readBytes: Int = 0
-    /// The bytes to charge, which are more than ``readBytes`` for short reads.
+    /// The bytes to count against the scrub's rate limit, which are more than ``readBytes`` for short reads.
     var cost: Int = 0
     /// The first damage that only a new snapshot can repair.
     var error: RaftError?
-    /// The number of such findings.
+    /// The number of findings of damage that only a new snapshot can repair.
     var findingCount: Int = 0
-    /// Whether that damage has kept values from being verified.
+    /// Whether damage to a snapshot has kept the values that it refers to from being verified.
     var hidesValues: Bool = false
 
     mutating func note(_ found: RaftError) {

@@ -26,27 +26,27 @@ struct ScrubReader: Sendable {
 
     private struct ValueCursor: Sendable {
         let manifest: Manifest
-        /// False once a newer snapshot has been stored, which may have freed some of its files.
+        /// False once a newer snapshot has been stored, which may have freed some of this manifest's value files.
         var isNewest: Bool = true
         var nextBlock: Int = 0
-        /// What is left of the previous block.
+        /// The addresses from the last block read from the manifest whose values have not been verified yet.
         var addresses: ArraySlice<ValueAddress> = []
     }
 
     private let fileSystem: any FileSystem
     private let identity: Identity
     private let values: ValueDirectory
-    /// nil for a full pass.
+    /// The value files that this scrub pass verifies; nil for a full pass over all files.
     private var files: Set<UInt32>?
     private var cursor: ValueCursor?
-    /// The snapshots that are left, and how far the first has been read.
+    /// The snapshots that remain to be verified, and how far the first has been read.
     private var indexes: [LogIndex] = []
     private var current: (snapshot: OpenSnapshot, offset: Int, checksum: UInt32)?
     private var progress: (done: Int, total: Int) = (0, 0)
     private var needsRestart: Bool = false
     private var hasOpenedManifest: Bool = false
 
-    /// What the read of a short value counts as.
+    /// The minimum number of bytes that one read counts against the scrub's rate limit.
     private static var smallestRead: Int { 4096 }
 
     init(fileSystem: any FileSystem, identity: Identity, values: ValueDirectory) {
@@ -55,7 +55,7 @@ struct ScrubReader: Sendable {
         self.values = values
     }
 
-    /// Call it after a snapshot has been stored. The new file needs no verification.
+    /// Updates the scrub pass after a snapshot has been stored. The new file needs no verification.
     mutating func noteNewSnapshot(at index: LogIndex) {
         cursor?.isNewest = false
         let kept: [LogIndex] = (try? SnapshotStore.indexes(in: fileSystem)) ?? []
@@ -69,7 +69,7 @@ struct ScrubReader: Sendable {
         if cursor?.isNewest == false { (cursor, needsRestart) = (nil, true) }
     }
 
-    /// Ends the pass.
+    /// Ends the scrub pass, and closes its files.
     mutating func close() { (cursor, current, indexes) = (nil, nil, []) }
 
     mutating func run(_ job: ScrubJob) -> ScrubReport {
@@ -104,7 +104,7 @@ struct ScrubReader: Sendable {
     }
 
     private mutating func begin() {
-        // An open handle would hide that its file has been deleted.
+        // Close the cached handles of value files, because an open handle would hide that its file has been deleted.
         values.closeIdleHandles()
         let all: [LogIndex] = (try? SnapshotStore.indexes(in: fileSystem)) ?? []
         (indexes, current) = (files == nil ? all : [], nil)
@@ -156,7 +156,7 @@ struct ScrubReader: Sendable {
             let start: (snapshot: OpenSnapshot, offset: Int, checksum: UInt32) =
                 if let current { current } else { (try OpenSnapshot(index, in: fileSystem), 0, 0) }
             let rest: Int = start.snapshot.size - start.offset
-            // The last part includes the whole checksum.
+            // The last read of a snapshot file must include all four bytes of the checksum at its end.
             let isLast: Bool = rest < Scrub.stepBytes + 4
             var bytes: [UInt8] = []
             let count: Int = try fileSystem.read(
@@ -208,8 +208,8 @@ struct ScrubReader: Sendable {
         }
         let successor: SegmentReader? = openSuccessor() ?? openSuccessor()
         successor?.close()
-        // Only the successor's header records where a closed segment ends. If that is damaged, the next step reports
-        // it.
+        // Only the next segment's header records where a closed segment ends. If that header is damaged, the next step
+        // of the scrub reports it.
         let end: Int =
             successor?.header.previous.position.offset
             ?? (segment == range.upperBound.segment ? range.upperBound.offset : 0)

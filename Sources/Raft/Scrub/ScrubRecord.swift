@@ -21,6 +21,7 @@ struct ScrubRecord {
         self.hasFinished = hasFinished
     }
 
+    /// Reads the time of the last full scrub from its file.
     /// - Returns: nil if the file is missing, damaged or of another format.
     init?(in fileSystem: any FileSystem) {
         guard let file = try? fileSystem.open(Self.path, .read) else { return nil }

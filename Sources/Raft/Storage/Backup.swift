@@ -8,17 +8,17 @@
 /// ```
 /// The value describes the file and does not hold its data. See <doc:BackupAndRecovery>.
 public struct Backup: Hashable, Sendable, CustomStringConvertible {
-    // The file is an unchanged snapshot file. A new data directory holds it under the name `path`.
+    // A backup file has the format of a snapshot file. A new data directory holds it under the name `path`.
 
     /// The cluster from which the backup was taken.
     public let cluster: ClusterID
     /// The index of the last entry that the backup covers.
     public var index: LogIndex { origin.last.index }
-    /// The term of that entry.
+    /// The term of the last entry that the backup covers.
     public var term: Term { origin.last.term }
-    /// The cluster time of that entry.
+    /// The cluster time of the last entry that the backup covers.
     public var time: ClusterTime { origin.time }
-    /// The members of the cluster at that entry. A restored cluster has its own members.
+    /// The members of the cluster at the last entry that the backup covers. A restored cluster has its own members.
     public var members: [Peer] { origin.members }
     /// The machine version that a program must support to restore the backup.
     public var machineVersion: MachineVersion { origin.versions.machine }
@@ -35,13 +35,14 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
     package let origin: Origin
     package let snapshot: Snapshot
     let group: GroupID
-    /// The byte offset at which the state begins, after the snapshot header.
+    /// The byte offset in the backup file at which the replicated state begins, after the snapshot header.
     private let start: Int
 
     /// The name of the backup file in a data directory.
     package static let path = "backup"
     private static let temporaryPath = "backup.tmp"
-    /// The number of bytes that are read at a time. It exceeds the size of everything before the client sessions.
+    /// The number of bytes of a backup that are read at a time. It exceeds the size of everything that precedes the
+    /// client sessions in the file.
     fileprivate static let partBytes = 4 << 20
 
     /// Reads a whole backup file and verifies its length and checksum.
@@ -87,7 +88,7 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
     private struct Reading {
         let length: Int
         var beginning: [UInt8] = []
-        /// The trailer. It is incomplete only if the file is shorter than a trailer.
+        /// The file's trailer, which holds its length and checksum. It is incomplete only if the file is too short.
         var end: [UInt8] = []
         /// The checksum of everything before the stored checksum, which is the last four bytes.
         var checksum: UInt32 = 0

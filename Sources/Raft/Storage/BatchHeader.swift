@@ -2,7 +2,7 @@
 
 /// The header that precedes the records of a batch.
 ///
-/// A batch holds what one job made durable. The records of its entries follow this header, and are padded to a
+/// A batch holds what one log job made durable. The records of its entries follow this header, and are padded to a
 /// multiple of 512 bytes, where the next batch starts. Fields are little endian, and checksums are salted with
 /// ``SegmentLife/seed``:
 ///
@@ -25,7 +25,7 @@
 struct BatchHeader: Sendable {
     static let length = 128
     private static let magic: UInt64 = 0x6863_7442_7466_6152
-    /// `RaftGrup`, in segments of format 1; the layout is the same.
+    /// The magic number of a batch in segments of format 1: `RaftGrup`. The header's layout is unchanged.
     private static let legacyMagic: UInt64 = 0x7075_7247_7466_6152
 
     /// The state of the log after this batch.
@@ -36,11 +36,11 @@ struct BatchHeader: Sendable {
     var mark: LogMark
     /// The header checksum of the previous batch.
     var previousChecksum: UInt32
-    /// How many bytes of records follow.
+    /// How many bytes of entry records follow the batch header.
     var payloadLength: Int
-    /// How many records follow.
+    /// How many entry records follow the batch header.
     var recordCount: Int
-    /// The checksum of the records.
+    /// The checksum of the batch's entry records.
     var payloadChecksum: UInt32
     /// The checksum of this header, which the next batch repeats to form a chain. Reading and writing both set it.
     private(set) var checksum: UInt32 = 0

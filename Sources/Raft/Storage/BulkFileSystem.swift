@@ -2,8 +2,8 @@
 
 /// A file system that can control the page cache, and make large sequential writes cheaper. None of this changes what is durable.
 protocol BulkFileSystem: FileSystem {
-    /// Extends a file by a range that reads as zeros, and that later writes find space for.
-    /// - Returns: False if that has failed, so that the caller has to write zeros.
+    /// Extends a file by a range that reads as zeros, and reserves disk space for later writes to that range.
+    /// - Returns: False if the space could not be reserved, so that the caller has to write zeros.
     func preallocate(_ file: FileHandle, _ part: Range<Int>) -> Bool
 
     /// Removes a synced range from the page cache.
@@ -19,7 +19,7 @@ protocol BulkFileSystem: FileSystem {
 
 /// Writes a file from its start. One thread at a time may use it, and not after an error.
 protocol UncachedWriter: Sendable {
-    /// May keep the last bytes in memory.
+    /// Appends bytes to the file. The last of them may stay in memory until ``finish()``.
     func append(_ bytes: [UInt8]) throws(FileError)
     /// Writes the remaining bytes. The file then takes ordinary writes again.
     func finish() throws(FileError)

@@ -5,18 +5,19 @@
 /// A member announces its ``StartID``, and its peers remember the last one for as long as they run. The guard relies on
 /// the peers that answer at once: a start cannot wait for the others, because they may be waiting for it.
 package struct CopyGuard: Sendable {
-    /// See ``Transport/inquire(at:about:)``.
+    /// Asks the member at an address what it knows about a starting member. See ``Transport/inquire(at:about:)``.
     package typealias Inquire = @Sendable (_ address: String, _ about: MemberID) -> InquiryAnswer?
 
-    /// The addresses to ask besides those of the members that the directory knows.
+    /// The peer addresses to ask about this member's last start, besides those stored in the data directory.
     private let addresses: [String]
     private let tag: UInt32
     private let inquire: Inquire
     private let announce: @Sendable (StartID) -> Void
 
+    /// Creates the guard that keeps a member from starting on a copy of its data directory.
     /// - Parameters:
     ///   - tag: A random number for this start.
-    ///   - announce: Called with the start that the peers are to remember, once it is durable.
+    ///   - announce: Called with the id of this start, once it is durable, for the peers to remember.
     package init(
         _ configuration: NodeConfiguration, tag: UInt32, inquire: @escaping Inquire,
         announce: @escaping @Sendable (StartID) -> Void
@@ -27,7 +28,7 @@ package struct CopyGuard: Sendable {
         self.announce = announce
     }
 
-    /// Checks a locked directory, and records and announces this start.
+    /// Checks that a locked data directory is not a copy, then records this start and announces it to the peers.
     /// - Parameter founding: The directory's owner; nil if it is new.
     /// - Throws: `.directoryUnusable` if the directory is a copy, which is then left unchanged. Also `.inputOutput`.
     /// - Returns: The start that was announced.
@@ -40,7 +41,8 @@ package struct CopyGuard: Sendable {
                     + names.joined(separator: " and "))
         }
         guard let founding, founding.isEstablished else {
-            // Otherwise a copy from the first run would leave no trace in a directory that it is written over.
+            // Record even the first start, so that a copy from the first run is detected if it is written over a later
+            // directory.
             if record.latest == nil { _ = record.advance(tag: tag) }
             return nil
         }
@@ -53,7 +55,8 @@ package struct CopyGuard: Sendable {
         return start
     }
 
-    /// Asks at each address once, and also at those where the peers have last seen the member.
+    /// Asks each address once what it knows about the starting member, and also the addresses at which those peers have
+    /// last seen the member.
     /// - Returns: The answers from the member's own cluster.
     private func ask(
         _ addresses: [String], about identity: Identity
@@ -93,7 +96,7 @@ package struct CopyGuard: Sendable {
         }
     }
 
-    /// What to do with a copy of a data directory.
+    /// The advice for an operator who has tried to start a member on a copy of its data directory.
     static func advice(for location: String) -> String {
         "To make an independent cluster from a copy, run DisasterRecovery in \(location)"
     }

@@ -19,7 +19,7 @@
 /// | 72 | 1 | number of suspects |
 /// | 73 | … | suspects: index 8, offset 4, traps 4, kills 4, three flags of 1; then zeros up to byte 512 |
 package enum CrashFile {
-    /// The words that change while the member runs.
+    /// The 8-byte words of the crash file that change while the member runs. The raw value is the word's position.
     enum Word: Int {
         case index = 1
         case offset = 2
@@ -31,7 +31,7 @@ package enum CrashFile {
     private static let version: UInt32 = 1
     private static let length: Int = 512
 
-    /// Reads the history, including the end of the last run, and that run's start and executable.
+    /// Reads the crash history, including how the last run ended, and that run's start number and executable id.
     static func read(in fileSystem: any FileSystem) -> (
         history: CrashHistory, start: UInt64, program: UInt64
     )? {
@@ -45,7 +45,7 @@ package enum CrashFile {
     }
 
     /// Records the start of a run in a locked directory.
-    /// - Returns: The history that the run begins with, and the open file; nil if it cannot be written.
+    /// - Returns: The crash history that the run begins with, and the open crash file, or nil if it cannot be written.
     package static func beginRun(
         in fileSystem: any FileSystem, isNewMember: Bool, program: UInt64
     ) -> (history: CrashHistory, file: FileHandle?) {
@@ -66,7 +66,7 @@ package enum CrashFile {
                 fileSystem.close(file)
             }
         }
-        // Otherwise the next start would mistake the end of the previous run for the end of this one.
+        // Remove the stale crash file, or the next start would mistake the end of the previous run for this one's.
         try? fileSystem.remove(path)
         history.recordUnknownRuns()
         return (history, nil)

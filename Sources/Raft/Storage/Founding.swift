@@ -24,10 +24,10 @@ package struct Founding: Hashable, Sendable {
     package let origin: Origin
     /// True once the bootstrap is complete, because all initial members are known to have agreed.
     package var isEstablished: Bool
-    /// True if it was read in format 2: the directory has to be migrated before it is used.
+    /// True if the identity file has format 2, so the data directory has to be migrated before it is used.
     package var isLegacy = false
 
-    /// Creates the record in memory only.
+    /// Creates the contents of an identity file, without writing it.
     package init(_ identity: Identity, from origin: Origin, isEstablished: Bool = false) {
         self.identity = identity
         self.origin = origin
@@ -40,7 +40,7 @@ package struct Founding: Hashable, Sendable {
     private static let version: UInt32 = 5
     private static let legacyVersion: UInt32 = 2
     private static let blockLength = 4096
-    /// The limit on the file's size. It is far more than two copies of a cluster's addresses need.
+    /// The limit on the identity file's size. It is far more than two copies of a cluster's addresses need.
     private static let maximumLength = 1 << 20
 
     /// Reads the identity file, and rewrites it if one of its two copies is damaged.
@@ -57,7 +57,7 @@ package struct Founding: Hashable, Sendable {
         }
         let founding = try decodeAny(bytes)
         if !founding.isLegacy, bytes != founding.encoded() {
-            // One intact copy is enough to start. If the rewrite fails, the next start tries again.
+            // One intact copy of the identity is enough to start. If the rewrite fails, the next start tries again.
             let isMended = (try? founding.store(in: fileSystem)) != nil
             tell(
                 "one of the two copies in \(path) is damaged; "
@@ -68,7 +68,7 @@ package struct Founding: Hashable, Sendable {
         return founding
     }
 
-    /// As ``load(from:tell:)``, but changes nothing, so the directory need not be locked.
+    /// Reads the identity file like ``load(from:tell:)``, but changes nothing, so the directory need not be locked.
     package static func read(from fileSystem: any FileSystem) throws(RaftError) -> Founding? {
         if let bytes = try contents(in: fileSystem) { return try decodeAny(bytes) }
         try requireUnused(fileSystem)
@@ -89,7 +89,7 @@ package struct Founding: Hashable, Sendable {
         }
     }
 
-    /// The bytes of the file, with zeros in place of one unreadable block; nil if the file is missing.
+    /// The bytes of the identity file, with zeros in place of one unreadable block; nil if the file is missing.
     private static func contents(in fileSystem: any FileSystem) throws(RaftError) -> [UInt8]? {
         do throws(FileError) {
             let file = try fileSystem.open(path, .read)
@@ -147,7 +147,7 @@ package struct Founding: Hashable, Sendable {
         return copy + copy
     }
 
-    /// Decodes the first intact copy.
+    /// Decodes the first intact copy of the two that the identity file holds.
     private static func decodeAny(_ bytes: [UInt8]) throws(RaftError) -> Founding {
         var damage: RaftError?
         for offset in stride(from: 0, to: max(bytes.count, 1), by: blockLength) {

@@ -5,6 +5,7 @@
 /// Recovery skips an older segment with a damaged header, because the next header has the term and the vote. The newest
 /// has no successor. Two valid headers differ in several bits, so at most one is a single flip away from the damaged one.
 enum HeaderCorrection {
+    /// Tries to correct one flipped bit in the header of the newest log segment, and syncs the correction.
     /// - Returns: A description of the damage; nil if the header is intact, or could not be corrected.
     static func attempt(in fileSystem: any FileSystem, of identity: Identity) -> String? {
         guard let number = try? Storage.segmentNumbers(in: fileSystem).last,

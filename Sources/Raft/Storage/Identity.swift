@@ -6,10 +6,9 @@ package struct Identity: Hashable, Sendable {
     package let cluster: ClusterID
     /// The group whose log the member stores.
     package let group: GroupID
-    /// The member.
+    /// The member's id.
     package let member: MemberID
 
-    /// Creates an identity.
     package init(cluster: ClusterID, group: GroupID = .first, member: MemberID) {
         self.cluster = cluster
         self.group = group
@@ -26,7 +25,7 @@ extension Identity: CustomStringConvertible {
 }
 
 extension Identity {
-    /// Writes 32 bytes.
+    /// Writes the cluster, group and member ids in 32 bytes.
     func write(to writer: inout ByteWriter) {
         writer.write(cluster.high)
         writer.write(cluster.low)
@@ -34,7 +33,7 @@ extension Identity {
         writer.write(UInt64(member.rawValue))
     }
 
-    /// Reads 32 bytes.
+    /// Reads the cluster, group and member ids from 32 bytes.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         cluster = ClusterID(high: try reader.read(), low: try reader.read())
         group = GroupID(try reader.read())

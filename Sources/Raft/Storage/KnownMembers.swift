@@ -29,12 +29,12 @@ package struct KnownMembers: Sendable {
         self.fileSystem = fileSystem
     }
 
-    /// The stored members, or those of `known` if these are newer.
+    /// The members in the `members` file, or those of `known` if the file is older or cannot be read.
     package func newest(since known: ConfigurationHistory.Step) -> [Peer] {
         stored(since: known) ?? known.configuration.members
     }
 
-    /// The stored members; nil if the file is missing, damaged, or older than `known`.
+    /// The members in the `members` file; nil if it is missing, damaged, or older than `known`.
     func stored(since known: ConfigurationHistory.Step) -> [Peer]? {
         guard let stored = try? load(), stored.index >= known.index else { return nil }
         return stored.configuration.members
@@ -55,7 +55,7 @@ package struct KnownMembers: Sendable {
         guard step.index > .zero || step.configuration.members.count == 1, (try? load()) != step
         else { return }
         do throws(FileError) { try store(step) } catch {
-            // The next start tries again.
+            // The failure is harmless: the next start tries again to write the `members` file.
             try? fileSystem.remove(Self.temporaryPath)
         }
     }

@@ -33,12 +33,12 @@ public struct LogJob: Sendable {
 
 /// A notification that log jobs have become durable.
 public struct LogJobsDone: Sendable {
-    /// The sequence number of the last durable job. All earlier jobs are durable too.
+    /// The sequence number of the last durable log job. All earlier jobs are durable too.
     public let through: UInt64
     /// The file positions of some of the entries, for the member's index of its log.
     public let placements: [LogPlacement]
 
-    /// Creates a completion.
+    /// Creates a notification that log jobs have become durable.
     public init(through: UInt64, placements: [LogPlacement]) {
         self.through = through
         self.placements = placements
@@ -56,7 +56,7 @@ public struct LogReadJob: Sendable {
     /// The number of bytes of entries after which to stop. At least one entry is read.
     public let maximumBytes: Int
 
-    /// Creates a request.
+    /// Creates a request to read log entries from disk.
     public init(from: LogIndex, through: LogIndex, position: LogPosition, maximumBytes: Int) {
         self.from = from
         self.through = through
@@ -67,7 +67,7 @@ public struct LogReadJob: Sendable {
 
 /// A position in the log's segment files.
 public struct LogPosition: Hashable, Comparable, Sendable {
-    /// The number of the segment.
+    /// The number of the log segment file.
     public let segment: UInt64
     /// The byte offset in the segment at which a batch of records starts.
     public let offset: Int
@@ -88,12 +88,12 @@ public struct LogPosition: Hashable, Comparable, Sendable {
 public struct LogPlacement: Hashable, Sendable {
     /// The first entry of the batch.
     public let index: LogIndex
-    /// Where the batch starts.
+    /// The position in the segment files at which the batch starts.
     public let position: LogPosition
     /// Whether this batch supersedes previously written entries from ``index`` on.
     public let truncates: Bool
 
-    /// Creates a placement.
+    /// Creates a placement: the file position of the batch that starts with an entry.
     public init(index: LogIndex, position: LogPosition, truncates: Bool) {
         self.index = index
         self.position = position

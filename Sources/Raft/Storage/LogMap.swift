@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A sparse index from log entries to positions in the segment files, with about one placement per 64 KiB.
+/// A sparse index from log entries to positions in the segment files, with about one placement (a batch's first index
+/// and its position) per 64 KiB.
 ///
 /// An entry between two placements is found by reading on from the earlier one. The map is kept with the log's other
 /// in-memory state, and receives the placements of each completed write. The reader thread needs only the jobs that
 /// the map creates.
 package struct LogMap: Sendable, Equatable {
-    /// The placements, in strictly ascending order of position and of index. The one exception is a truncation
-    /// without entries, which may share its index with the later batch that holds that entry.
+    /// The indexed batches, in strictly ascending order of file position and of first index. The one exception is a
+    /// truncation without entries, which may share its index with the later batch that holds that entry.
     private(set) var placements: [LogPlacement] = []
 
     /// Creates the map of an empty log.
@@ -18,10 +19,10 @@ package struct LogMap: Sendable, Equatable {
         placements.last { $0.index <= index }?.position
     }
 
-    /// Creates a map from the placements of another.
+    /// Creates a map from the batch positions that another map has recorded.
     init(_ placements: [LogPlacement]) { self.placements = placements }
 
-    /// Adds the placement of a batch.
+    /// Records the first index and the file position of a batch.
     ///
     /// Placements must be added in batch order. One that truncates removes the placements of the discarded entries.
     package mutating func note(_ placement: LogPlacement) {
@@ -38,7 +39,7 @@ package struct LogMap: Sendable, Equatable {
         placements.append(placement)
     }
 
-    /// The position at which to start reading to find an entry; nil if the entry precedes the first placement.
+    /// The file position at which to start reading to find an entry; nil if it precedes the first indexed batch.
     /// - Complexity: O(log(number of placements)).
     package func position(for index: LogIndex) -> LogPosition? {
         slot(for: index).map { placements[$0].position }
@@ -50,7 +51,7 @@ package struct LogMap: Sendable, Equatable {
     /// The rest needs another job. All requested entries must be durable. The log may be truncated while the job
     /// runs, so the receiver must compare the terms of the result with the log's.
     /// - Parameter maximumBytes: The number of bytes of entries after which reading stops. One entry is always read.
-    /// - Returns: Nil if `from` precedes the first placement.
+    /// - Returns: Nil if `from` precedes the first indexed batch.
     package func readJob(
         from: LogIndex, through: LogIndex, maximumBytes: Int
     ) -> LogReadJob? {
@@ -68,7 +69,7 @@ package struct LogMap: Sendable, Equatable {
             maximumBytes: maximumBytes)
     }
 
-    /// Removes the placements at or after a position.
+    /// Forgets the indexed batches at or after a file position.
     mutating func remove(from position: LogPosition) {
         while let last = placements.last, last.position >= position { placements.removeLast() }
     }
@@ -92,12 +93,12 @@ package struct LogMap: Sendable, Equatable {
         return nil
     }
 
-    /// Removes the placements in all segments before `segment`.
+    /// Forgets the indexed batches in all segments before `segment`.
     mutating func remove(before segment: UInt64) {
         placements.removeAll { $0.position.segment < segment }
     }
 
-    /// The last placement at or before `index`.
+    /// The array position of the last indexed batch that starts at or before entry `index`.
     private func slot(for index: LogIndex) -> Int? {
         var low = 0
         var high = placements.count
@@ -109,19 +110,19 @@ package struct LogMap: Sendable, Equatable {
     }
 }
 
-/// Decides which batches get a placement in the map.
+/// Decides which batches have their file position recorded in the log's sparse index, the ``LogMap``.
 ///
 /// These are the first batch with entries in each segment, one batch per `interval` bytes, and every batch that
 /// truncates.
 struct PlacementRule: Sendable {
-    /// The number of bytes of batches between two placements.
+    /// The number of bytes of batches between two batches whose positions are indexed.
     let interval: Int
     private var segment: UInt64 = 0
     private var bytesSinceLast = 0
 
     init(interval: Int) { self.interval = interval }
 
-    /// The placement of a batch, if it gets one.
+    /// Returns a batch's record for the log's sparse index; nil if the batch is not indexed.
     /// - Parameters:
     ///   - first: The batch's first entry.
     ///   - truncateFrom: The first entry that the batch discards.

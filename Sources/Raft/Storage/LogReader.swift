@@ -10,24 +10,25 @@ package struct LogReader: Sendable {
     /// A request to the reader thread.
     package enum Job: Sendable {
         case read(ReplicaLogRead)
-        /// Prepare this range of a spare segment, provided that a whole spare leaves `reserve` bytes free.
+        /// Prepare this range of the spare (the next log segment), if a whole spare leaves `reserve` bytes free.
         case prepareSegment(Range<Int>, reserve: Int, isForBulk: Bool)
         /// Delete the segments before this one, whose entries are no longer needed.
         case removeSegments(before: UInt64)
-        /// Keep those of the compacted segments that a ``LogHold`` needs. Their removal follows.
+        /// Keep the compacted segments that log shipping still needs (see ``LogHold``). A job to remove the segments
+        /// follows.
         case retainSegments([RetainedSegment])
         indirect case reviewRetention(RetentionReview)
-        /// Free the space of the retained files, for a member that has no replica.
+        /// Delete the files that were retained for log shipping, to free space for a member that is not serving.
         case removeRetained
         /// Report when all earlier jobs are done.
         case comeToRest
-        /// Compute the checksum of the state after this entry.
+        /// Compute the checksum of the state machine's state after this entry.
         case digest(LogIndex, @Sendable () -> UInt64)
         case snapshot(SnapshotJob)
-        /// Keep the bytes of a command for a bug report.
+        /// Save the bytes of a command at which the member has crashed, for a bug report.
         case saveCommand(ByteReader, at: CommandPosition)
         case scrub(ScrubJob)
-        /// Read entries for a member whose log is damaged.
+        /// Read entries to send to a peer whose log is damaged.
         indirect case lendEntries(LogFragment, through: LogIndex, to: MemberID)
     }
 
@@ -69,9 +70,9 @@ package struct LogReader: Sendable {
     package enum Done: Sendable {
         case read(ReplicaLogRead, [LogEntry])
         case preparedPartOfSegment
-        /// The spare is complete. `free` is the remaining disk space in bytes, or nil if that is unknown.
+        /// The spare log segment is complete. `free` is the remaining disk space in bytes, or nil if that is unknown.
         case preparedSegment(free: Int?)
-        /// Not fatal: without a spare, the log thread creates the next segment itself.
+        /// The spare segment could not be prepared. That is not fatal: the log thread creates the next one itself.
         case failedToPrepareSegment(FileError)
         case removedSegments
         indirect case retentionReviewed(RetentionReport)
@@ -80,33 +81,33 @@ package struct LogReader: Sendable {
         case snapshotAppended
         /// The snapshot is durable. The `StoredState` is set if the state machine reads its state from the file.
         case snapshotFinished(Snapshot, StoredState?)
-        /// Not fatal: the log still has all entries that the snapshot would have covered.
+        /// The snapshot could not be written. That is not fatal: the log still has all entries it would have covered.
         case snapshotFailed(FileError)
         /// The snapshot was abandoned because of the state machine, not the disk.
         case stateNotEncoded(EncodingFailure)
-        /// The bytes are empty if the snapshot no longer exists or cannot be read.
+        /// A part of a snapshot to send to a member; empty if the snapshot no longer exists or cannot be read.
         case snapshotRead(Snapshot, from: Int, [UInt8], for: MemberID)
-        /// A part for a backup; nil if the snapshot no longer exists or cannot be read.
+        /// A part of a snapshot for a backup; nil if the snapshot no longer exists or cannot be read.
         case snapshotLent([UInt8]?)
         /// Reported instead of a backup's part, usually the last one: the bytes read do not match their checksum.
         case snapshotDamaged(LogIndex, RaftError)
         /// The number of bytes of the incoming snapshot that have been written.
         case snapshotReceived(Int)
         case snapshotNotReceived(FileError)
-        /// The error is set if the received snapshot was not stored.
+        /// The outcome of verifying and storing a received snapshot. The error is set if it was not stored.
         case snapshotAdopted(Snapshot, RaftError?)
         /// A snapshot failed its verification.
         case snapshotCorrupt(Snapshot, RaftError)
-        /// The error is set if the snapshot could not be verified, or the older ones could not be deleted.
+        /// The snapshots older than this one were deleted, unless the error says that verifying or deleting failed.
         case keptOnly(Snapshot, RaftError?)
-        /// The older snapshots stay, because a value of this one needs a repair.
+        /// The older snapshots were not deleted, because a value that this snapshot refers to needs a repair.
         case keptOlder(than: Snapshot)
-        /// Zero stands for the start of the log, and nil for no such snapshot.
+        /// The newest snapshot that does not need a damaged value file: zero for the start of the log, nil if none.
         case foundSnapshot(LogIndex?, without: UInt32)
-        /// The job needs a value that is being repaired. Submit it again soon.
+        /// The snapshot job needs a damaged value that is being repaired. Submit the job again soon.
         case postponed(SnapshotJob)
         case scrubbed(ScrubReport)
-        /// nil if the entries cannot be read.
+        /// The reply with entries for a peer that repairs its log; nil if the entries cannot be read.
         indirect case entriesLent(LogRepairMessage?, to: MemberID)
         indirect case difference(DifferenceJob.Done)
         case failed(RaftError)
@@ -119,7 +120,7 @@ package struct LogReader: Sendable {
     private var scrub: ScrubReader
     private var retained: RetainedLog
     private let values: ValueDirectory
-    /// How often in a row the read of a backup has been postponed.
+    /// How often in a row the read of a backup has been postponed to wait for the repair of a value.
     private var postponedCount: Int = 0
 
     /// Creates a reader without accessing any file.
@@ -183,7 +184,7 @@ package struct LogReader: Sendable {
             return .digested(StateMark(index: index, hash: hash()))
         case .snapshot(let job): return run(job)
         case .saveCommand(let command, let position):
-            // The member does not need the file, and the command is still in the log.
+            // Ignore a failure to save the command: the member does not need the file, and the log still has it.
             try? SavedCommands.save(
                 command.copy(command.position..<command.end), at: position, in: fileSystem)
             return nil
@@ -205,7 +206,7 @@ package struct LogReader: Sendable {
             }
         case .read(let snapshot, let offset, let count, let member):
             let bytes: [UInt8]? = try? snapshots.read(snapshot, from: offset, count: count)
-            // The sender retransmits the part.
+            // Report nothing while a value is being repaired. The snapshot's sender retransmits the part later.
             if bytes == nil, snapshots.awaitsRepair { return nil }
             return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
         case .difference(let job): return job.run(on: &snapshots)
@@ -218,7 +219,7 @@ package struct LogReader: Sendable {
             do throws(RaftError) {
                 return .snapshotLent(try snapshots.lend(index, from: offset, count: count))
             } catch {
-                // Keep retrying for about three seconds.
+                // A damaged value is being repaired, so keep retrying the backup's read for about three seconds.
                 if snapshots.awaitsRepair, attempts < 150 {
                     postponedCount = attempts + 1
                     return .postponed(job)

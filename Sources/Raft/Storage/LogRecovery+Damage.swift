@@ -22,9 +22,9 @@ extension LogRecovery {
         }
     }
 
-    /// Throws the last damage if needed entries are missing and there is no other member to supply them.
+    /// Throws the last damage that the scan found if needed entries are missing and no other member can supply them.
     func requireOthers() throws(RaftError) {
-        // An earlier finding may be harmless, such as a gap among segments that compaction was deleting.
+        // Use the last damage: an earlier one may be harmless, such as a gap among segments that were being deleted.
         guard replay.terms.base.index > origin.last.index, let last = damage?.last else { return }
         let known = KnownMembers(of: identity, in: fileSystem)
         if known.newest(since: replay.configurations.newest).count == 1 { throw last }
@@ -35,7 +35,7 @@ extension LogRecovery {
         restart(with: state)
     }
 
-    /// Restarts the replay from `state`, and keeps the entries that were read so far as a fragment.
+    /// Restarts the replay of the log from `state`, and keeps the entries read so far as a fragment for log repair.
     mutating func restart(with state: LogState) {
         if replay.terms.lastIndex > replay.terms.base.index {
             fragments.append(LogFragment(terms: replay.terms, map: replay.map))

@@ -29,7 +29,8 @@ extension LogRecovery {
         let (batches, sealed) = try copyBatches(from: end, into: life)
         let needed = SegmentHeader.blockLength + batches.count
         try reporting { () throws(FileError) in try removeLeftovers() }
-        // A small segment lets a member start on a nearly full disk. The unused end of the previous one is freed afterwards.
+        // Keep the new segment small, so that a member can start on a nearly full disk. The unused end of the previous
+        // segment is freed afterwards.
         let fitting: Int = max(16 << 10, (fileSystem.space()?.freeBytes ?? .max) / 8192 * 4096)
         let header = SegmentHeader(
             identity: identity, life: life,

@@ -8,28 +8,28 @@
 struct LogSalvage {
     /// The entries of one batch that no later batch has truncated.
     private struct Run {
-        /// An index into ``headers``.
+        /// The segment that holds the batch, as an index into ``headers``.
         let segment: Int
         let offset: Int
         let payloadLength: Int
         let first: LogIndex
         var last: LogIndex
-        /// False if unreadable batches may have replaced the entries of the previous run.
+        /// False if unreadable batches may have replaced the entries of the previous readable batch.
         let followsPrevious: Bool
     }
 
     private let fileSystem: any FileSystem
     private let identity: Identity
     private let migrateCommand: CommandMigration
-    /// One for each readable segment; reconstructed where the stored one is damaged.
+    /// The header of each readable segment; reconstructed where the stored header is damaged.
     private var headers: [SegmentHeader] = []
-    /// In rising order of indexes, with gaps where batches are unreadable.
+    /// The entries of each readable batch, in rising order of indexes, with gaps where batches are unreadable.
     private var runs: [Run] = []
-    /// The state in the last header that was read.
+    /// The log state in the last batch header or segment header that was read.
     private var state = LogState()
     /// The last entry of the last batch with entries.
     private var tail = LogEnd.zero
-    /// Whether the last run is known to be still part of the log.
+    /// Whether the entries of the last readable batch are known to be still part of the log.
     private var isTailCurrent = true
 
     /// Reads the headers of all segments and batches.
@@ -85,7 +85,7 @@ struct LogSalvage {
         return last
     }
 
-    /// The entries of a run before the first damaged one; each has its own checksum.
+    /// Reads the entries of one batch up to the first damaged one. Each entry has its own checksum.
     private func entries(
         of run: Run, _ reader: inout SegmentReader?
     ) throws(RaftError) -> [LogEntry] {
@@ -134,7 +134,7 @@ struct LogSalvage {
         }
     }
 
-    /// Updates the runs with the log state that a header reports.
+    /// Applies the log state that a header reports: drops the truncated entries, and notes any skipped batches.
     /// - Parameters:
     ///   - sequence: The sequence number that the state has if no batch before it was skipped.
     ///   - kept: Entries after this index were truncated.
@@ -157,7 +157,7 @@ struct LogSalvage {
             assuming: header)
     }
 
-    /// Nil if the segment is missing or its header is damaged.
+    /// Reads a segment's header; nil if the segment is missing or its header is damaged.
     private func storedHeader(_ number: UInt64) throws(RaftError) -> SegmentHeader? {
         do throws(RaftError) {
             let reader = try SegmentReader.open(
@@ -170,7 +170,8 @@ struct LogSalvage {
         }
     }
 
-    /// Enough of a header to read the segment's batches, each of which repeats the salt; nil if none is found.
+    /// Rebuilds enough of a damaged segment header to read the segment's batches, each of which repeats its salt.
+    /// Returns nil if no valid batch is found.
     private func reconstructedHeader(_ number: UInt64) throws(RaftError) -> SegmentHeader? {
         func header(_ life: SegmentLife) -> SegmentHeader {
             SegmentHeader(

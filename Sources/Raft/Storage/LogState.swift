@@ -7,7 +7,7 @@
 struct LogMark: Hashable, Sendable {
     /// Where a batch ends, rounded up to the next block.
     let position: LogPosition
-    /// That batch's checksum; before the first batch, the segment's seed.
+    /// The checksum of the batch that ends at ``position``; before the first batch, the segment's seed.
     ///
     /// Each batch's checksum covers that of the previous batch, so it identifies the whole segment up to here.
     let checksum: UInt32
@@ -17,7 +17,7 @@ struct LogMark: Hashable, Sendable {
         self.checksum = checksum
     }
 
-    /// The mark that stands for "no earlier log".
+    /// The value that a segment header records as the previous segment's end if there is no earlier log.
     static let none = LogMark(LogPosition(segment: 0, offset: 0), checksum: 0)
 }
 
@@ -29,7 +29,7 @@ struct LogState: Hashable, Sendable {
     var sequence: UInt64 = 0
     /// Term and vote.
     var hardState = HardState()
-    /// The last entry; zero if there is none.
+    /// The index of the last entry; zero if there is none.
     var lastIndex = LogIndex.zero
     /// The term of the last entry.
     var lastTerm = Term.zero

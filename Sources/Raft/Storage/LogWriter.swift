@@ -13,15 +13,15 @@ package struct LogWriter: Sendable {
     private let copyGuard: CopyGuard?
     private var log: WriteAheadLog?
     private var knownMembers: KnownMembers?
-    /// The start that the directory records.
+    /// The id of the current start, as recorded in the data directory to detect old copies of it.
     private var start: StartID?
     /// The error that has stopped the writer.
     package private(set) var failure: RaftError?
-    /// The segment during which preparing a spare failed. There is no further attempt until the next segment.
+    /// The segment during which preparing a spare segment failed. There is no further attempt until the next segment.
     private var spareFailedIn: UInt64 = 0
-    /// The number of bytes of the next spare that have been requested.
+    /// The number of bytes of the spare segment that the reader thread has been asked to prepare.
     private var spareBytes = 0
-    /// True while a part of a spare is being prepared. Two concurrent requests would write to the same file.
+    /// True while a part of the spare segment is being prepared. Two concurrent requests would write to the same file.
     private var isSpareUnderWay = false
     private var ownsDirectory = false
     /// A description of damage to the identity file, kept until it is reported with the result of the recovery.
@@ -108,13 +108,14 @@ package struct LogWriter: Sendable {
         guard !isSpareUnderWay, var due = log?.spareBytesDue,
             spareFailedIn != log?.segment.life.number
         else { return nil }
-        // On a full disk, a partial spare only wastes space. Request the rest, so that it is completed or deleted.
+        // On a full disk, a partial spare segment only wastes space. Request the rest, so it is completed or deleted.
         if !waiting.isEmpty, spareBytes > 0 { due = log?.options.segmentBytes ?? 0 }
         guard due > spareBytes else { return nil }
         defer { (isSpareUnderWay, spareBytes) = (true, due) }
         return spareBytes..<due
     }
 
+    /// Runs jobs in order until one has to wait for disk space, and queues that job and all later ones.
     /// - Parameter together: Whether consecutive log writes share one sync.
     private mutating func runAll(
         _ batch: [Job], together: Bool = true, _ report: (Done) -> Void
@@ -218,7 +219,8 @@ package struct LogWriter: Sendable {
                 let check: ReplacementCheck? = restore.values.map {
                     ReplacementCheck(fileSystem: fileSystem, values: $0)
                 }
-                // Peers can repair a value, but only after this member has started.
+                // Delete older snapshots despite damaged values if there are peers: they can repair a value, but only
+                // after this member has started.
                 let hasPeers: Bool = saved?.origin.step.configuration.voters.count ?? 0 > 1
                 if let newest = saved?.snapshot.last.index,
                     hasPeers || (try? check?.hasIntactValues(newest) ?? true) == true
@@ -227,7 +229,8 @@ package struct LogWriter: Sendable {
                 }
             }
             if error.code == .inputOutput, !damage.isEmpty { cover(.diskErrorBesideDamage) }
-            // The next start may succeed, so the operator must not be told to replace the member.
+            // Report a full disk or an I/O error as such, not as damage. The next start may succeed, so the operator
+            // must not be told to replace the member.
             if error.code == .noSpace || error.code == .inputOutput { throw error }
             // If a snapshot is damaged, report that as the cause: it covered the entries that the log lacks.
             throw damage.first?.error ?? error
@@ -252,7 +255,8 @@ package struct LogWriter: Sendable {
         } else {
             let stored = known.stored(since: members)
             recovered.repairSources = stored ?? members.configuration.members
-            // Without the stored member list, other members may exist: the lost entries may have added them.
+            // A sole member cannot be repaired. But without the stored member list, other members may exist: the lost
+            // entries may have added them.
             if recovered.repairSources.count == 1, isStateLost || stored != nil {
                 let reason =
                     isStateLost
@@ -290,13 +294,15 @@ package struct LogWriter: Sendable {
         do throws(RaftError) { return try recover(aroundDamage: false) } catch {
             switch error.code {
             case .logDamaged:
-                // Report this scan's error, because the damage that prevents the start may not be the first one.
+                // Scan again, skipping damage. If that fails, report the second scan's error, because the damage that
+                // prevents the start may not be the first one.
                 do throws(RaftError) { return try recover(aroundDamage: true) } catch {
                     guard error.code == .logDamaged,
                         let note = HeaderCorrection.attempt(
                             in: fileSystem, of: request.founding.identity)
                     else { throw error }
-                    // Correct the header only once, so that a disk that loses the correction cannot cause a loop.
+                    // Correct the segment header only once, so that a disk that loses the correction cannot cause a
+                    // loop.
                     var result: (log: WriteAheadLog, recovered: RecoveredLog) =
                         if let whole = try? recover(aroundDamage: false) { whole } else {
                             try recover(aroundDamage: true)

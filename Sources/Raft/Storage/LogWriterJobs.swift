@@ -10,14 +10,14 @@ extension LogWriter {
         indirect case recover(RecoveryRequest)
         indirect case store(RecoveryRequest)
         case perform(LogJob)
-        /// Write the sync watermark to the log.
+        /// Record in the log how far it has been synced (the sync watermark).
         case mark
         /// The reader thread has finished a request to prepare a spare segment.
         case spare(SpareOutcome)
         /// Retry the jobs that wait for disk space.
         case tryAgain
         indirect case check(FileCheck)
-        /// Write the ``PromiseFile``.
+        /// Record the length of the lease promises that this member may make, in the ``PromiseFile``.
         case recordPromise(Interval)
     }
 
@@ -32,14 +32,14 @@ extension LogWriter {
     package enum Done: Sendable {
         /// The directory's identity file, and the backup to bootstrap from if the bootstrap is not complete.
         indirect case loaded(Founding?, Backup?)
-        /// The members that the directory last knew. It precedes ``loaded(_:_:)`` if they have ever changed.
+        /// The members stored in the data directory. It is reported before ``loaded(_:_:)`` if they have ever changed.
         case knows([Peer])
         indirect case recovered(RecoveredLog)
         indirect case checked(FileCheck.Result)
         case stored
         case recordedPromise(hasSucceeded: Bool)
         case performed(LogJobsDone)
-        /// This range of a spare segment should be prepared.
+        /// The reader thread should prepare this byte range of the spare, which becomes the next log segment.
         case needsSpare(Range<Int>, isForBulk: Bool)
         /// A write has run out of disk space, and is waiting.
         case needsRoom
@@ -48,7 +48,7 @@ extension LogWriter {
         case failed(RaftError)
     }
 
-    /// A directory's owner, and the settings for new segments of its log.
+    /// What log recovery or a bootstrap needs: the data directory's owner, and the settings for new log segments.
     package struct RecoveryRequest: Sendable {
         package let founding: Founding
         /// A unique number from which the salts of new segments are derived.
@@ -56,7 +56,7 @@ extension LogWriter {
         package let options: WriteAheadLog.Options
         /// Snapshots after this index are renamed to `*.damaged`; nil if all can be trusted.
         package let lastTrusted: LogIndex?
-        /// The log to write in place of the damaged one.
+        /// The entries of a completed log repair, to write in place of the damaged log.
         var repair: LogRepair?
 
         package init(
@@ -72,7 +72,7 @@ extension LogWriter {
 }
 
 extension LogWriter.Job {
-    /// Whether the job waits if the disk is full. The others do not: a bootstrap, for example, fails on a full disk.
+    /// Whether the job waits if the disk is full. Other jobs do not: a bootstrap, for example, fails on a full disk.
     var mayWait: Bool {
         switch self {
         case .recover, .perform, .mark: true

@@ -15,7 +15,7 @@ struct Migration {
     private let fileSystem: any FileSystem
     private let migrateCommand: CommandMigration
 
-    /// Migrates a locked directory.
+    /// Converts a locked data directory from the legacy formats to the current ones.
     /// - Returns: The identity as it is now stored.
     /// - Throws: `.logDamaged` or `.undecodableEntry` before anything is changed; `.noSpace`, `.inputOutput`.
     static func run(
@@ -27,7 +27,7 @@ struct Migration {
         let numbers = try Storage.existingSegmentNumbers(in: fileSystem)
         if !numbers.isEmpty {
             try migration.convert(numbers, isDryRun: true)
-            // After a kill, a replaced segment may be visible and not yet durable.
+            // If an earlier migration was killed, a segment that it replaced may be visible but not yet durable.
             try reporting { () throws(FileError) in
                 try fileSystem.syncDirectory(Storage.logDirectory)
             }
@@ -41,7 +41,7 @@ struct Migration {
 
     private func convert(_ numbers: [UInt64], isDryRun: Bool) throws(RaftError) {
         var convertedEnd = LogMark.none
-        // Nil after a segment that an earlier run has converted.
+        // The log state at the end of the previous segment; nil if an earlier migration has converted that segment.
         var state: LogState? = LogState()
         for number in 1...(numbers.last ?? 1) {
             var reader = try open(number)
@@ -64,7 +64,7 @@ struct Migration {
                     in: fileSystem, header: segment.header, batches: segment.batches
                 ).file
                 defer { fileSystem.close(file) }
-                // A segment that is shorter than its capacity shows that another one follows.
+                // Truncate all but the last segment: one that is shorter than its capacity shows that another follows.
                 guard successor != nil else { return }
                 try fileSystem.truncate(file, to: segment.header.sealed.position.offset)
             }
@@ -75,7 +75,7 @@ struct Migration {
         try SegmentReader.open(number, in: fileSystem, identity: identity, acceptingLegacy: true)
     }
 
-    /// Converts the batches that a start of the old release would have kept.
+    /// Converts the batches of one legacy segment that a start of the old release would have kept.
     /// - Parameter limit: Where the next segment says that this one ends; nil for the last, whose tail may be torn.
     private func convert(
         _ reader: inout SegmentReader, upTo limit: LogMark?, after previous: LogMark

@@ -5,16 +5,16 @@
 /// A group is bootstrapped with an origin that precedes its first entry. Each snapshot has its own origin, and a
 /// member that has the snapshot needs none of the entries that it covers.
 package struct Origin: Hashable, Sendable {
-    /// The last entry that the origin covers; index zero if it covers none.
+    /// The last entry that the snapshot covers; index zero for the initial state of a new group.
     package let last: LogEnd
-    /// The cluster time as of that entry.
+    /// The cluster time as of the snapshot's last entry.
     package let time: ClusterTime
-    /// The configuration as of that entry, and the index of the entry that introduced it.
+    /// The configuration as of the snapshot's last entry, and the index of the entry that introduced it.
     package let step: ConfigurationHistory.Step
-    /// The active versions as of that entry.
+    /// The active versions as of the snapshot's last entry.
     package let versions: Versions
 
-    /// Creates an origin.
+    /// Creates snapshot metadata.
     package init(
         last: LogEnd, time: ClusterTime, configuration: Configuration, configuredAt: LogIndex,
         versions: Versions
@@ -25,7 +25,7 @@ package struct Origin: Hashable, Sendable {
         self.versions = versions
     }
 
-    /// Creates the origin of a group that `members` bootstrap.
+    /// Creates the initial snapshot metadata of a group that `members` bootstrap.
     package init(
         last: LogEnd = .zero, time: ClusterTime = .zero, members: [Peer],
         versions: Versions = Versions()
@@ -37,7 +37,7 @@ package struct Origin: Hashable, Sendable {
 
     /// The configuration as of the last covered entry.
     package var configuration: Configuration { step.configuration }
-    /// The members of that configuration, with their transport addresses.
+    /// The members as of the snapshot's last entry, with their transport addresses.
     package var members: [Peer] { configuration.members }
 }
 

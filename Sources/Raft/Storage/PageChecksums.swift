@@ -5,12 +5,12 @@ struct PageChecksums: Sendable {
     private var full: [UInt32] = []
     /// The checksum of the last, incomplete page.
     private var last: UInt32 = 0
-    /// The checksum of all bytes.
+    /// The checksum of all bytes of the file that have been added.
     private(set) var whole: UInt32 = 0
     /// The number of bytes that have been added.
     private(set) var count = 0
 
-    /// True if the bytes begin like a ``Manifest``.
+    /// True if the file begins like a ``Manifest``, a snapshot that refers to value files.
     private(set) var isManifest = false
 
     private static let pageLength = 4096

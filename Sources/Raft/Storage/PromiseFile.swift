@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The length of the lease promises that a member may have made, in the name of an empty file.
+/// Stores how long a member may have promised to honor a leader's lease, in the name of an empty file.
 ///
 /// ```
 /// promise-300000000    the length in nanoseconds
@@ -26,7 +26,7 @@ struct PromiseFile {
         return length
     }
 
-    /// Zero if no promise is recorded.
+    /// The longest lease promise that is recorded; zero if there is none.
     var length: Interval { Interval(nanoseconds: lengths.max() ?? 0) }
 
     consuming func replace(by length: Interval) throws(FileError) {

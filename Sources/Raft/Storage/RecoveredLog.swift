@@ -8,7 +8,7 @@ package struct RecoveredLog: Sendable {
     package let hardState: HardState
     /// The terms of all entries.
     package let terms: TermIndex
-    /// The history of configurations from the origin on.
+    /// The history of configurations from the starting snapshot on.
     package let configurations: ConfigurationHistory
     /// The commit index that the log recorded. The true commit index may be higher.
     package let commit: LogIndex
@@ -16,9 +16,9 @@ package struct RecoveredLog: Sendable {
     package let boot: UInt64
     /// The cluster time of the last entry.
     package let time: ClusterTime
-    /// The size of the entries after the origin in the files, including entries that were later truncated.
+    /// The size in the files of the entries after the starting snapshot, including those that were later truncated.
     package let byteCount: Int
-    /// The newest entries that fit the window, ending with the last entry of the log.
+    /// The newest entries, up to `windowBytes` in total, ending with the last entry of the log.
     package let tail: [LogEntry]
     /// The positions of the entries in the segment files.
     package let map: LogMap
@@ -28,20 +28,20 @@ package struct RecoveredLog: Sendable {
     package var state: (snapshot: Snapshot, restored: any RestoredState)?
     /// Descriptions of damage that does not prevent the start, and of how it was handled.
     package var damage: [String] = []
-    /// The decisions to skip a command, including those before the origin.
+    /// The logged decisions to skip a command that crashes members, including those that the snapshot covers.
     var decisions: SkipDecisions = SkipDecisions()
 
     /// The readable parts of the log before its last damaged place.
     var fragments: [LogFragment] = []
     /// True if the log starts after a snapshot or backup that no longer exists in usable form.
     var isStateLost = false
-    /// The members that can supply a snapshot; empty if the log ``isWhole``.
+    /// The members to ask for the missing entries or a snapshot; empty if the log ``isWhole``.
     var repairSources: [Peer] = []
     /// The free disk space after the recovery; 0 if it is unknown.
     var freeBytes: Int = 0
-    /// Whether the directory has a ``HoldsFile``.
+    /// Whether the directory has a ``HoldsFile``, which lists the claims of log shipping receivers on the log.
     var hasHolds: Bool = false
-    /// The length in the ``PromiseFile``.
+    /// The length of the lease promises that the member may have made before this start. See ``PromiseFile``.
     var promise: Interval = .seconds(0)
 
     /// Whether the log continues the state that the member starts from, without a gap.
@@ -65,7 +65,7 @@ struct LogReplay {
     private(set) var decisions: SkipDecisions = SkipDecisions()
     private(set) var map = LogMap()
     private(set) var rule: PlacementRule
-    /// Bytes of entries after the origin.
+    /// The total size of the replayed entries that the starting snapshot does not cover.
     private(set) var byteCount = 0
     private let origin: LogIndex
     private let group: GroupID
@@ -119,10 +119,11 @@ struct LogReplay {
         note(header, at: position)
     }
 
-    /// Removes the placements from `position` on, because those batches move. Call ``note(_:at:)`` for each copy.
+    /// Forgets the file positions of the batches from `position` on, because recovery copies them to a new segment.
+    /// Call ``note(_:at:)`` for each copy.
     mutating func forgetPlacements(from position: LogPosition) { map.remove(from: position) }
 
-    /// Records the position of a batch.
+    /// Records the file position of a batch in the log's sparse index, if one is due.
     mutating func note(_ header: BatchHeader, at position: LogPosition) {
         let count = header.recordCount
         let placement = rule.place(
@@ -151,7 +152,7 @@ struct LogReplay {
 }
 
 extension BatchHeader {
-    /// The index of the first record, if there are any.
+    /// The log index of the batch's first entry, if it has any.
     var firstIndex: LogIndex { LogIndex(state.lastIndex.rawValue - UInt64(recordCount) + 1) }
 }
 
@@ -164,7 +165,7 @@ struct EntryWindow {
 
     init(maximumBytes: Int) { self.maximumBytes = maximumBytes }
 
-    /// The entries, contiguous.
+    /// The kept entries, oldest first and without gaps.
     var entries: [LogEntry] { Array(storage[start...]) }
 
     /// Appends an entry and drops the oldest that no longer fit.

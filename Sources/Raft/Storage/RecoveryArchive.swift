@@ -9,7 +9,7 @@ package struct RecoveryArchive {
 
     package init(in fileSystem: any FileSystem) { self.fileSystem = fileSystem }
 
-    /// Completes an earlier recovery, if it was interrupted, and makes it durable.
+    /// Completes an earlier disaster recovery, if it was interrupted, and makes it durable.
     /// - Returns: The name of the subdirectory; nil if the directory has not been recovered.
     /// - Throws: `.directoryLocked`, `.logDamaged` if the backup is damaged, `.inputOutput`.
     package func finish() throws(RaftError) -> String? {
@@ -19,7 +19,7 @@ package struct RecoveryArchive {
         guard isRecovered() else { return nil }
         let cluster = try Backup(Backup.path, in: fileSystem).cluster
         return try reporting { () throws(FileError) -> String? in
-            // Without an archive directory, the backup comes from a restore and not from a recovery.
+            // Without an archive directory, the backup file comes from a restore and not from a disaster recovery.
             guard try fileSystem.list("").contains(Self.name(cluster, 1)) else { return nil }
             return try move(of: cluster)
         }
@@ -30,11 +30,11 @@ package struct RecoveryArchive {
         return names.contains(Backup.path) && !names.contains(Founding.path)
     }
 
-    /// Moves what has not been moved yet. The caller holds the lock.
+    /// Moves the old member's remaining files into the archive subdirectory. The caller holds the directory's lock.
     /// - Returns: The name of the subdirectory.
     func move(of cluster: ClusterID) throws(FileError) -> String {
         let names = try fileSystem.list("")
-        // Without its start record, the archived directory would pass for an old copy.
+        // Move the start record too. Without it, the archived data directory would be refused as an old copy.
         let companions =
             [
                 Founding.path, KnownMembers.path, CrashFile.path, SavedCommands.directory,
@@ -43,12 +43,12 @@ package struct RecoveryArchive {
             + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
             names.contains)
-        // If neither the identity nor data is left, any companion files were created by a later start.
+        // If neither the identity file nor data is left, any other member files were created by a later start.
         let isDone = data.isEmpty && !names.contains(Founding.path)
         let moving = isDone ? [] : companions.filter(names.contains) + data
         var number = 1
         while names.contains(Self.name(cluster, number + 1)) { number += 1 }
-        // An archive whose files were copied back is not overwritten.
+        // Use a new archive directory if files were copied back from the last one, so that it is not overwritten.
         if names.contains(Self.name(cluster, number)),
             try fileSystem.list(Self.name(cluster, number)).contains(where: moving.contains)
         {

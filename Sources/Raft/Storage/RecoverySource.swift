@@ -4,7 +4,7 @@
 final class RecoverySource {
     let fileSystem: any FileSystem
     let identity: Identity
-    /// The state before the first entry, or why the identity file cannot tell.
+    /// The group's initial snapshot metadata, or the error that kept it from being read from the identity file.
     private let initial: Result<Origin, RaftError>
     private let segments: [UInt64]
     /// The snapshot files with their last entries, newest first.
@@ -14,7 +14,7 @@ final class RecoverySource {
     /// Locks the directory and lists what it holds.
     /// - Throws: `.directoryUnusable` if it holds no member's data, `.directoryLocked`, `.logDamaged`.
     init(_ fileSystem: any FileSystem) throws(RaftError) {
-        // Locking would create the directory.
+        // Check first that the directory exists, because locking would create it.
         do throws(FileError) { _ = try fileSystem.list("") } catch {
             throw error.reason == .notFound ? Self.noData(in: fileSystem) : RaftError(error)
         }
@@ -44,10 +44,10 @@ final class RecoverySource {
         isLocked = false
     }
 
-    /// The newest intact snapshot and its origin; without one, the origin before the first entry.
+    /// The newest intact snapshot and its metadata; without one, the group's initial metadata.
     ///
-    /// If damaged values are tolerated, the manifests that the member has put aside because of them count too, unless it has
-    /// another snapshot by now.
+    /// If damaged values are tolerated, the manifests that the member has renamed to `*.damaged` because of such values
+    /// count too, unless it has another snapshot by now.
     func newestState(_ values: ValueDirectory) throws(RaftError) -> (SavedState?, Origin) {
         var paths: [String] = snapshots.map(\.path)
         if paths.isEmpty, values.options?.toleratesDamage == true {
@@ -127,7 +127,8 @@ final class RecoverySource {
         return try SegmentHeader(block, number: number, identity: Identity(from: &reader)).identity
     }
 
-    /// The snapshots, and the backup of an interrupted recovery, which the result replaces.
+    /// Lists the snapshots, newest first. That includes the backup file of an interrupted disaster recovery, which the
+    /// new recovery will replace.
     private static func snapshots(
         in fileSystem: any FileSystem, of identity: Identity
     ) throws(RaftError) -> [(index: LogIndex, path: String)] {

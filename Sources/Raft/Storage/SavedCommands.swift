@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The folder `crashed-commands`, which keeps the bytes of the last commands at which the member halted.
+/// The folder `crashed-commands`, which keeps the bytes of the last commands at which the member halted after repeated
+/// crashes.
 enum SavedCommands {
     static let directory: String = "crashed-commands"
     private static let maximumCount: Int = 8

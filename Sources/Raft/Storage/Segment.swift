@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The segment that is written to.
+/// The log segment file that batches are currently appended to.
 struct Segment: Sendable {
     let life: SegmentLife
     let file: FileHandle
@@ -18,7 +18,7 @@ struct Segment: Sendable {
         let (step, largestFolio): (Int, Int) = (256 << 10, 2 << 20)
         let offset: Int = (end.position.offset - keptBytes) / step * step
         guard offset > evictedBytes else { return }
-        // The kernel frees only whole folios, so the range overlaps the previous one.
+        // The kernel frees only whole folios (groups of cached pages), so the range overlaps the one evicted last.
         let start: Int = evictedBytes / largestFolio * largestFolio
         (fileSystem as? any BulkFileSystem)?.evict(file, start..<offset)
         evictedBytes = offset
@@ -99,28 +99,30 @@ extension WriteAheadLog {
             }
             try fileSystem.sync(file)
         } catch {
-            // A partial spare must not use up the remaining disk space.
+            // A partial spare segment must not use up the remaining disk space.
             try? fileSystem.remove(path)
             throw error
         }
     }
 
-    /// Whether recent writes are so large that zeros cost more than the metadata updates that they save.
+    /// Whether recent log writes are so large that zero-filling a segment in advance costs more than the file metadata
+    /// updates that it saves.
     var hasBulkWrites: Bool { averageWriteBytes >= 32 << 10 }
 
-    /// Whether a spare segment should be made now.
+    /// Whether a spare segment should be prepared now, so that it is ready when the current segment is full.
     package var needsSpare: Bool {
         !hasSpare && failure == nil
             && (isSpareUrgent || segment.end.position.offset >= segment.capacity / 4)
     }
 
-    /// How many bytes of the spare should be prepared by now. This grows while the middle half of the segment is
-    /// written.
+    /// How many bytes of the spare (the next segment) should be prepared by now. This grows while the middle half of
+    /// the current segment is written.
     ///
     /// Preparing the spare all at once would saturate the disk for a while, and on all members at the same time.
     package var spareBytesDue: Int {
         guard needsSpare else { return 0 }
-        // A few more writes as large as the last one would fill the segment before a gradual spare is ready.
+        // Prepare the whole spare at once if it is urgent, or if a few more writes as large as the last one would fill
+        // the current segment before a gradually prepared spare is ready.
         guard !isSpareUrgent, lastWriteBytes < segment.capacity / 8 else {
             return options.segmentBytes
         }
@@ -142,7 +144,7 @@ extension WriteAheadLog {
             lastSync == segment.end, "rolling at \(segment.end), synced only to \(lastSync)")
         let needed = SegmentHeader.blockLength + bytes
         let useSpare = hasSpare && needed <= options.segmentBytes
-        // Without a spare, all writes wait until the new segment is filled with zeros, so keep it small.
+        // Without a prepared spare, all writes wait until the new segment is filled with zeros, so keep it small.
         let capacity = useSpare ? options.segmentBytes : min(options.segmentBytes, 4 << 20)
         let number = segment.life.number + 1
         let life = Self.life(of: number, identity: identity, salt: salt)

@@ -24,8 +24,8 @@
 ///
 /// Format 1, which ``Migration`` converts, has cluster 16, member 8, incarnation 8 at offset 16.
 struct SegmentHeader: Hashable, Sendable {
-    /// The size of the block, and what every batch is aligned to: a torn sector of one batch can then
-    /// never damage another.
+    /// The size of the segment header, and the alignment of every batch. A torn sector of one batch can then never
+    /// damage another.
     static let blockLength = 512
     static let version: UInt32 = 2
     private static let legacyVersion: UInt32 = 1
@@ -76,7 +76,7 @@ struct SegmentHeader: Hashable, Sendable {
         return writer.bytes
     }
 
-    /// Reads and checks a block.
+    /// Decodes a segment header, and verifies its checksum, segment number and owner.
     /// - Parameters:
     ///   - block: The first bytes of the file; fewer than a block if the file is shorter.
     ///   - number: The segment number in the file's name.
@@ -167,6 +167,7 @@ struct SegmentLife: Hashable, Sendable {
         self.init(owner: owner.bytes[...], number: number, salt: salt, isLegacy: false)
     }
 
+    /// Computes the checksum seed of a segment from its owner, number and salt.
     /// - Parameter owner: The 32 bytes that name the member in the segment's header.
     fileprivate init(owner: ArraySlice<UInt8>, number: UInt64, salt: UInt64, isLegacy: Bool) {
         self.number = number
@@ -179,7 +180,7 @@ struct SegmentLife: Hashable, Sendable {
         seed = CRC32C.checksum(writer.bytes, in: 0..<writer.bytes.count)
     }
 
-    /// The mark before the first batch.
+    /// The position of the segment's first batch, with the seed that starts the chain of batch checksums.
     var start: LogMark {
         LogMark(
             LogPosition(segment: number, offset: SegmentHeader.blockLength), checksum: seed)

@@ -5,11 +5,11 @@ struct SegmentReader {
     /// A batch whose checksums have been verified.
     struct Batch {
         let header: BatchHeader
-        /// Where in the segment it starts.
+        /// The offset in the segment at which the batch starts.
         let offset: Int
-        /// Where the next one starts.
+        /// The offset in the segment at which the next batch starts.
         var end: Int { offset + BatchHeader.batchLength(payload: header.payloadLength) }
-        /// Its records, within the reader's buffer.
+        /// The range of the batch's entry records in the reader's buffer.
         fileprivate let payload: Range<Int>
     }
 
@@ -19,7 +19,7 @@ struct SegmentReader {
     let size: Int
     /// How many bytes are read at a time; a longer batch is read whole.
     var chunkLength = 1 << 20
-    /// The last block that could not be read; nil if there was none.
+    /// The byte range of the last disk block that could not be read; nil if there was none.
     private(set) var lastUnreadable: Range<Int>?
     /// Whether unreadable blocks are treated as zeros, instead of causing an error.
     private let isSalvaging: Bool
@@ -75,8 +75,9 @@ struct SegmentReader {
         self.path = path
     }
 
-    /// Opens a segment that must be there.
-    /// - Throws: As above, and `.logDamaged` if it is missing.
+    /// Opens a segment that must exist, and checks its header.
+    /// - Throws: `.logDamaged` if it is damaged or missing, `.foreignCluster`, `.invalidConfiguration` or
+    ///   `.inputOutput`.
     static func open(
         _ number: UInt64, in fileSystem: any FileSystem, identity: Identity,
         salvaging isSalvaging: Bool = false, acceptingLegacy acceptsLegacy: Bool = false,
@@ -128,7 +129,7 @@ struct SegmentReader {
         return ByteReader(buffer, in: start..<start + count)
     }
 
-    /// Takes the salt from the first valid batch header, for a segment whose own header is damaged.
+    /// Recovers the salt and checksum seed of a segment whose header is damaged, from its first valid batch header.
     mutating func lifeFromBatches() throws(RaftError) -> SegmentLife? {
         let block = SegmentHeader.blockLength
         for offset in stride(from: block, through: size - BatchHeader.length, by: block) {
@@ -172,7 +173,7 @@ struct SegmentReader {
         return 0
     }
 
-    /// Reads what can be read of a part of the file, block by block.
+    /// Fills the buffer block by block after a read error, with zeros in place of the unreadable blocks.
     private mutating func salvage(_ count: Int) {
         let blockLength = 4096
         buffer.removeAll(keepingCapacity: true)

@@ -12,7 +12,7 @@ struct SegmentScan {
     /// The end of the last batch that is known to be durable, followed by the ends of all later batches.
     private var checkpoints: [LogRecovery.Checkpoint]
     private let header: SegmentHeader
-    /// Where the segment ends, according to its successor.
+    /// Where the segment ends, according to the next segment's header; nil for the last segment.
     private let limit: LogMark?
     private var isSealReached: Bool
 

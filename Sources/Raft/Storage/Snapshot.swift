@@ -23,9 +23,11 @@ package struct Snapshot: Hashable, Sendable {
     package let byteCount: Int
     /// The checksum that is stored at the end of the file.
     package let checksum: UInt32
-    /// The size of the manifest, if this member stores the snapshot as one. It is neither compared nor sent.
+    /// The size of the manifest, if this member stores the snapshot as one that refers to value files. The size is
+    /// ignored by `==`, and is not sent to peers.
     package var manifestBytes: Int?
-    /// True if the older snapshots were deleted when this one was finished. It is neither compared nor sent.
+    /// True if the older snapshots were deleted when this one was finished. It is ignored by `==`, and not sent to
+    /// peers.
     var isKeptAlone: Bool = false
 
     package init(last: LogEnd, byteCount: Int, checksum: UInt32) {
@@ -42,7 +44,7 @@ package struct Snapshot: Hashable, Sendable {
 
     static let magic: UInt64 = 0x7061_6E53_7466_6152
     static let version: UInt32 = 2
-    /// The size of the length and the checksum that follow the state.
+    /// The size of the file's trailer: the length and the checksum that follow the state.
     static let trailerLength = 12
 
     /// Encodes the header of a snapshot file.
@@ -134,7 +136,7 @@ package struct SavedState: Sendable {
     /// The sessions and the state machine, still on disk.
     package let body: StoredState
 
-    /// If the file is a manifest, the local view of the same bytes, and the value files that it names.
+    /// Set if the file is a manifest: the state with value addresses instead of values, and the value files it names.
     private(set) var local: (body: StoredState, files: [Manifest.File])?
 
     /// The error of a failed read from the file, if there was one.
@@ -194,18 +196,18 @@ package struct SavedState: Sendable {
 package protocol RestoredState: AnyObject, Sendable {
     /// The cluster time at which the state machine next needs to be woken.
     var deadline: ClusterTime? { get }
-    /// See ``ReplicatedMetadata/skipped``.
+    /// The skipped commands whose skip decisions have not been applied yet. See ``ReplicatedMetadata/skipped``.
     var skipped: [CommandPosition] { get }
 }
 
-/// Builds a state machine and its sessions.
+/// Restores a state machine and its client sessions from a snapshot.
 package struct Restoration: Sendable {
     package typealias Build =
         @Sendable (consuming SavedState) throws(RaftError) -> any RestoredState
 
     /// Rewrites the machine's commands when a legacy log is migrated.
     let migrateCommand: CommandMigration
-    /// The member's value files; nil if the caller of the restoration has no other use for them.
+    /// The member's value files; nil if the code that restores the state has no other use for them.
     let values: ValueDirectory?
     private let build: Build
 

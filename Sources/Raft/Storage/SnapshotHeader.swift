@@ -8,9 +8,9 @@ public struct SnapshotHeader: Sendable {
     public let cluster: ClusterID
     /// The index of the last entry that the snapshot covers.
     public let index: LogIndex
-    /// The term of that entry.
+    /// The term of the last entry that the snapshot covers.
     public let term: Term
-    /// The cluster time of that entry.
+    /// The cluster time of the last entry that the snapshot covers.
     public let time: ClusterTime
 
     /// Reads the header.

@@ -6,16 +6,18 @@ struct SnapshotLoader {
     struct Loaded {
         let snapshot: Snapshot
         let origin: Origin
-        /// The state machine, or why this program cannot run it. That matters only if the log continues from here.
+        /// The restored state machine, or why this release cannot run it. The error matters only if the log continues
+        /// from this snapshot.
         let restored: Result<any RestoredState, RaftError>
     }
 
     /// The newest intact snapshot; nil if there is none.
     private(set) var newest: Loaded?
-    /// The newer snapshots that are damaged or unreadable, newest first.
+    /// The damaged or unreadable snapshots that are newer than the one loaded, newest first.
     private(set) var damage: [(index: LogIndex, error: RaftError)] = []
 
-    /// - Parameter lastTrusted: Snapshots after this index are put aside; nil if all can be trusted.
+    /// Restores the state machine from the newest intact snapshot, and records the damaged ones that it passes over.
+    /// - Parameter lastTrusted: Snapshots after this index are renamed to `*.damaged`; nil if all can be trusted.
     /// - Throws: If a snapshot belongs to another cluster or has an unknown format, or the directory is unreadable.
     init(
         in fileSystem: any FileSystem, of identity: Identity, lastTrusted: LogIndex?,
@@ -37,7 +39,7 @@ struct SnapshotLoader {
                 let saved = try SnapshotStore.open(
                     SnapshotStore.path(index), in: fileSystem, identity: identity, values: values)
                 let restored = Result { () throws(RaftError) in try restore(saved) }
-                // Restoring reads the file a second time, which can fail too.
+                // Restoring has read the snapshot file a second time, and that read can fail too.
                 if let failure = saved.failure { throw failure }
                 if case .failure(let error) = restored, error.code == .noSpace {
                     // Free space for the next attempt. This snapshot has just been verified, so the older ones can
@@ -46,7 +48,7 @@ struct SnapshotLoader {
                     try? SnapshotStore.removeAll(before: index, in: fileSystem)
                     throw error
                 }
-                // The state machine has read a damaged value of this manifest.
+                // The state machine has read a damaged value that this manifest refers to, so the snapshot is damaged.
                 if case .failure(let error) = restored, error.code == .logDamaged,
                     saved.local != nil
                 {

@@ -6,7 +6,7 @@ struct SnapshotLoans: Sendable {
     private struct Lent {
         let index: LogIndex
         let file: FileHandle
-        /// Whether a part has been read since the last snapshot was finished.
+        /// Whether a part of this file has been read since the member last finished writing a snapshot.
         var isInUse = true
         /// The number of bytes from the start of the file that have been read, and that `checksum` covers.
         var checked = 0
@@ -80,7 +80,7 @@ struct SnapshotLoans: Sendable {
         return bytes
     }
 
-    /// Closes the files that are damaged, or have not been read since the last call.
+    /// Closes the snapshot files open for downloads that are damaged, or have not been read since the last call.
     mutating func closeUnused() {
         // Always close a damaged file, because a new snapshot may just have replaced it.
         for place in lent.indices where lent[place].isDamaged { lent[place].isInUse = false }

@@ -6,7 +6,7 @@
 /// ``skipRecord(in:)`` until ``isComplete`` is `true`. The bytes that your state machine wrote come
 /// next, followed by the library's trailer. This type does not verify the file's checksum.
 public struct SnapshotPreamble: Sendable {
-    /// The next record. A count says how many records of that kind remain.
+    /// The kind of record that comes next in the snapshot file. A count says how many records of that kind remain.
     private enum Record {
         case header
         case endedSessions(UInt32)
@@ -19,7 +19,7 @@ public struct SnapshotPreamble: Sendable {
     /// Creates a parser that expects the first byte of a snapshot file.
     public init() {}
 
-    /// Whether the next byte is the state machine's first.
+    /// Whether the header and the session table have been skipped, so that the next byte is the state machine's first.
     public var isComplete: Bool {
         if case .tokens(0) = next { true } else { false }
     }

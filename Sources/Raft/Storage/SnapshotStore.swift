@@ -18,7 +18,7 @@ struct SnapshotStore: Sendable {
 
     let fileSystem: any FileSystem
     let identity: Identity
-    /// True if a replaced snapshot is left to the ``RetainedLog``.
+    /// True if log shipping may need replaced snapshots, so the ``RetainedLog`` decides when to delete them.
     var isHeld: Bool = false
     private var writing: Writing?
     private let values: ValueDirectory
@@ -36,7 +36,8 @@ struct SnapshotStore: Sendable {
         var pages = PageChecksums()
         var uncached: (any UncachedWriter)?
 
-        /// Uncached writes have left the disk's queue already, so they delay a log sync less.
+        /// The bytes between syncs; more for uncached writes, which leave the disk's queue early and delay the log
+        /// less.
         var bytesPerSync: Int { (uncached == nil ? 1 : 4) * Storage.bytesPerSync }
     }
 
@@ -62,12 +63,12 @@ struct SnapshotStore: Sendable {
         try indexes(in: fileSystem, named: path)
     }
 
-    /// The file of a snapshot that has been put aside as unusable.
+    /// The path of a snapshot that has been renamed to `*.damaged` because it is unusable.
     static func damagedPath(_ index: LogIndex) -> String {
         Storage.path(index.rawValue, in: directory, ending: ".damaged")
     }
 
-    /// The indexes of the files that are named as `path` names them, newest first.
+    /// The indexes of the snapshot files whose names have the form that `path` produces, newest first.
     static func indexes(
         in fileSystem: any FileSystem, named path: (LogIndex) -> String
     ) throws(FileError) -> [LogIndex] {
@@ -129,7 +130,7 @@ struct SnapshotStore: Sendable {
         return try SavedState(manifest, at: path, of: identity)
     }
 
-    /// Reads a snapshot's file once.
+    /// Reads a snapshot's file once, to verify it and to compute the checksums of its pages.
     /// - Returns: The checksums of all but its last four bytes; nil unless those bytes hold the checksum of the rest.
     private static func checksums(
         of file: FileHandle, _ byteCount: Int, in fileSystem: any FileSystem
@@ -160,14 +161,14 @@ extension SnapshotStore {
         let head = Snapshot.head(origin, of: identity)
         writing = Writing(
             file: file, last: origin.last, stateStart: preamble.map { head.count + $0 })
-        // Unless the state machine reads from it, a snapshot is usually deleted without having been read.
+        // Bypass the page cache: unless the state machine reads from it, a snapshot is usually deleted unread.
         if preamble == nil, let bulk = fileSystem as? any BulkFileSystem {
             writing?.uncached = bulk.uncachedWriter(for: file)
         }
         try append(head)
     }
 
-    /// Begins a manifest, and abandons any unfinished snapshot.
+    /// Begins a manifest (a snapshot that refers to value files), and abandons any unfinished snapshot.
     mutating func beginManifest(_ origin: Origin) throws(FileError) {
         abandon()
         try fileSystem.createDirectory(Self.directory)
@@ -182,7 +183,7 @@ extension SnapshotStore {
         if let block = encoder?.block(bytes, marks: marks) { try append(block) }
     }
 
-    /// Writes the next part of the state.
+    /// Appends bytes to the snapshot that is being written, and syncs the file periodically.
     mutating func append(_ bytes: [UInt8]) throws(FileError) {
         // Mutate in place. Changing the local copy below would copy all page checksums for each part.
         if writing?.stateStart != nil { writing?.pages.add(bytes) }
@@ -254,7 +255,7 @@ extension SnapshotStore {
         try? fileSystem.remove(Self.nextPath)
     }
 
-    /// Renames a complete snapshot to its final name, and retires all but the newest two.
+    /// Renames a complete snapshot to its final name. All but the newest two are deleted, or retained for log shipping.
     private func keep(_ path: String, as index: LogIndex) throws(FileError) {
         try fileSystem.rename(path, to: Self.path(index))
         try fileSystem.syncDirectory(Self.directory)
@@ -306,7 +307,7 @@ extension SnapshotStore {
         }
     }
 
-    /// Retires all snapshots before `newest`, which the caller has verified.
+    /// Deletes all snapshots before `newest`, which the caller has verified. `isHeld` retains them for log shipping.
     static func removeAll(
         before newest: LogIndex, isHeld: Bool = false, in fileSystem: any FileSystem
     ) throws(FileError) {
@@ -338,12 +339,12 @@ extension SnapshotStore {
     }
 
     /// Reads a part of a snapshot for another member.
-    /// - Parameter verifiesAll: See ``Manifest/read(_:of:verifiesAll:)``.
+    /// - Parameter verifiesAll: False if the caller has its own checksum, so partly read values are not verified.
     mutating func read(_ snapshot: Snapshot, from offset: Int, count: Int, verifiesAll: Bool = true)
         throws -> [UInt8]
     {
         manifests.awaitsRepair = false
-        // A manifest may have replaced the file of the same snapshot.
+        // Try to read a manifest even if `snapshot` was a plain file: a manifest may have replaced it since.
         if values.options != nil || snapshot.manifestBytes != nil,
             let bytes = try manifests.read(
                 snapshot.last.index, from: offset, count: count, verifiesAll: verifiesAll,
@@ -358,10 +359,10 @@ extension SnapshotStore {
         return bytes
     }
 
-    /// Whether the last read of a snapshot has failed on a value that is being repaired.
+    /// Whether the last read of a snapshot has failed on a damaged value that is being repaired.
     var awaitsRepair: Bool { manifests.awaitsRepair }
 
-    /// Deletes the value files that only a cancelled transfer has kept.
+    /// Closes a manifest whose transfer was cancelled, and deletes the value files that only that transfer needed.
     mutating func close(_ index: LogIndex) {
         if manifests.close(index) { collector.run() }
     }

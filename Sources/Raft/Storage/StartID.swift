@@ -5,9 +5,9 @@
 /// A member announces it to its peers. If they have seen a later start than the directory records,
 /// the directory is an old copy, and the member refuses to start. See ``Transport/announce(_:)``.
 public struct StartID: Hashable, Sendable, LosslessStringConvertible {
-    /// How often the directory has been started.
+    /// How often a member has been started on the data directory.
     let count: UInt32
-    /// Random, to distinguish copies that have been started equally often.
+    /// A random tag, to distinguish copies of a data directory that have been started equally often.
     private let tag: String
 
     init(after previous: StartID?, tag: UInt32) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The latest start that a data directory records, in the name of an empty file, which cannot be torn or corrupted.
+/// The id of a member's latest start, stored in the name of an empty file, which cannot be torn or corrupted.
 ///
 /// ```
 /// start-7-3fa0c1d2         the latest start
@@ -27,27 +27,27 @@ struct StartRecord {
         StartID(name.hasPrefix(pendingPrefix) ? String(name.dropFirst(pendingPrefix.count)) : name)
     }
 
-    /// The latest start; nil if the directory is new.
+    /// The id of the latest start that the data directory records; nil if the directory is new.
     var latest: StartID? { names.compactMap(Self.start).max { $0.count < $1.count } }
 
-    /// The files of different starts, if the directory mixes several copies; otherwise nil.
+    /// The names of the start files if there are several, because copies of a data directory were mixed; otherwise nil.
     var conflict: [String]? {
         let isInterrupted = names.contains { $0.hasPrefix(Self.pendingPrefix) }
         return names.count > 1 && !isInterrupted ? names : nil
     }
 
-    /// Records one more start, if the disk allows it.
+    /// Records one more start of the member in its data directory, if the disk allows it.
     /// - Returns: The latest start that is certain to be durable. Peers must not be told of a later one.
     consuming func advance(tag: UInt32) -> StartID? {
         let next = StartID(after: latest, tag: tag)
         let pending = Self.pendingPrefix + next.description
         do throws(FileError) { try create(pending) } catch { return latest }
-        // If this fails, the pending file stands for the start until the next one.
+        // If this fails, the `next-` file remains as the record of this start until the member starts again.
         try? replaceFiles(by: next, removing: pending)
         return next
     }
 
-    /// Records a start again if its file has been deleted.
+    /// Creates the file that records the member's current start again, if it has been deleted.
     /// - Returns: Whether the file had been deleted.
     func restore(_ start: StartID) throws(FileError) -> Bool {
         guard names.isEmpty else { return false }

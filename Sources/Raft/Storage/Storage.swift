@@ -114,7 +114,7 @@ package enum Storage {
         return numbers.sorted()
     }
 
-    /// As ``segmentNumbers(in:)``, and empty if there is no log directory.
+    /// The numbers of the log's segments in ascending order; empty if there is no log directory.
     static func existingSegmentNumbers(in fileSystem: any FileSystem) throws(RaftError) -> [UInt64]
     {
         do throws(FileError) { return try segmentNumbers(in: fileSystem) } catch {

@@ -35,7 +35,7 @@ extension WriteAheadLog {
         return reading.entries
     }
 
-    /// As ``read(_:in:identity:)``, for entries that are all in one segment with another name.
+    /// Reads entries like ``read(_:in:identity:)``, but from one segment file that has been renamed to `path`.
     static func read(
         _ job: LogReadJob, fromSegmentAt path: String, in fileSystem: any FileSystem,
         identity: Identity
@@ -80,6 +80,7 @@ private struct LogReading {
 
     var isComplete: Bool { isFull || next > job.through }
 
+    /// Collects the requested entries from a segment's batches, between the offsets `start` and `limit`.
     /// - Returns: The offset after the last batch that was read.
     mutating func take(from reader: inout SegmentReader, at start: Int, before limit: Int)
         throws(RaftError) -> Int

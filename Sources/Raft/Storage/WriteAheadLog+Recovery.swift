@@ -48,7 +48,7 @@ extension WriteAheadLog {
     }
 }
 
-/// One run of recovery.
+/// One run of log recovery: it scans and replays the segments, and then starts a new segment.
 struct LogRecovery {
     /// The end of the log, and the position up to which it is known to be durable.
     struct End {
@@ -75,7 +75,7 @@ struct LogRecovery {
     private(set) var current: UInt64 = 0
     /// The damage that the scan has skipped; nil if no damage is tolerated.
     var damage: [RaftError]?
-    /// What was readable before that damage.
+    /// The runs of entries that were readable before the damage that the scan has skipped.
     var fragments: [LogFragment] = []
     /// Whether segments may have format 1; only for a scan whose entries are not used.
     var acceptsLegacy = false
@@ -164,7 +164,7 @@ struct LogRecovery {
     /// Starts the replay at the first segment. Earlier segments may be missing only if the snapshot covers their
     /// entries.
     ///
-    /// Compaction must not make a segment the first one if a later batch truncates entries up to its base.
+    /// Compaction must not make a segment the first one if a later batch truncates entries that precede the segment.
     private mutating func begin(with first: SegmentHeader) throws(RaftError) -> End {
         guard first.base.lastIndex <= origin.last.index || damage != nil else {
             throw .damage(

@@ -13,7 +13,7 @@
 ///
 /// Lack of space is the exception. It leaves the log as it was before the call, and the call may be repeated.
 package struct WriteAheadLog: Sendable {
-    /// Sizes; the defaults suit a member that serves clients.
+    /// The sizes of the log's segments and buffers. The defaults suit a member that serves clients.
     package struct Options: Sendable {
         /// The size of a segment in bytes. A segment is made larger if a single write needs more.
         package var segmentBytes = 64 << 20
@@ -22,7 +22,7 @@ package struct WriteAheadLog: Sendable {
         package var firstSegmentBytes = 4 << 20
         /// How many bytes of the newest entries recovery returns.
         package var windowBytes = 16 << 20
-        /// The number of bytes of batches between two placements in the ``LogMap``.
+        /// The number of bytes of batches between two file positions in the log's sparse index, the ``LogMap``.
         package var placementInterval = 64 << 10
         /// The number of bytes that are buffered for one write.
         package var writeBytes = 1 << 20
@@ -42,25 +42,26 @@ package struct WriteAheadLog: Sendable {
     /// Whether ``lastSync`` is recorded in the files as the sync watermark.
     var isMarked = true
     var hasSpare = false
-    /// True after a start with little free space. The attempt to make a spare shows whether the disk is full.
+    /// True if the spare segment is due at once, after a start with little free space. The attempt to prepare it shows
+    /// whether the disk is full.
     var isSpareUrgent: Bool = false
     /// The number of bytes that the last call to `perform` has written.
     private(set) var lastWriteBytes = 0
-    /// A moving average of that, in which one very large write counts little.
+    /// A moving average of the bytes written per call to `perform`, in which one very large write counts little.
     private(set) var averageWriteBytes: Int = 0
     /// True after a failed sync. The segment's contents after ``lastSync`` are unknown, so the retry uses a new
     /// segment.
     var isSegmentSpent = false
-    /// The error that has fenced the log, if any.
+    /// The error after which the log refuses all writes, if any.
     package private(set) var failure: FileError?
     private var terms: TermIndex
     private var rule: PlacementRule
     private var lastJob: UInt64?
     private var scratch = ByteWriter()
-    /// What is written before the scratch buffer: long entries, and the bytes before each.
+    /// The arrays that precede the scratch buffer in the next gathered write: long entries, and the bytes before each.
     private var pieces: [[UInt8]] = []
     private var pieceBytes: Int = 0
-    /// Where in the segment the pieces and the scratch buffer go.
+    /// The offset in the segment at which the buffered bytes will be written.
     private var scratchStart: Int
     private var isClosed = false
 
@@ -124,7 +125,7 @@ package struct WriteAheadLog: Sendable {
         let start = state
         do throws(FileError) {
             try makeRoom(for: BatchHeader.batchLength(payload: 0))
-            // If a new segment was started, its header already records the watermark.
+            // If a new segment was started, its header already records the sync watermark.
             guard !isMarked else { return }
             try appendBatch(truncateFrom: nil, entries: [])
             try flush()
@@ -143,7 +144,8 @@ package struct WriteAheadLog: Sendable {
         lastSync = segment.end
     }
 
-    /// Fences the log after an error. If the error is lack of space, it only discards the unsynced batches.
+    /// Makes the log refuse all further writes after an error. For lack of space, it only discards the unsynced
+    /// batches.
     private mutating func giveUp(_ error: FileError) -> FileError {
         if error.reason == .noSpace {
             (pieces, pieceBytes) = ([], 0)
@@ -169,7 +171,7 @@ package struct WriteAheadLog: Sendable {
         scratchStart = segment.end.position.offset
     }
 
-    /// Appends a job's batch to the scratch buffer.
+    /// Encodes a job as a batch in the write buffer, and returns its position if the log's sparse index needs it.
     private mutating func append(_ job: LogJob) throws(FileError) -> LogPlacement? {
         check(job)
         let position = segment.end.position
@@ -232,7 +234,7 @@ package struct WriteAheadLog: Sendable {
             "wrote up to \(scratchStart) of \(segment.capacity), expected \(segment.end)")
     }
 
-    /// Writes the pieces and the scratch buffer.
+    /// Writes all buffered batches to the segment, without syncing it.
     private mutating func write() throws(FileError) {
         if !pieces.isEmpty {
             pieces.append(scratch.bytes)

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Bounds how often compaction passes start, and how fast they copy.
+/// Bounds how often compaction passes over the value files start, and how fast they copy.
 struct CompactionPace {
     private(set) var isActive: Bool = false
-    /// The bytes that may be copied now. It is negative after a large value.
+    /// The bytes that compaction may copy now under its rate limit. It is negative after a large value.
     private var credit: Int = 0
     private var now: MonotonicTime = .zero
-    /// The earliest time at which the files are examined again.
+    /// The earliest time at which the value files are checked again for the need to compact.
     private var nextCheck: MonotonicTime = .zero
     private let bytesPerSecond: Int
 
     private static var checkInterval: Interval { .milliseconds(100) }
-    /// The pause after a pass, because a pass walks the whole state and may not have emptied its files.
+    /// The pause after a compaction pass, because a pass walks the whole state and may not have emptied its files.
     private static var restInterval: Interval { .seconds(1) }
 
     init(bytesPerSecond: Int) { self.bytesPerSecond = bytesPerSecond }
 
     var hasCredit: Bool { credit > 0 }
 
-    /// When a pass that has no credit can continue.
+    /// When a compaction pass that has reached its rate limit can continue.
     var deadline: MonotonicTime? { isActive && !hasCredit ? now + .milliseconds(10) : nil }
 
     mutating func advance(to time: MonotonicTime) {
@@ -32,7 +32,7 @@ struct CompactionPace {
 
     mutating func spend(_ bytes: Int) { credit -= bytes }
 
-    /// Returns true at most once in each interval, and never during a pass.
+    /// Whether to check now if compaction is due. It is true at most once in each interval, and never during a pass.
     mutating func isTimeToCheck() -> Bool {
         guard !isActive, now >= nextCheck else { return false }
         nextCheck = now + Self.checkInterval

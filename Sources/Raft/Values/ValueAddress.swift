@@ -4,7 +4,7 @@
 ///
 /// Addresses differ between members, so they must never affect outputs or the state hash.
 public struct ValueAddress: Hashable, Sendable, BitwiseCopyable {
-    /// The number of the file. It is never 0.
+    /// The number of the value file. It is never 0.
     public let file: UInt32
     /// The offset of the value in the file.
     public let offset: UInt32

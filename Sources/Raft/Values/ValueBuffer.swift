@@ -13,24 +13,24 @@ struct ValueBuffer {
     private(set) var activeFile: UInt32?
     /// The total number of bytes that have been appended.
     private(set) var appendedBytes: Int = 0
-    /// The part of them that is durable.
+    /// How many of the appended bytes are durable.
     private(set) var durableBytes: Int = 0
-    /// The chunk that is being filled, and its offset in the active file.
+    /// The chunk (values that are written together) that is being filled, and its offset in the active value file.
     private var filling: ByteWriter = ByteWriter()
     private var offset: Int = 0
-    /// The complete chunks, oldest first.
+    /// The complete chunks of values that are not durable yet, oldest first.
     private var chunks: [ValueChunk] = []
-    /// How many of them are being written.
+    /// How many of the oldest complete chunks are being written to disk.
     private var writingCount: Int = 0
 
     var unwrittenBytes: Int { appendedBytes - durableBytes }
 
     var isWriting: Bool { writingCount > 0 }
 
-    /// The size of the active file, including what is not written yet.
+    /// The size of the value file that is being appended to, including what is not written yet.
     var activeBytes: Int { offset + filling.bytes.count }
 
-    /// Appends what `fill` writes.
+    /// Appends the value that `fill` writes to the write buffer, and returns its address.
     /// - Parameter newFile: Returns the number of a new file, if one is needed.
     mutating func append(
         chunkBytes: Int, newFile: () -> UInt32, _ fill: (inout ByteWriter) -> Void
@@ -58,13 +58,13 @@ struct ValueBuffer {
         filling = ByteWriter()
     }
 
-    /// Ends the active file. It never changes again once it is written.
+    /// Ends the value file that is being appended to. It never changes again once it is written.
     mutating func seal() {
         closeChunk()
         (activeFile, offset) = (nil, 0)
     }
 
-    /// Returns a value that is not durable yet; nil if it is.
+    /// Returns a value from the write buffer; nil if the value is already durable.
     func bytes(at address: ValueAddress) -> [UInt8]? {
         let range: Range<Int> = address.range
         if address.file == activeFile, range.lowerBound >= offset {
@@ -78,18 +78,19 @@ struct ValueBuffer {
         return Array(chunk.bytes[range.lowerBound - chunk.offset..<range.upperBound - chunk.offset])
     }
 
-    /// Whether some of a file has yet to be written.
+    /// Whether a value file is still being appended to, or has bytes that are not written yet.
     func isUnfinished(_ file: UInt32) -> Bool {
         file == activeFile || chunks.contains { $0.file == file }
     }
 
-    /// Returns the chunks to write next; nil if there are none or a write is in progress.
+    /// Returns the buffered chunks of values to write next; nil if there are none or a write is in progress.
     mutating func beginWrite() -> [ValueChunk]? {
         guard !isWriting, !chunks.isEmpty else { return nil }
         writingCount = chunks.count
         return chunks
     }
 
+    /// Ends the write in progress, and frees its chunks of values if they are durable.
     /// - Parameter isDurable: False if the chunks have to be written again.
     mutating func endWrite(isDurable: Bool) {
         if isDurable {

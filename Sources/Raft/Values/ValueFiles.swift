@@ -16,31 +16,31 @@ public final class ValueFiles {
     public internal(set) var isRestoring: Bool = false
     /// The machine version of the snapshot that the state was restored from, or the first version.
     ///
-    /// Write a new layout of notes only once a machine version is active that older programs cannot run.
+    /// Write a new layout of manifest notes only once a machine version is active that older releases cannot run.
     public internal(set) var restoredVersion: MachineVersion = .first
 
     let owner: ValueJob.Owner
     let options: ValueOptions
-    /// The part of ``ValueOptions/chunkBytes`` and ``ValueOptions/bufferBytes`` that this state may use.
+    /// This state's share of ``ValueOptions/chunkBytes`` and ``ValueOptions/bufferBytes``, which size the write buffer.
     private(set) var share: (chunkBytes: Int, bufferBytes: Int)
     var damaged: DamagedValues = DamagedValues()
     var released: ReleasedValues = ReleasedValues()
-    /// Whether the group has no other member, as of the last repair.
+    /// Whether no other member has a copy of the state, as of the last step of a value repair.
     var isAlone: Bool = false
-    /// The value whose blocking read has set ``failure``.
+    /// The damaged value whose blocking read has set ``failure``.
     private(set) var failedValue: DamagedValue?
     var buffer: ValueBuffer = ValueBuffer()
     var ledger: ValueLedger = ValueLedger()
     var loads: ValueLoads = ValueLoads()
     var pace: CompactionPace
     var statistics: ValueStatistics = ValueStatistics()
-    /// Why the state cannot be trusted any more.
+    /// The failed read or write of a value file after which the state machine's state cannot be trusted any more.
     var failure: RaftError? { didSet { isFailed = failure != nil } }
     /// Whether `failure` is set. Every read checks this flag, which avoids reference counting.
     @safe @exclusivity(unchecked) private var isFailed: Bool = false
     /// True from a write that found no space until one succeeds.
     var isDiskFull: Bool = false
-    /// True from ``suspendApplying()`` until a job finishes.
+    /// True while a paused command waits for the disk: from ``suspendApplying()`` until a read or write finishes.
     var isSuspended: Bool = false
 
     init(_ directory: ValueDirectory, _ options: ValueOptions) {
@@ -53,10 +53,10 @@ public final class ValueFiles {
 
     // MARK: Memory
 
-    /// The budget that the node was configured with.
+    /// The memory budget that the node was configured with.
     public var budget: MemoryBudget { options.budget }
 
-    /// Reports the state machine's figures to the budget, and updates ``allowance``.
+    /// Reports the state machine's memory use to the memory budget, and updates ``allowance``.
     public func report(_ usage: ValueUsage) {
         statistics.usage = usage
         statistics.usage.fixedBytes += buffer.unwrittenBytes
@@ -65,7 +65,8 @@ public final class ValueFiles {
         allowance = options.budget.report(statistics, of: owner)
     }
 
-    /// Divides the buffers, open files and released addresses among the states that share the budget.
+    /// Divides the write buffers, open files and remembered released addresses among the state machines that share the
+    /// memory budget.
     func divideResources() {
         let count: Int = max(1, budget.stateCount)
         let chunk: Int = min(options.chunkBytes, max(32 << 10, budget.bytes / 32 / count))
@@ -77,7 +78,7 @@ public final class ValueFiles {
 
     // MARK: Writing
 
-    /// Stores a value, which you can read again and drop from memory at once.
+    /// Stores a value in a value file. You can drop it from memory at once, and read it again at any time.
     /// - Parameter fill: Appends the value: at least one byte, and less than 256 MiB. It must not
     ///   call this object.
     /// - Returns: The value's address, which is retained once.
@@ -87,7 +88,7 @@ public final class ValueFiles {
         return address
     }
 
-    /// Stores a value, which you can read again and drop from memory at once.
+    /// Stores a value in a value file. You can drop it from memory at once, and read it again at any time.
     /// - Parameter bytes: At least one byte, and less than 256 MiB. Keep empty values in memory.
     /// - Returns: The value's address, which is retained once.
     public func append(_ bytes: [UInt8]) -> ValueAddress {
@@ -106,7 +107,7 @@ public final class ValueFiles {
         return address
     }
 
-    /// Makes all appended values durable on this thread.
+    /// Makes all appended values durable, and blocks the calling thread meanwhile.
     func writeNow() {
         buffer.closeChunk()
         guard let chunks = buffer.beginWrite() else { return }
@@ -117,7 +118,8 @@ public final class ValueFiles {
         buffer.endWrite(isDurable: true)
     }
 
-    /// Whether the disk is behind. Stop appending, except during a snapshot, until this is `false`.
+    /// Whether the write buffer is full of unwritten values. Stop appending, except during a snapshot, until it is
+    /// `false`.
     public var isBackedUp: Bool { buffer.unwrittenBytes >= share.bufferBytes }
 
     /// Adds a reference to a value, for example because a key was copied.
@@ -210,7 +212,7 @@ public final class ValueFiles {
     /// Whether this is the only member of its group, and has a damaged value that it cannot repair.
     public var hasLostValues: Bool { isAlone && damaged.lostCount > 0 }
 
-    /// Whether a value is one of those of ``hasLostValues``. Do not propose commands that need it.
+    /// Whether a value is damaged beyond repair on the only member of its group. Do not propose commands that need it.
     public func isLost(_ address: ValueAddress) -> Bool {
         isAlone && damaged[address]?.isLost == true
     }
@@ -242,7 +244,7 @@ public final class ValueFiles {
 
     // MARK: Compaction
 
-    /// Whether the member wants the live values of some files to be moved.
+    /// Whether the member is compacting value files, and wants you to move their live values.
     ///
     /// Visit all of your addresses, over any number of calls of
     /// ``TieredStateMachine/maintain(_:)``. Replace each one for which ``needsMove(_:)`` is `true`,
@@ -256,7 +258,7 @@ public final class ValueFiles {
 
     /// Whether compaction may start to move another value now. This bounds its rate and memory.
     public var mayMove: Bool {
-        // This limit is above the one for appends, so that a flood of writes cannot starve compaction.
+        // This buffer limit is twice the one for appends, so that a flood of writes cannot starve compaction.
         pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < 2 * share.bufferBytes
     }
 
@@ -272,7 +274,7 @@ public final class ValueFiles {
         return store { $0.bytes.append(contentsOf: bytes) }
     }
 
-    /// Tells the member that all addresses have been visited and all moves have finished.
+    /// Tells the member that the compaction pass is over: all addresses have been visited and all moves have finished.
     public func endCompaction() {
         ledger.endCompaction()
         pace.end()

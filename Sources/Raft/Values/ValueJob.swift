@@ -2,15 +2,15 @@
 
 /// Disk work for a member's value files. Jobs may run on any threads and finish in any order.
 package struct ValueJob: Sendable {
-    /// A value to read, the number under which its completion waits, and whether applying waits for it.
+    /// A value to read, the number that identifies its completion handler, and whether applying an entry waits for it.
     typealias Load = (number: UInt64, address: ValueAddress, isUrgent: Bool)
 
     enum Work: Sendable {
         case load([Load])
         case write([ValueChunk])
-        /// Only finds out how much space is free.
+        /// Measures the free disk space, without reading or writing a value.
         case measure
-        /// Reads a damaged value again.
+        /// Reads a damaged value again, and corrects one flipped bit if that makes its checksum match.
         case inspect(ValueAddress)
         case rewrite(ValueAddress, [UInt8])
         case clearSuspects
@@ -31,7 +31,7 @@ package struct ValueJob: Sendable {
         let outcome: Outcome
     }
 
-    /// Identifies the state that a job belongs to, which may have been replaced when the job finishes.
+    /// Identifies the state machine instance that a job belongs to, which may have been replaced when the job finishes.
     final class Owner: Sendable {
         let directory: ValueDirectory
 
@@ -52,7 +52,7 @@ package struct ValueJob: Sendable {
         }
     }
 
-    /// The part of a job that reads the values which applying waits for, or the other part; nil if it is empty.
+    /// A job with only the urgent reads, which applying an entry waits for, or only the others; nil if there are none.
     package func part(isUrgent: Bool) -> ValueJob? {
         guard case .load(let loads) = work else { return nil }
         let part: [Load] = loads.filter { $0.isUrgent == isUrgent }

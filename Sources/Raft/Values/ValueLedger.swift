@@ -5,22 +5,22 @@ struct ValueLedger {
     private struct File {
         let number: UInt32
         var size: Int
-        /// A value that is retained twice counts twice.
+        /// The size of the file's values that the state refers to. A value that is retained twice counts twice.
         var liveBytes: Int = 0
         var isBeingCompacted: Bool = false
 
-        /// At most this much of the file is in use.
+        /// The live bytes, capped at the file's size because shared values count more than once.
         var usedBytes: Int { min(liveBytes, size) }
     }
 
-    /// Sorted by number.
+    /// The value files of the current state, sorted by number.
     private var files: [File] = []
     private(set) var fileBytes: Int = 0
     private(set) var liveBytes: Int = 0
-    /// The size of the files without a live value. Only a snapshot frees them.
+    /// The total size of the value files without a live value. Only a new snapshot frees them.
     private(set) var emptyFileBytes: Int = 0
 
-    /// If there are more undersized files than this, compaction merges them.
+    /// If there are more undersized value files than this, compaction merges them.
     private static var maximumSmallFiles: Int { 64 }
 
     private func index(of number: UInt32) -> Int? {
@@ -36,16 +36,17 @@ struct ValueLedger {
         index(of: number).map { files[$0].liveBytes > 0 } ?? false
     }
 
-    /// Whether a file is still in use, but has no live value.
+    /// Whether a value file is still tracked, but the state no longer refers to any value in it.
     func isEmptyFile(_ number: UInt32) -> Bool {
         index(of: number).map { files[$0].liveBytes == 0 } ?? false
     }
 
-    /// Whether a snapshot would free a file.
+    /// Whether a new snapshot would free a value file, because a finished one has no live value.
     func hasEmptyFile(except isUnfinished: (UInt32) -> Bool) -> Bool {
         emptyFileBytes > 0 && files.contains { $0.liveBytes == 0 && !isUnfinished($0.number) }
     }
 
+    /// The size of the largest value file.
     /// - Complexity: O(files).
     var largestFileBytes: Int { files.reduce(0) { max($0, $1.size) } }
 
@@ -57,7 +58,7 @@ struct ValueLedger {
         index(of: number).map { files[$0].isBeingCompacted } ?? false
     }
 
-    /// Adds bytes that are not live yet to the newest file, or to a file with a higher number.
+    /// Adds to the size of the newest value file, or starts one with a higher number. The bytes are not live yet.
     mutating func grow(_ number: UInt32, by count: Int) {
         if files.last?.number != number { files.append(File(number: number, size: 0)) }
         files[files.count - 1].size += count
@@ -65,7 +66,7 @@ struct ValueLedger {
         if files[files.count - 1].liveBytes == 0 { emptyFileBytes += count }
     }
 
-    /// Counts a reference that begins (1) or ends (-1).
+    /// Updates the live bytes of a value's file when a reference to the value is added (1) or dropped (-1).
     mutating func count(_ address: ValueAddress, _ sign: Int) {
         guard let index = index(of: address.file) else {
             preconditionFailure("a value in file \(address.file), which is not in use")
@@ -94,7 +95,7 @@ struct ValueLedger {
         return removed
     }
 
-    /// Chooses the files whose live values are to be copied, emptiest first.
+    /// Chooses the value files to compact, emptiest first. Their live values are to be copied.
     ///
     /// Compaction starts when dead bytes exceed 25 % of the live ones, and brings them down to 20 %.
     /// - Parameters:
@@ -117,7 +118,7 @@ struct ValueLedger {
         }
         var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].usedBytes }
         if isShortOfSpace {
-            // Deleting an empty file needs no free space, so copy nothing while there is one.
+            // Deleting a value file without live values needs no free space, so compact nothing while there is one.
             if !hasEmptyFile(except: isUnfinished) {
                 wanted = candidates.filter { files[$0].usedBytes * 8 <= files[$0].size * 7 }
             }

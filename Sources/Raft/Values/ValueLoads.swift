@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Owns the completions of the loads that have been requested and have not finished.
+/// Owns the completion handlers of the loads (background reads of values) that have not finished.
 struct ValueLoads {
     struct Load {
         let address: ValueAddress
-        /// See ``ValueSearch/owners``.
+        /// An object that leads the state machine to the value if it is damaged. See ``ValueSearch/owners``.
         var owner: AnyObject?
-        /// False if the load fails at once when the value is damaged.
+        /// False if the read fails at once when the value is damaged, instead of waiting for a repair.
         var awaitsRepair: Bool = true
         let completion: ([UInt8]?) -> Void
-        /// When its job was handed out.
+        /// When the read was handed out in a disk job, to measure its latency.
         var start: MonotonicTime = .zero
-        /// True if applying waits for it.
+        /// True if applying a log entry waits for this read.
         var isUrgent: Bool = false
     }
 
-    /// The loads by number, starting at ``firstNumber``. A finished load leaves nil until all earlier ones have
-    /// finished.
+    /// The background reads by number, starting at ``firstNumber``. A finished read leaves nil until all earlier ones
+    /// have finished.
     private var loads: [Load?] = []
     private var firstNumber: UInt64 = 0
     private var finishedPrefix: Int = 0
-    /// The loads from this number on are in no job yet.
+    /// The number of the first read that has not been handed out in a disk job yet.
     private var firstUnsent: UInt64 = 0
     /// The size of the values that are being loaded.
     private(set) var byteCount: Int = 0
@@ -31,8 +31,8 @@ struct ValueLoads {
 
     var hasUnsent: Bool { firstUnsent < nextNumber }
 
-    /// Whether the loads with these numbers have finished. Earlier loads are ignored, because they may be for
-    /// clients.
+    /// Whether the background reads with these numbers have finished. Earlier reads are ignored, because they may serve
+    /// clients and not the entry that is waiting.
     func hasFinished(_ numbers: Range<UInt64>) -> Bool {
         numbers.reversed().allSatisfy { $0 < firstNumber || loads[Int($0 - firstNumber)] == nil }
     }
@@ -42,14 +42,15 @@ struct ValueLoads {
         byteCount += Int(load.address.length)
     }
 
-    /// Records that applying waits for the loads from a number on.
+    /// Marks the reads from number `start` on as urgent, because applying an entry waits for them. Reads that are
+    /// already in a disk job are not changed.
     mutating func markUrgent(from start: UInt64) {
         for number in min(max(start, firstUnsent), nextNumber)..<nextNumber {
             loads[Int(number - firstNumber)]?.isUrgent = true
         }
     }
 
-    /// Returns the loads that have been added since the last call.
+    /// Returns the background reads that have been requested since the last call, for a disk job.
     mutating func takeUnsent(at now: MonotonicTime) -> [ValueJob.Load] {
         defer { firstUnsent = nextNumber }
         return (firstUnsent..<nextNumber).compactMap { number in

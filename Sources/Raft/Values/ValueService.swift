@@ -3,36 +3,40 @@
 /// What a driver has to do for a member's value files after an event-loop iteration.
 package struct ValueWork {
     package var jobs: [ValueJob] = []
-    /// When the next iteration is due at the latest.
+    /// When the next event-loop iteration is due at the latest.
     package var deadline: MonotonicTime?
-    /// True if the next iteration must follow at once.
+    /// True if the next event-loop iteration must follow at once.
     package var hasMore: Bool = false
-    /// The damage for which the only member has just decided to skip a command.
+    /// The error of a lost value, if the group's only member has just decided to skip the command that needs it.
     package var skipCause: RaftError?
 }
 
-/// The member's side of a state's ``ValueFiles``: it turns their requests into jobs, and ties them to snapshots.
+/// The member's side of a state machine's ``ValueFiles``: it turns reads and appends into disk jobs, and coordinates
+/// the files with snapshots.
 ///
 /// Only the ``Applier`` refers to it, so it is freed with the state, even if other code still holds the files.
 final class ValueService {
     let files: ValueFiles
-    /// nil unless the state machine can describe damaged values.
+    /// Repairs damaged values one by one; nil unless the state machine can describe them.
     let repairs: RepairService?
-    /// The paused command whose skip is in the log, until that is durable.
+    /// A paused command that needs a lost value, from the decision to skip it until that decision is durable in the
+    /// log.
     var skippedCommand: CommandPosition?
     /// True until the first snapshot begins, if the state came from a snapshot that holds its values itself.
     private(set) var needsManifest: Bool = false
-    /// For each preloaded entry that has not begun, the numbers of its loads.
+    /// For each entry whose values are read in advance and that is not being applied yet, the numbers of its reads.
     private var preloads: Queue<(index: LogIndex, loads: Range<UInt64>)> = Queue()
-    /// The number of appended bytes that the manifest in progress waits for; nil while parts are being written.
+    /// How many appended value bytes must be durable before the manifest in progress is complete; nil while its parts
+    /// are still being written.
     private var manifestEnd: Int?
-    /// The size of the files that the snapshot in progress no longer names.
+    /// The total size of the value files that the snapshot in progress no longer names, and so will free.
     private var releasedBytes: Int = 0
     private var retryAt: MonotonicTime = .zero
-    /// The outcome of the last write, until the member has been told.
+    /// The outcome of the last write of values, until the member has been told.
     private var writeOutcome: FileError??
     private var space: ValueSpace = ValueSpace()
-    /// True from the start of a compaction pass that uses the reserve until the first check after it.
+    /// True from the start of a compaction pass that uses the reserved disk space until the first check after that
+    /// pass.
     private var holdsReserve: Bool = false
 
     init(_ directory: ValueDirectory, _ options: ValueOptions) {
@@ -67,7 +71,7 @@ final class ValueService {
 
     // MARK: Applying
 
-    /// Remembers the loads that `body` starts for an entry.
+    /// Remembers the background reads that `body` starts for an entry, so that applying the entry waits for them.
     func preload(_ index: LogIndex, _ body: () -> Void) {
         let start: UInt64 = files.loads.nextNumber
         body()
@@ -77,7 +81,8 @@ final class ValueService {
         files.loads.markUrgent(from: start)
     }
 
-    /// Whether an entry should not begin or continue yet. Until it has begun, reads can be answered.
+    /// Whether applying an entry has to wait for a value's read, write or repair. Until the entry has begun, client
+    /// reads can be answered.
     func holds(_ index: LogIndex) -> Bool {
         if files.isSuspended || files.hasFailed { return true }
         if skippedCommand != nil || !files.damaged.isEmpty && repairs?.holds(index) == true {
@@ -91,7 +96,7 @@ final class ValueService {
 
     // MARK: Jobs
 
-    /// Returns the new jobs. Loads of values that are still in the write buffer finish here, which counts as more work.
+    /// Returns the new disk jobs. Reads of values that are still in the write buffer finish here, and set `hasMore`.
     func takeWork(at now: MonotonicTime) -> ValueWork {
         var jobs: [ValueJob] = []
         var hasFinishedLoads: Bool = false
@@ -148,7 +153,7 @@ final class ValueService {
         guard let load = files.loads.finish(number) else { return }
         files.isSuspended = false
         files.statistics.loadTimes.add(now - load.start)
-        // A file that has no live value any more may have been deleted meanwhile.
+        // A failed read is damage only if the file still has live values. Otherwise it may just have been deleted.
         if case .failure(let error) = bytes, files.ledger.hasLiveValues(in: load.address.file) {
             if let repairs, load.awaitsRepair {
                 return holdPreload(of: number, for: repairs.repairer.park(load, error, at: now))
@@ -161,7 +166,7 @@ final class ValueService {
         load.completion(try? bytes.get())
     }
 
-    /// Keeps the entry that has preloaded a damaged value from beginning, so that reads continue during the repair.
+    /// Delays the entry that has read a damaged value in advance, so that client reads continue during the repair.
     private func holdPreload(of number: UInt64, for value: DamagedValue) {
         guard value.failedAttempts == 0, value.heldEntry == nil, !value.waiters.isEmpty else {
             return
@@ -186,7 +191,7 @@ final class ValueService {
         }
     }
 
-    /// Protects the reserve that is needed to free space: commands are refused first, and then compaction stops.
+    /// Protects the disk space that is reserved for freeing space: commands are refused first, then compaction stops.
     private func guardReserve(of member: inout Member, at now: Moment) {
         space.reserve = ValueSpace.Reserve(
             snapshotBytes: member.replica?.snapshots.local.nextSizeBound ?? 0,
@@ -196,7 +201,7 @@ final class ValueService {
         if space.isExhausted { files.ledger.endCompaction() }
     }
 
-    /// Starts a compaction if one is due.
+    /// Starts a compaction of the value files if one is due.
     /// - Parameter isShort: Whether the disk is nearly full.
     /// - Returns: Whether a snapshot would free much space.
     func reclaimSpace(isShort: Bool, at now: MonotonicTime) -> Bool {
@@ -213,7 +218,7 @@ final class ValueService {
         let lost: Set<UInt32> = Set(files.damaged.all.lazy.filter(\.isLost).map(\.address.file))
         if suspects.contains(where: { $0 == files.buffer.activeFile }) { files.buffer.seal() }
         let spare: Int = space.spareBytes(sharedBy: files.budget.stateCount, isShort: isShort)
-        // Do not claim the reserve for two passes in a row, so that the other groups on the disk can use it.
+        // Do not claim the reserved disk space for two passes in a row, so that other groups on the disk can use it.
         let usesReserve: Bool =
             !exchange(&holdsReserve, with: false) && spare < space.reservedBytes
             && files.budget.claimReserve(for: files.owner)
@@ -225,7 +230,8 @@ final class ValueService {
         holdsReserve = usesReserve && isDue
         if !holdsReserve { files.budget.releaseReserve(of: files.owner) }
         if isShort, files.ledger.hasEmptyFile(except: files.buffer.isUnfinished) { return true }
-        // Until a new snapshot replaces it, the newest one depends on repaired values that are only in memory.
+        // Ask for a snapshot once compaction has emptied an unwritable file. Until then, the newest snapshot depends on
+        // repaired values that are only in memory.
         if repairs != nil, suspects.contains(where: files.ledger.isEmptyFile) { return true }
         return needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated
     }
@@ -236,13 +242,14 @@ final class ValueService {
 
     // MARK: Snapshots
 
-    /// False until compaction has emptied the suspect files: a new manifest would be as damaged as the last.
+    /// False until compaction has emptied the value files suspected of damage: a new manifest would be as damaged as
+    /// the last.
     var canBeginSnapshot: Bool {
         !files.options.writesManifests || repairs != nil
             || !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
     }
 
-    /// Releases the files that neither the state nor the new snapshot can refer to.
+    /// Prepares for a snapshot, and releases the value files that neither the state nor that snapshot can refer to.
     /// - Parameter isIncremental: Whether the state machine writes the snapshot in parts, as a manifest needs.
     func beginSnapshot(isIncremental: Bool) {
         let before: Int = files.ledger.fileBytes
@@ -260,7 +267,7 @@ final class ValueService {
             > max(files.ledger.liveBytes / 4, files.options.fileBytes.upperBound)
     }
 
-    /// Seals the last file that the manifest can name.
+    /// Ends the last value file that the manifest can name, and records how many bytes must become durable first.
     func endManifest() {
         files.buffer.seal()
         manifestEnd = files.buffer.appendedBytes

@@ -5,13 +5,13 @@
 /// Freeing space takes space: compaction copies the live values of a file, and only the next snapshot releases that
 /// file.
 struct ValueSpace {
-    /// What a member must be able to write in order to free space.
+    /// The disk space that is kept free, because a member must be able to write this much in order to free space.
     struct Reserve {
-        /// An upper bound for the next snapshot, with the values that it has to store.
+        /// An upper bound for the size of the next snapshot, with the values that it has to store.
         var snapshotBytes: Int = 0
-        /// The log of the commands that delete data.
+        /// The space for the log entries of the commands that delete data.
         var logBytes: Int = 0
-        /// The largest value file, which compaction may have to copy.
+        /// The size of the largest value file, which compaction may have to copy.
         var fileBytes: Int = 0
 
         var total: Int { snapshotBytes + logBytes + fileBytes }
@@ -22,18 +22,18 @@ struct ValueSpace {
     private(set) var freeBytes: Int?
     private var isNew: Bool = false
     private var isMeasurementWanted: Bool = false
-    /// nil before the first measurement.
+    /// When the free space is measured again while it is short; nil before the first measurement.
     private var nextMeasurement: MonotonicTime?
 
     private static var measurementInterval: Interval { .milliseconds(200) }
 
-    /// Whether commands that add data must be refused.
+    /// Whether the free disk space is below the reserve, so that commands that add data must be refused.
     var isBelowReserve: Bool { freeBytes.map { $0 < reserve.total } ?? false }
 
     /// Whether compaction must stop, because the snapshot after it might not fit.
     var isExhausted: Bool { freeBytes.map { $0 < reserve.snapshotBytes } ?? false }
 
-    /// The bytes that the next compaction pass may copy without the reserve.
+    /// The bytes that the next compaction pass may copy without using the reserved disk space.
     ///
     /// The members on a disk share half of what is free above the reserve, and leave the other half to writes.
     func spareBytes(sharedBy memberCount: Int, isShort: Bool) -> Int {
@@ -41,13 +41,14 @@ struct ValueSpace {
         return max(0, freeBytes - reserve.total) / 2 / max(1, memberCount)
     }
 
-    /// The bytes that a pass may copy with the reserve, which only one member on the disk may use at a time.
+    /// The bytes that a compaction pass may copy into the reserved space, which one member on the disk may use at a
+    /// time.
     var reservedBytes: Int {
         min(reserve.fileBytes, freeBytes.map { $0 - reserve.snapshotBytes } ?? .max)
     }
 
-    /// Schedules the first measurement, and periodic ones while space is short. Otherwise only writes measure the
-    /// space.
+    /// Schedules the first measurement of the free disk space, and periodic ones while space is short. Otherwise only
+    /// writes measure it.
     mutating func planMeasurement(isShort: Bool, at now: MonotonicTime) {
         if let nextMeasurement, !isShort || now < nextMeasurement { return }
         (isMeasurementWanted, nextMeasurement) = (true, now + Self.measurementInterval)
@@ -57,6 +58,6 @@ struct ValueSpace {
 
     mutating func measured(freeBytes: Int?) { (self.freeBytes, isNew) = (freeBytes, true) }
 
-    /// Returns true once after each measurement.
+    /// Returns true once after each measurement of the free disk space.
     mutating func takeNews() -> Bool { exchange(&isNew, with: false) }
 }

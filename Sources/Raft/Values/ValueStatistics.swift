@@ -13,7 +13,7 @@ public struct ValueUsage: Hashable, Sendable {
     /// The number of commands that needed a value from disk.
     public var misses: UInt64 = 0
 
-    /// Creates a report in which everything is zero.
+    /// Creates a usage report in which everything is zero.
     public init() {}
 }
 
@@ -21,11 +21,11 @@ public struct ValueUsage: Hashable, Sendable {
 ///
 /// The counters start again when a node replaces its state.
 public struct ValueStatistics: Hashable, Sendable {
-    /// The sum of what the state machines have reported.
+    /// The sum of the memory use and cache counters that the state machines have reported.
     public var usage: ValueUsage = ValueUsage()
     /// The size of the value files that the current states use, in bytes.
     public var fileBytes: Int = 0
-    /// The part of ``fileBytes`` that is still referred to.
+    /// The part of ``fileBytes`` that holds values which the states still refer to.
     public var liveBytes: Int = 0
     /// The number of bytes that have been appended to value files.
     public var writtenBytes: UInt64 = 0

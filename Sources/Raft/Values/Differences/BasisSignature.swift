@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a sender knows of a receiver's ``SnapshotBasis``. A page that was lost only leaves its blocks unknown.
+/// The block checksums of the snapshot that a receiver already has (its basis), as known to the sender of a newer one.
+/// If a page of checksums is lost, only its blocks stay unknown.
 package struct BasisSignature: Sendable {
     let seed: UInt64
     let blockBytes: Int
-    /// True once parts are compared with the signature. Later pages are ignored, because adding them would copy the
-    /// tables.
+    /// True once the sender has begun to compare snapshot parts with these checksums. Pages of checksums that arrive
+    /// later are ignored, because adding them would copy the tables.
     var isSealed: Bool = false
-    // By block number.
+    // The rolling checksum and the hash of each block of the receiver's snapshot, by block number.
     private var checksums: [UInt32]
     private var hashes: [UInt64]
     /// A hash table from checksums to block numbers plus one. It has only the first block with each checksum.
@@ -15,7 +16,7 @@ package struct BasisSignature: Sendable {
 
     private static var maximumProbes: Int { 16 }
 
-    /// Creates an empty signature for the basis that a page belongs to.
+    /// Creates empty checksum tables, sized for the receiver's snapshot that `page` describes.
     init(like page: SignaturePage) {
         (seed, blockBytes) = (page.seed, page.blockBytes)
         checksums = Array(repeating: 0, count: page.blockCount)
@@ -34,7 +35,7 @@ package struct BasisSignature: Sendable {
         }
     }
 
-    /// The number of a block with a checksum.
+    /// The number of a block of the receiver's snapshot that has this checksum; nil if none is known.
     /// - Parameter expected: The block that is chosen if it has the checksum, so that equal blocks are copied in order.
     @inline(__always)
     func block(with checksum: UInt32, preferring expected: Int) -> Int? {
@@ -43,12 +44,12 @@ package struct BasisSignature: Sendable {
         return Int(slots[slot]) - 1
     }
 
-    /// Whether some bytes, which have the checksum of a block, are that block.
+    /// Whether the bytes at `start`, whose rolling checksum matches a block, also have that block's hash.
     func confirms(_ block: Int, in bytes: [UInt8], at start: Int) -> Bool {
         hashes[block] == BlockSignature.hash(of: bytes, in: start..<start + blockBytes, seed: seed)
     }
 
-    /// The slot that has a checksum, or else the free one for it.
+    /// The hash table slot that holds a checksum, or else the free slot for it.
     @inline(__always)
     private func slot(for checksum: UInt32) -> Int? {
         let first: Int = (Int(checksum) * (slots.count - Self.maximumProbes)) >> 32

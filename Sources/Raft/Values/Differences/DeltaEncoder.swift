@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Finds the blocks of a receiver's basis in a part of a snapshot, with the algorithm of rsync and a rolling CRC32C.
+/// Finds the blocks that a receiver already has in a part of a snapshot, with rsync's algorithm and a rolling CRC32C.
 struct DeltaEncoder {
     private let signature: BasisSignature
-    /// For each byte value, its effect on the checksum when it enters the window, and when it leaves.
+    /// For each byte value, its effect on the rolling checksum when it enters the window, and when it leaves.
     private let entering: [UInt32]
     private let leaving: [UInt32]
     /// The checksum of a block of zeros. XORing it out makes the CRC linear, which rolling requires.
     private let zeros: UInt32
 
-    /// The limit on false checksum matches per search. Otherwise such data could cost one hash for each byte.
+    /// The limit on false checksum matches per search. Otherwise data with many collisions could cost a hash per byte.
     private static var maximumFalseMatches: Int { 4 }
 
-    /// A part copies from at most this many regions of the basis, each of `regionBlocks`. Scattered copies are slower than literals.
+    /// A snapshot part copies from at most this many regions of the receiver's snapshot, each of `regionBlocks` blocks.
+    /// Scattered copies are slower than sending the bytes.
     private static var maximumRegions: Int { 4 }
     private static var regionBlocks: Int { 256 }
 
@@ -26,7 +27,7 @@ struct DeltaEncoder {
         zeros = CRC32C.checksum(.max, followedBy: .max, count: count)
     }
 
-    /// Describes a part by copies from the basis, and by literals.
+    /// Encodes a part of a snapshot as ranges to copy from the receiver's own snapshot, and literal bytes.
     /// - Parameter bytes: The part with up to a block on each side, so that blocks which cross its ends are found too.
     func pieces(of part: Range<Int>, in bytes: [UInt8]) -> [SnapshotDelta.Piece] {
         let size: Int = signature.blockBytes
@@ -35,8 +36,8 @@ struct DeltaEncoder {
         var regions: [Int] = []
         while position < part.upperBound, position + size <= bytes.count {
             guard let (start, block) = search(bytes, from: position, preferring: expected) else {
-                // Rolling is slow, so skip further after each miss, because this region has probably changed
-                // entirely.
+                // No block matches here. Rolling the checksum is slow, so skip further after each miss, because this
+                // region has probably changed entirely.
                 misses += 1
                 (position, expected) = (
                     position + size * (1 + misses / 4), expected + 1 + misses / 4
@@ -65,7 +66,7 @@ struct DeltaEncoder {
         return pieces + [.literal(Array(bytes[covered..<part.upperBound]))]
     }
 
-    /// Finds the first block of the basis that starts less than a block's length after a position.
+    /// Finds the first match with a block of the receiver's snapshot that starts within a block's length of `first`.
     private func search(_ bytes: [UInt8], from first: Int, preferring expected: Int) -> (
         start: Int, block: Int
     )? {

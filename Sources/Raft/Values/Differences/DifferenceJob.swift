@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The work of the reader thread for a snapshot that is sent by difference.
+/// The work of the reader thread for a snapshot that is sent as differences from one that the receiver has (its basis).
 package enum DifferenceJob: Sendable {
-    /// Compute a ``SignaturePage`` of the receiver's basis.
+    /// On the receiver, compute one page of block checksums of its own snapshot, starting at block `first`.
     case sign(SnapshotBasis, first: Int)
-    /// Read a part for a member, and compare it with that member's basis.
+    /// On the sender, read a part of a snapshot, and encode it as differences from the receiver's own snapshot.
     case encode(Snapshot, Range<Int>, BasisSignature, for: MemberID)
-    /// Write a part that has arrived as a delta.
+    /// On the receiver, rebuild a snapshot part from a delta and its own snapshot, and write the part.
     case apply(SnapshotDelta, SnapshotBasis)
 
     package enum Done: Sendable {
-        /// The signatures of a page. The array is empty if the blocks could not be read.
+        /// The checksums of the snapshot's blocks from `first` on. The array is empty if the blocks could not be read.
         case signed(SnapshotBasis, first: Int, [BlockSignature])
-        /// The encoded part. Its term is not filled in yet.
+        /// A snapshot part, encoded as a delta for a member. Its term is not filled in yet.
         case encoded(SnapshotDelta, for: MemberID)
-        /// The basis is gone or damaged.
+        /// The delta could not be applied, because the receiver's own snapshot is gone or damaged.
         case notApplied
     }
 
-    /// - Returns: nil if a part cannot be read until a value has been repaired. The sender then retransmits it.
+    /// - Returns: nil if a snapshot part cannot be read until a value has been repaired. The sender then retransmits
+    ///   the part.
     func run(on snapshots: inout SnapshotStore) -> LogReader.Done? {
         switch self {
         case .sign(let basis, let first):
@@ -84,13 +85,13 @@ package enum DifferenceJob: Sendable {
 }
 
 extension SnapshotStore {
-    /// - Returns: nil unless the whole range could be read.
+    /// Reads a range of a snapshot; nil unless the whole range could be read.
     fileprivate mutating func bytes(_ range: Range<Int>, of snapshot: Snapshot) -> [UInt8]? {
         let bytes: [UInt8]? = try? read(snapshot, from: range.lowerBound, count: range.count)
         return bytes?.count == range.count ? bytes : nil
     }
 
-    /// Reads a range of a basis without full verification.
+    /// Reads a range of the receiver's own snapshot (the basis of a delta transfer) without full verification.
     ///
     /// That is safe: a damaged block matches nothing on the sender, and each rebuilt part is verified by its
     /// checksum.

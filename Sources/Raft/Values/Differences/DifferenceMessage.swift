@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The checksums of some consecutive blocks of a receiver's ``SnapshotBasis``.
+/// The checksums of some consecutive blocks of the snapshot that a receiver already has, its ``SnapshotBasis``.
 package struct SignaturePage: Sendable, Equatable {
     package var term: Term
     /// The snapshot that is being sent.
     var snapshot: Snapshot
-    /// Identifies the basis, and keys its hashes.
+    /// Identifies the receiver's own snapshot in this transfer, and is the key of its block hashes.
     var seed: UInt64
     var blockBytes: Int = 0
-    /// The number of all blocks; 0 asks the sender to stop using the basis.
+    /// The total number of blocks in the receiver's own snapshot; 0 asks the sender to stop sending deltas against it.
     var blockCount: Int = 0
-    /// The number of the first of `blocks`.
+    /// The block number of the first element of `blocks`.
     var first: Int = 0
     package var blocks: [BlockSignature] = []
 }
 
-/// A part of a snapshot, in which bytes that the receiver has are replaced by their position in its basis.
+/// A part of a snapshot, in which bytes that the receiver already has are replaced by their position in its own
+/// snapshot.
 package struct SnapshotDelta: Sendable, Equatable {
     enum Piece: Sendable, Equatable {
         case copy(Range<Int>)
@@ -31,14 +32,14 @@ package struct SnapshotDelta: Sendable, Equatable {
 
     package var term: Term
     var snapshot: Snapshot
-    /// See ``SignaturePage/seed``.
+    /// Identifies the receiver's own snapshot, which the delta copies from. See ``SignaturePage/seed``.
     var seed: UInt64
     package var offset: Int
-    /// The CRC32C of the part.
+    /// The CRC32C of the snapshot part that the pieces decode to.
     var checksum: UInt32
     var pieces: [Piece]
 
-    /// The size of the part.
+    /// The size of the snapshot part that the pieces decode to.
     package var byteCount: Int { pieces.reduce(0) { $0 + $1.byteCount } }
 
     package var copiesFromBasis: Bool {
@@ -46,7 +47,7 @@ package struct SnapshotDelta: Sendable, Equatable {
     }
 }
 
-/// What members exchange to send a snapshot by difference. Little endian:
+/// What members exchange to send a snapshot as differences from one that the receiver has. Little endian:
 ///
 /// | Message | Bytes |
 /// | --- | --- |

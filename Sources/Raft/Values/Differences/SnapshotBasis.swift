@@ -7,12 +7,15 @@ package struct SnapshotBasis: Sendable, Equatable {
     let seed: UInt64
     let blockBytes: Int
 
-    /// The limit on the number of blocks, because the sender needs 18 bytes of memory for each.
+    /// The limit on the number of blocks that a snapshot is divided into, because the sender needs 18 bytes of memory
+    /// for each.
     static var maximumBlockCount: Int { 1 << 22 }
     static var blockSizes: ClosedRange<Int> { 16...4 << 20 }
-    /// Reading a basis that is this many times larger than the incoming snapshot costs more than it can save.
+    /// If the member's own snapshot is more than this many times as large as the incoming one, reading it costs more
+    /// than a delta transfer can save.
     static var maximumRatio: Int { 4 }
 
+    /// Chooses the block size for receiving `incoming` as differences from the member's own snapshot.
     /// - Returns: nil if the incoming snapshot is better sent whole.
     init?(_ own: Snapshot, for incoming: Snapshot, partBytes: Int, seed: UInt64) {
         let size: Int = max(16, partBytes / 32, own.byteCount / Self.maximumBlockCount + 1)
@@ -26,16 +29,16 @@ package struct SnapshotBasis: Sendable, Equatable {
     /// The number of whole blocks. The bytes after the last one are not used.
     var blockCount: Int { snapshot.byteCount / blockBytes }
 
-    /// The blocks of the ``SignaturePage`` that begins with a block.
+    /// The numbers of the blocks whose checksums are sent in one ``SignaturePage``, starting at block `first`.
     func page(from first: Int) -> Range<Int> {
         first..<min(blockCount, first + max(1, min(128, (1 << 20) / blockBytes)))
     }
 }
 
-/// What identifies a block: a checksum that can be rolled over a snapshot, and a hash that confirms a match.
+/// Identifies a block of a snapshot, by a rolling checksum that finds candidates and a hash that confirms a match.
 package struct BlockSignature: Sendable, Equatable {
     let hash: UInt64
-    /// The CRC32C.
+    /// The CRC32C of the block, which serves as the rolling checksum.
     let checksum: UInt32
 }
 
@@ -46,7 +49,8 @@ extension BlockSignature {
             checksum: CRC32C.checksum(bytes, in: range))
     }
 
-    /// - Parameter range: Its length is a multiple of 16.
+    /// Computes the keyed hash that confirms a match of a block's rolling checksum.
+    /// - Parameter range: The block's position in `bytes`. Its length is a multiple of 16.
     static func hash(of bytes: [UInt8], in range: Range<Int>, seed: UInt64) -> UInt64 {
         var random: SplitMix64 = SplitMix64(seed: seed)
         let key: UInt64 = random.next()

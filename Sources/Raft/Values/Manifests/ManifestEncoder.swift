@@ -13,7 +13,7 @@ struct ManifestEncoder: Sendable {
     private(set) var contentBytes: Int = 0
     private(set) var contentChecksum: UInt32 = 0
 
-    /// The first bytes of the file.
+    /// The first bytes of a manifest file: the snapshot magic number and the manifest's format version.
     static var header: [UInt8] {
         var writer: ByteWriter = ByteWriter()
         writer.write(Snapshot.magic)
@@ -21,7 +21,7 @@ struct ManifestEncoder: Sendable {
         return writer.bytes
     }
 
-    /// Returns the next bytes of the file.
+    /// Encodes a part of the snapshot as the manifest's next block, and returns the bytes to append to the file.
     mutating func block(_ bytes: [UInt8], marks: [UInt8] = []) -> [UInt8] {
         var (count, checksum): (Int, UInt32) = (0, contentChecksum)
         do throws(DecodingFailure) {

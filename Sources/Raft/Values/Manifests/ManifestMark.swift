@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Marks bytes in a manifest's block as an address or a local note, instead of literal snapshot content.
+/// Marks bytes in a manifest's block as a value's address, or as a note that only this member reads, instead of literal
+/// snapshot content.
 ///
 /// A mark is encoded as the number of unmarked bytes before it, times four, plus its kind. For a note, its length
 /// follows. Numbers are varints, with seven bits per byte and the lowest bits first.
 struct ManifestMark {
     enum Kind: Int {
-        /// An address whose value is content.
+        /// The address of a value that replaces the address when the snapshot is sent to a peer or a backup.
         case reference
-        /// An address whose value is not content.
+        /// The address of derived data that only this member needs, and that is left out when the snapshot is sent.
         case keptValue
         case note
     }
@@ -16,6 +17,7 @@ struct ManifestMark {
     let kind: Kind
     let range: Range<Int>
 
+    /// Appends the encoding of this mark, which tells an address or a note from the literal bytes of a manifest.
     /// - Parameter end: Where the previous mark ends.
     func write(after end: Int, to bytes: inout [UInt8]) {
         Self.write((range.lowerBound - end) << 2 | kind.rawValue, to: &bytes)
@@ -41,14 +43,15 @@ struct ManifestMark {
         throw DecodingFailure("a shorter number", at: reader.position)
     }
 
-    /// A piece of a block.
+    /// A piece of a manifest's block: literal snapshot bytes, or the address of a value in a value file.
     enum Piece {
-        /// Bytes of the block that are content.
+        /// Snapshot bytes that the manifest's block stores itself, as opposed to the address of a value.
         case literal(Range<Int>)
         case value(ValueAddress, isContent: Bool)
     }
 
-    /// Calls `body` with the pieces of a block in order, except for its notes.
+    /// Calls `body` with the literal ranges and value addresses of a manifest's block in order. Local notes are
+    /// skipped.
     static func visit(
         _ marks: [UInt8], of bytes: [UInt8], _ body: (Piece) -> Void
     ) throws(DecodingFailure) {

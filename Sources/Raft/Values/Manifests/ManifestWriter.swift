@@ -6,9 +6,9 @@
 /// This member reads back everything. Other members and backups get what you wrote directly, with
 /// each reference replaced by its value. Those bytes must be the same on all members.
 public final class ManifestWriter {
-    /// The marks of the part that is being written: see ``ManifestMark``.
+    /// The encoded positions of the addresses and notes in the snapshot part being written. See ``ManifestMark``.
     @safe @exclusivity(unchecked) private var marks: [UInt8] = []
-    /// Where in that part the last mark ends.
+    /// The offset in the current snapshot part at which the last address or note ends.
     @safe @exclusivity(unchecked) private var end: Int = 0
 
     /// Writes the address of a value. Other members get the value instead.
@@ -44,7 +44,7 @@ public final class ManifestWriter {
         end = writer.bytes.count
     }
 
-    /// Ends a part, and returns its marks.
+    /// Ends a snapshot part, and returns the encoded positions of its addresses and notes.
     func takeMarks() -> [UInt8] {
         end = 0
         return exchange(&marks, with: [])

@@ -6,9 +6,9 @@ struct OpenManifests: Sendable {
     private struct Open {
         let index: LogIndex
         let manifest: Manifest
-        /// Whether it has been read since the last snapshot was finished.
+        /// Whether this manifest has been read since the member last finished writing a snapshot.
         var isInUse: Bool
-        /// Whether a client has read some of it for a backup.
+        /// Whether a client has read some of this manifest for a backup.
         let hasClient: Bool
     }
 
@@ -16,15 +16,16 @@ struct OpenManifests: Sendable {
     /// The snapshot whose read has failed. Its transfer is over, although requests in flight may open it again.
     private var failed: LogIndex?
 
-    /// The files whose scrub has been requested since a read last reached the end of a snapshot.
+    /// The value files whose verification has been requested since a read last reached the end of a snapshot.
     private var scrubbedFiles: Set<UInt32> = []
 
-    /// Set by a read that fails on a value which is being repaired. Its manifest stays open.
+    /// Set by a snapshot read that fails on a damaged value which is being repaired. The manifest stays open.
     var awaitsRepair: Bool = false
 
     private static let maximumCount: Int = 4
 
-    /// Reads a range of a manifest's content. It returns fewer than `count` bytes only at the end of the content.
+    /// Reads a range of the snapshot that a manifest stands for, with values in place of their addresses. It returns
+    /// fewer than `count` bytes only at the end of the snapshot.
     /// - Returns: nil if the snapshot is not a manifest.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     mutating func read(
@@ -57,7 +58,7 @@ struct OpenManifests: Sendable {
                 throw error
             }
             values.damage.report(address, error)
-            // Scrub the whole file now. Otherwise each further damaged value in it would cost another retransmission.
+            // Verify the whole value file now, or each further damaged value in it would cost another retransmission.
             if scrubbedFiles.insert(address.file).inserted {
                 values.damage.report(files: [address.file])
             }
@@ -73,7 +74,7 @@ struct OpenManifests: Sendable {
         return try bytes.get()
     }
 
-    /// Closes a manifest that only members have read.
+    /// Closes a snapshot manifest, unless a client has read from it for a backup.
     /// - Returns: Whether it was open.
     mutating func close(_ index: LogIndex) -> Bool {
         let count: Int = open.count
@@ -81,7 +82,8 @@ struct OpenManifests: Sendable {
         return open.count < count
     }
 
-    /// Closes those that have not been read since the last call, have been read to their end, or have failed.
+    /// Closes the snapshot manifests that have not been read since the last call, were read to their end, or have
+    /// failed.
     mutating func closeUnused() {
         let failed: LogIndex? = failed.take()
         open.removeAll { !$0.isInUse || $0.index == failed }

@@ -5,7 +5,8 @@ struct ValueCollector {
     let fileSystem: any FileSystem
     let values: ValueDirectory
 
-    /// Deletes nothing if a snapshot cannot be read, because it may name any file. The next call tries again.
+    /// Deletes the unneeded value files. It deletes nothing if a snapshot cannot be read, because that snapshot may
+    /// name any file. The next call tries again.
     func run() {
         guard values.exists, let named = try? namedFiles() else { return }
         try? values.removeAll(except: named)
@@ -14,7 +15,8 @@ struct ValueCollector {
     private func namedFiles() throws -> Set<UInt32> {
         var paths: [String] = try SnapshotStore.indexes(in: fileSystem).map(SnapshotStore.path)
         if paths.isEmpty {
-            // Until a peer has repaired the member, its damaged snapshot may be all that is left of the data.
+            // Keep the value files of damaged snapshots: until a peer has repaired the member, they may be all that is
+            // left of the data.
             paths = try SnapshotStore.indexes(in: fileSystem, named: SnapshotStore.damagedPath)
                 .map(SnapshotStore.damagedPath)
         }
@@ -26,7 +28,8 @@ struct ValueCollector {
                 try checkHoldsItsValues(path)
             }
         }
-        // A retained snapshot that cannot be read is useless, and must not keep the member from freeing space.
+        // Ignore a snapshot retained for log shipping if it cannot be read. It is useless, and must not keep the member
+        // from freeing space.
         for path in try RetentionFiles.snapshots(in: fileSystem).map(RetentionFiles.snapshotPath) {
             let files: [Manifest.File]? = try? Manifest(path, in: fileSystem, values)?.files
             named.formUnion(files?.map(\.number) ?? [])
@@ -34,14 +37,16 @@ struct ValueCollector {
         return named
     }
 
-    /// Throws unless a snapshot is of format 2. A later format, or one whose header is misread, may name value files.
+    /// Throws unless a snapshot has format 2, which holds its values itself. A later format, or one whose header is
+    /// misread, may name value files.
     private func checkHoldsItsValues(_ path: String) throws {
         let file: FileHandle = try fileSystem.open(path, .read)
         defer { fileSystem.close(file) }
         var header: [UInt8] = []
         _ = try fileSystem.read(file, at: 0, count: Manifest.headerLength + 8, into: &header)
         var reader: ByteReader = ByteReader(header)
-        // Versions 2 and 3 differ in one bit, but only a manifest repeats the magic number.
+        // The format versions of a plain snapshot (2) and a manifest (3) differ in one bit, but only a manifest repeats
+        // the magic number.
         guard try reader.read(UInt64.self) == Snapshot.magic,
             try reader.read(UInt32.self) == Snapshot.version,
             try reader.read(UInt64.self) != Snapshot.magic
@@ -50,7 +55,8 @@ struct ValueCollector {
 
     /// Whether the snapshot before the newest manifest keeps more than a tenth as many bytes on disk as the newest does.
     ///
-    /// It then costs more than it is worth: both share most files, so it only protects against damage to the rest.
+    /// Keeping it then costs more than it is worth: both share most value files, so it only protects against damage to
+    /// the rest.
     func isPreviousCostly() throws -> Bool {
         let paths: [String] = try SnapshotStore.indexes(in: fileSystem).map(SnapshotStore.path)
         guard paths.count > 1, let newest = try Manifest(paths[0], in: fileSystem, values) else {

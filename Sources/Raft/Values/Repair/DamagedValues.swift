@@ -3,15 +3,15 @@
 /// A value that could not be read, and the progress of its repair.
 final class DamagedValue {
     enum Stage {
-        /// The next attempt begins at this time.
+        /// The next repair attempt begins at this time.
         case due(MonotonicTime)
-        /// The state machine is searching for the value's owner.
+        /// The state machine is searching its state for what the damaged value belongs to.
         case locating
-        /// The value has a description, and waits for a free slot among the concurrent attempts.
+        /// The state machine has described the value, which waits for a free slot among the concurrent repair attempts.
         case queued
-        /// It is being read again.
+        /// The value is being read from disk again, in case the error was transient or one flipped bit.
         case inspecting
-        /// The first of these peers has been asked.
+        /// The first of these peers has been asked for the value, and must reply by `until`. The others are asked next.
         case asking([MemberID], until: MonotonicTime)
         case rebuilding
         /// The right bytes are being written over the damaged ones.
@@ -20,27 +20,28 @@ final class DamagedValue {
     }
 
     let address: ValueAddress
-    /// nil until the ``ValueRepairer`` has seen the value.
+    /// When the ``ValueRepairer`` first saw the damaged value; nil until then.
     var foundAt: MonotonicTime?
     let error: RaftError
     var stage: Stage = .due(.zero)
     var description: ValueDescription?
-    /// The loads that wait for the repair.
+    /// The background reads of this value that wait for its repair.
     var waiters: [ValueLoads.Load] = []
-    /// The time at which the waiting loads fail, if the value ``isLost``.
+    /// The time at which the reads that wait for this value fail, if the value ``isLost``.
     var waitersDeadline: MonotonicTime = .zero
-    /// The first entry that was preloading the value. It is held back during the first repair attempt.
+    /// The first log entry that was loading the value in advance. The entry is not applied during the first repair
+    /// attempt.
     var heldEntry: LogIndex?
     /// The entry that has failed on a blocking read of the value. It must not begin until the value is repaired.
     var requiredBy: LogIndex?
     var failedAttempts: Int = 0
-    /// True once loads no longer wait for it. The attempts continue.
+    /// True once the repair has failed for so long that reads of the value fail instead of waiting. Attempts continue.
     var isLost: Bool = false
-    /// True once an attempt has begun after the value became lost.
+    /// True once a repair attempt has begun after the value was declared lost.
     var wasRetriedWhileLost: Bool = false
     /// The peers that lack the value, and have applied more entries than this member.
     var peersAhead: [MemberID] = []
-    /// True if the state machine loads the value although an earlier search did not find it.
+    /// True if the state machine loads the value although an earlier search did not find its address in the state.
     var isUnlisted: Bool = false
 
     init(_ address: ValueAddress, _ error: RaftError) {
@@ -49,19 +50,20 @@ final class DamagedValue {
     }
 }
 
-/// The damaged values of one state.
+/// The table of a state machine's damaged values, which are being repaired or are lost.
 struct DamagedValues {
-    /// In the order in which they were found.
+    /// The damaged values, in the order in which they were found.
     private(set) var all: [DamagedValue] = []
     private var byAddress: [ValueAddress: DamagedValue] = [:]
-    /// The number of loads that wait for a repair.
+    /// The number of background reads that wait for the repair of a value.
     var waiterCount: Int = 0
-    /// The number of values that are ``DamagedValue/isLost``.
+    /// The number of values whose repair has failed for so long that reads fail. See ``DamagedValue/isLost``.
     var lostCount: Int = 0
-    /// True if a value has changed since the ``ValueRepairer`` last examined them.
+    /// True if the record of a damaged value has changed since the ``ValueRepairer`` last examined the table.
     var hasChanged: Bool = false
 
-    /// The values that have had a ``DamagedValue/heldEntry`` or a ``DamagedValue/requiredBy``.
+    /// The damaged values that have kept a log entry from being applied. See ``DamagedValue/heldEntry`` and
+    /// ``DamagedValue/requiredBy``.
     var holders: [DamagedValue] = []
 
     /// The maximum number of lost values that are tracked. A scrub pauses while half as many are being repaired.
@@ -71,7 +73,7 @@ struct DamagedValues {
 
     subscript(address: ValueAddress) -> DamagedValue? { all.isEmpty ? nil : byAddress[address] }
 
-    /// Returns the record of a value, which is created if necessary.
+    /// Records that a value is damaged, unless that is already known, and returns its record.
     @discardableResult
     mutating func add(_ address: ValueAddress, _ error: RaftError) -> DamagedValue {
         hasChanged = true
@@ -82,7 +84,7 @@ struct DamagedValues {
         return value
     }
 
-    /// Forgets a value. It stays in ``all`` until ``removeFinished()``.
+    /// Stops tracking a damaged value. Its record stays in ``all`` until ``removeFinished()``.
     mutating func finish(_ value: DamagedValue) {
         if exchange(&value.isLost, with: false) { lostCount -= 1 }
         (value.stage, value.heldEntry, value.requiredBy) = (.finished, nil, nil)
@@ -95,18 +97,19 @@ struct DamagedValues {
         all.removeAll { if case .finished = $0.stage { true } else { false } }
     }
 
-    /// Makes the next attempt for a released value due at once, because the state may no longer need the value.
+    /// Makes the next repair attempt for a released value due at once, because the state may no longer need the value.
     mutating func noteRelease(of address: ValueAddress) {
         guard let value = self[address], case .due = value.stage else { return }
         (value.stage, hasChanged) = (.due(.zero), true)
     }
 }
 
-/// The most recently released addresses. A member that is behind may still need their values for a repair.
+/// The addresses of the values that the state machine released most recently. A member that is behind may still need
+/// those values for a repair.
 struct ReleasedValues {
     private var ring: [ValueAddress] = []
     private var next: Int = 0
-    /// 0 if none are kept.
+    /// The maximum number of released addresses that are remembered; 0 if none are.
     var capacity: Int = 0
 
     @inline(__always)

@@ -6,7 +6,7 @@ extension ValueAddress {
         bytes.count == length && CRC32C.checksum(bytes, in: bytes.indices) == checksum
     }
 
-    /// Returns the bytes with the one bit flipped that makes them match; nil if there is no such bit.
+    /// Returns the bytes with the one bit flipped that makes them match the address's checksum; nil if there is none.
     ///
     /// The result is only a guess. Other damage looks like a flipped bit with a probability of `8 * length / 2^32`.
     /// - Complexity: O(length).

@@ -4,18 +4,18 @@
 final class RepairService {
     let repairer: ValueRepairer
     private let files: ValueFiles
-    /// True from the first damaged value until none is left.
+    /// True from the discovery of a damaged value until no damaged value is left.
     private var isBusy: Bool = false
-    /// The files for which the member has already searched for a snapshot that does not need them.
+    /// The damaged value files for which the member has already searched for a snapshot that does not need them.
     private var examinedFiles: Set<UInt32> = []
-    /// The suspect files that have not been passed to the scrub yet.
+    /// The value files that may be damaged, and that the scrub has not been asked to verify yet.
     private var suspects: [UInt32] = []
     private var loggedCount: Int = 0
     private var repairedCount: Int = 0
-    /// The number of the current scrub's findings that are not tracked, because the table of lost values is full.
+    /// How many damaged values the current scrub has found that are not tracked, because too many values are lost.
     private var untracked: (scrub: Int, count: Int) = (0, 0)
 
-    /// The maximum number of findings to log. Further ones are not logged until all values have been repaired.
+    /// The maximum number of damaged values to log. Further ones are not logged until all values have been repaired.
     private static var maximumLogged: Int { 10 }
 
     init(_ files: ValueFiles) {
@@ -25,7 +25,7 @@ final class RepairService {
 
     private var directory: ValueDirectory { files.owner.directory }
 
-    /// Whether an entry must not begin because of a damaged value.
+    /// Whether applying an entry must not begin yet because of a damaged value.
     func holds(_ index: LogIndex) -> Bool {
         files.damaged.holders.contains { value in
             value.heldEntry.map { $0 <= index } == true
@@ -33,7 +33,7 @@ final class RepairService {
         }
     }
 
-    /// Collects the damage that other threads and earlier states have reported.
+    /// Collects the damaged values and suspect files that other threads, or a replaced state machine, have reported.
     func takeFindings(during scrub: Int = 0) {
         guard let news = directory.damage.takeNews() else { return }
         suspects += news.files
@@ -53,8 +53,8 @@ final class RepairService {
         }
     }
 
-    /// Advances the repairs, and tells the member what has happened.
-    /// - Parameter hasPeers: Whether all members run a program that answers requests for values.
+    /// Advances the repairs of damaged values, tells the member what has happened, and returns the disk jobs to run.
+    /// - Parameter hasPeers: Whether all members run a release that answers requests for values.
     func serve(
         _ member: inout Member, applied: LogIndex, hasPeers: Bool, at now: Moment,
         locate: (ValueSearch) -> Bool, copies: ([UInt8]) -> [ValueCopy]
@@ -111,14 +111,14 @@ final class RepairService {
         )
     }
 
-    /// Searches, once per file, for a snapshot that does not need the file. If there is one, the member rebuilds its
-    /// state.
+    /// Searches, once per damaged value file, for a snapshot that does not need the file. If there is one, the member
+    /// rebuilds its state from it.
     private func examine(_ file: UInt32, _ member: inout Member) {
         if examinedFiles.insert(file).inserted { member.findSnapshot(without: file) }
     }
 
-    /// The value that keeps an entry from being applied, unless a repair may still come soon.
-    /// - Parameter isHalfway: Whether the entry has begun.
+    /// The damaged value that keeps an entry from being applied; nil if there is none, or a repair may still come soon.
+    /// - Parameter isHalfway: Whether applying the entry has begun.
     func blocker(of index: LogIndex, isHalfway: Bool) -> DamagedValue? {
         guard !files.damaged.isEmpty else { return nil }
         func isHopeless(_ value: DamagedValue) -> Bool {
@@ -127,7 +127,7 @@ final class RepairService {
         guard isHalfway else {
             return files.damaged.holders.first { $0.requiredBy == index && isHopeless($0) }
         }
-        // A paused command that waits for nothing else must be waiting for one of the parked loads.
+        // A paused command that waits for no disk work must be waiting for the repair of a value that it reads.
         guard files.isSuspended, files.loads.isEmpty, !files.isBackedUp else { return nil }
         let awaited: [DamagedValue] = files.damaged.all.filter { !$0.waiters.isEmpty }
         return awaited.allSatisfy(isHopeless) ? awaited.first : nil

@@ -4,17 +4,17 @@
 public struct ValueDescription {
     /// The result of one step of rebuilding a value.
     public enum Rebuild {
-        /// The next step can follow at once.
+        /// The next step of rebuilding the value can follow at once.
         case more
-        /// The next step needs a load that has not finished.
+        /// The next step of rebuilding the value needs a background read that has not finished.
         case waiting
         /// The value, or `nil` if it cannot be rebuilt.
         case done([UInt8]?)
     }
 
-    /// Tells an operator what the value belongs to. It is logged if the value cannot be repaired.
+    /// Tells an operator what the damaged value belongs to. It is logged if the value cannot be repaired.
     public var name: String
-    /// The bytes that other members pass to ``TieredStateMachine/copies(of:)``, at most 128 KiB.
+    /// Tells other members how to find the value. They pass it to ``TieredStateMachine/copies(of:)``. At most 128 KiB.
     public var locator: [UInt8]
     /// Whether some bytes are the value, according to a hash that is independent of its CRC-32C.
     ///
@@ -39,11 +39,11 @@ public struct ValueDescription {
 
 /// A place where this member may have a value that another member has lost.
 public struct ValueCopy {
-    /// Some consecutive bytes.
+    /// Some consecutive bytes of a possible copy of the value, either in memory or in a value file.
     public enum Piece {
         /// Bytes that were in memory.
         case bytes([UInt8])
-        /// A value of this state, which need not be retained any more.
+        /// A value in this member's value files. Its address need not be retained any more.
         case stored(ValueAddress)
     }
 
@@ -52,7 +52,7 @@ public struct ValueCopy {
     /// Returns the value from the joined pieces, or `nil` if they do not contain it.
     public var select: ([UInt8]) -> [UInt8]?
 
-    /// Creates a candidate. The member verifies it before it sends it.
+    /// Creates a candidate for another member's lost value. This member verifies the candidate before sending it.
     /// - Parameters:
     ///   - pieces: The pieces that contain the value.
     ///   - select: Cuts the value out of them. By default, they are the value.
@@ -69,11 +69,11 @@ public struct ValueCopy {
     }
 }
 
-/// One search of a state for the owners of some damaged values.
+/// One search through a state machine's state, to find and describe what some damaged values belong to.
 public final class ValueSearch {
-    /// The owners that were passed to ``ValueFiles/load(_:for:_:)`` for these values.
+    /// The owner objects that were passed to ``ValueFiles/load(_:for:_:)`` for the damaged values.
     public let owners: [AnyObject]
-    /// Where the state machine keeps its progress between calls.
+    /// Where the state machine keeps the progress of its search between calls.
     public var cursor: Any?
     private var missing: Set<ValueAddress>
     private(set) var found: [ValueAddress: ValueDescription] = [:]
@@ -83,7 +83,7 @@ public final class ValueSearch {
         self.owners = owners
     }
 
-    /// Whether all values have been described.
+    /// Whether all damaged values of this search have been found and described.
     public var isComplete: Bool { missing.isEmpty }
 
     /// Shows the search an address that the state holds.

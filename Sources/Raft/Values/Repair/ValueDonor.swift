@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Answers other members' requests for values. It also works for a state without value files.
+/// Answers other members' requests for copies of their damaged values. It also works for a state without value files.
 final class ValueDonor {
     private struct Request {
         let peer: MemberID
@@ -8,11 +8,11 @@ final class ValueDonor {
         let locator: [UInt8]
     }
 
-    /// A request whose candidates are tried one after the other.
+    /// A peer's request for a value, with the possible local copies, which are tried one after the other.
     private final class Answer {
         let request: Request
         var candidates: ArraySlice<ValueCopy>
-        /// The pieces of the first candidate; nil until they are requested.
+        /// The bytes of each piece of the copy that is being tried; nil until their reads are requested.
         var pieces: [[UInt8]?]?
         var loadCount: Int = 0
 
@@ -25,7 +25,7 @@ final class ValueDonor {
     private var waiting: Queue<Request> = Queue()
     private var answers: [Answer] = []
 
-    /// The limit on waiting requests. A further request is dropped, and its sender times out and asks again.
+    /// The limit on peers' waiting requests for values. A further one is dropped; its sender times out and asks again.
     private static var maximumWaiting: Int { 256 }
     static var maximumAnswers: Int { 4 }
 
@@ -42,7 +42,8 @@ final class ValueDonor {
         waiting.append(Request(peer: peer, address: address, locator: locator))
     }
 
-    /// - Returns: The finished requests, each with its value or with no bytes.
+    /// Starts on waiting requests for values, and continues those whose disk reads have finished.
+    /// - Returns: The finished requests, each with its value, or with no bytes if this member lacks it.
     func advance(_ files: ValueFiles?, copies: ([UInt8]) -> [ValueCopy])
         -> [(peer: MemberID, address: ValueAddress, bytes: [UInt8])]
     {
@@ -61,7 +62,8 @@ final class ValueDonor {
         return finished
     }
 
-    /// - Returns: nil while loads are in progress.
+    /// Tries the possible local copies of a requested value in turn, until one has the right length and checksum.
+    /// - Returns: The value; no bytes if no copy matches; nil while disk reads are in progress.
     private static func proceed(_ answer: Answer, _ files: ValueFiles?) -> [UInt8]? {
         while let candidate = answer.candidates.first {
             if answer.pieces == nil { load(candidate, for: answer, files) }
@@ -85,7 +87,8 @@ final class ValueDonor {
             case .stored(let address):
                 guard let files else { continue }
                 answer.loadCount += 1
-                // Do not wait for a repair of this load. Two members could otherwise wait for each other's repairs.
+                // If this value is damaged too, fail at once. Two members could otherwise wait for each other's
+                // repairs.
                 files.loads.add(
                     ValueLoads.Load(address: address, awaitsRepair: false) { bytes in
                         answer.pieces?[position] = bytes

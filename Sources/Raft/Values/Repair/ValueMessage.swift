@@ -9,6 +9,7 @@
 package enum ValueMessage: Sendable, Equatable {
     /// Asks for a value. The address is the requester's, so only its length and checksum mean anything to the receiver.
     case request(ValueAddress, locator: [UInt8])
+    /// Answers a request for a value, and tells the sender's applied index.
     /// - Parameter bytes: Empty if the sender does not have the value.
     case reply(ValueAddress, applied: LogIndex, bytes: [UInt8])
 

@@ -4,21 +4,21 @@
 final class ValueRepairer {
     /// What a repair needs to know about its member.
     struct Context {
-        /// The other members that answer requests for values.
+        /// The other members that answer requests for copies of damaged values.
         let peers: [MemberID]
-        /// True if no other member has a state.
+        /// True if no other member has a copy of the replicated state.
         let isAlone: Bool
         let applied: LogIndex
         let now: MonotonicTime
     }
 
-    /// What has happened since the last call of ``takeOutput()``.
+    /// The jobs, messages and results that value repairs have produced since the last call of ``takeOutput()``.
     struct Output {
         var jobs: [ValueJob.Work] = []
         var requests: [(peer: MemberID, message: ValueMessage)] = []
         var found: [RaftError] = []
         var repairedCount: Int = 0
-        /// The number of values that only snapshots refer to.
+        /// The number of damaged values that only snapshots refer to, and that the current state no longer needs.
         var obsoleteCount: Int = 0
         var lost: [DamagedValue] = []
         /// The lost values that no peer can be expected to send.
@@ -31,19 +31,19 @@ final class ValueRepairer {
     private let files: ValueFiles
     private var output: Output = Output()
     private var search: (search: ValueSearch, values: [DamagedValue], start: LogIndex)?
-    /// The last value whose load has failed while there were too many lost values.
+    /// The last lost value whose read has failed while the table was full. It is tracked despite the limit.
     private var surplus: DamagedValue?
-    /// The peer that is asked first. It is the last one that has sent a value.
+    /// The peer that is asked first for a damaged value. It is the last one that has sent a value.
     private var preferredPeer: MemberID?
     /// When ``advance(_:locate:copies:)`` next has something to do.
     private(set) var deadline: MonotonicTime?
 
-    /// How long loads wait for peers.
+    /// How long reads of a damaged value wait for peers to repair it, before the value is declared lost.
     private static var loadTimeout: Interval { .seconds(3) }
-    /// How long the load of a lost value takes to fail. It keeps a command that tries again from spinning.
+    /// How long the read of a lost value takes to fail. The delay keeps a command that retries from spinning.
     private static var failureDelay: Interval { .milliseconds(20) }
-    /// The limit on concurrent attempts, not counting the search. The byte limit excludes the attempt that began
-    /// last.
+    /// The limit on concurrent repair attempts and on the size of their values. Values that the state machine is still
+    /// searching for do not count, and the byte limit excludes the attempt that began last.
     private static var window: (count: Int, bytes: Int) { (64, 1 << 20) }
 
     /// The memory limit for repaired values. Above it, only values that a command waits for are repaired.
@@ -57,7 +57,7 @@ final class ValueRepairer {
 
     // MARK: Inputs
 
-    /// Makes a load wait for the repair of its value.
+    /// Makes a background read that has failed wait for the repair of its value.
     func park(_ load: ValueLoads.Load, _ error: RaftError, at now: MonotonicTime) -> DamagedValue {
         let isNew: Bool = files.damaged[load.address] == nil
         let value: DamagedValue = files.damaged.add(load.address, error)
@@ -69,6 +69,8 @@ final class ValueRepairer {
         return value
     }
 
+    /// Handles the result of reading a damaged value again: accepts the bytes if they are right, or else asks the
+    /// peers.
     /// - Parameter guess: What is on disk, with at most one bit corrected, if that matches the address.
     func inspected(_ address: ValueAddress, guess: [UInt8]?) {
         guard let value = files.damaged[address], case .inspecting = value.stage else { return }
@@ -83,6 +85,7 @@ final class ValueRepairer {
         files.damaged.finish(value)
     }
 
+    /// Handles a peer's reply to a request for a damaged value: accepts the bytes, or moves on to the next peer.
     /// - Parameter isAhead: Whether the peer has applied more entries than this member.
     func receive(_ bytes: [UInt8], for address: ValueAddress, from peer: MemberID, isAhead: Bool) {
         output.receivedBytes += bytes.count
@@ -97,10 +100,10 @@ final class ValueRepairer {
 
     // MARK: Attempts
 
-    /// Takes every step that is possible now.
+    /// Advances the repair of every damaged value as far as is possible now.
     /// - Parameters:
     ///   - locate: Continues a search in the state machine, and returns whether it has ended.
-    ///   - copies: See ``TieredStateMachine/copies(of:)``.
+    ///   - copies: Returns the places where this member may have a value. See ``TieredStateMachine/copies(of:)``.
     func advance(
         _ context: Context, locate: (ValueSearch) -> Bool, copies: ([UInt8]) -> [ValueCopy]
     ) {
@@ -152,7 +155,7 @@ final class ValueRepairer {
         guard let (current, values, start) = search, locate(current) else { return }
         search = nil
         for value in values {
-            // A late reply may have repaired it.
+            // A peer's late reply may have repaired the value during the search.
             guard case .locating = value.stage else { continue }
             value.description = current.found[value.address]
             if value.description != nil {
@@ -170,7 +173,7 @@ final class ValueRepairer {
         }
     }
 
-    /// Takes the value from memory if it is cached, and otherwise schedules another read from disk.
+    /// Repairs a damaged value from memory if it is cached, and otherwise schedules another read from disk.
     private func inspect(_ value: DamagedValue, _ copies: [ValueCopy]) {
         if copies.contains(where: { accept($0.cachedValue ?? [], for: value) }) { return }
         value.stage = .inspecting
@@ -192,6 +195,7 @@ final class ValueRepairer {
         if let time = value.dueTime { wake(at: time) }
     }
 
+    /// Asks the next peer for a damaged value. If no peer is left, the state machine tries to rebuild the value.
     /// - Parameter asked: The peer that has failed, and those after it; empty at the start of an attempt.
     private func askNext(for value: DamagedValue, after asked: [MemberID], _ context: Context) {
         let rest: [MemberID] =
@@ -220,7 +224,7 @@ final class ValueRepairer {
         value.stage = .due(
             MonotonicTime(nanoseconds: (context.now.nanoseconds / pause + 2) * pause))
         if value.isLost { confirmLoss(of: value, context) }
-        // The attempt's slot is free, so a queued value can start.
+        // The failed repair attempt no longer counts toward the concurrency limit, so a queued value can start.
         wake(at: context.now)
     }
 
@@ -263,7 +267,7 @@ final class ValueRepairer {
         }
     }
 
-    /// Stops tracking a lost value, to keep the table within its capacity.
+    /// Stops tracking a lost value, to keep the table of damaged values within its capacity.
     private func forget(_ value: DamagedValue) {
         value.description = nil
         files.damaged.finish(value)
@@ -274,6 +278,7 @@ final class ValueRepairer {
 
     // MARK: Results
 
+    /// Verifies a candidate for a damaged value. If it is right, it is served from memory and written back to disk.
     /// - Returns: Whether the bytes are the value.
     private func accept(_ bytes: [UInt8], for value: DamagedValue) -> Bool {
         guard value.address.matches(bytes), value.description?.isValue(bytes) == true else {
@@ -300,11 +305,12 @@ final class ValueRepairer {
         for load in waiters { load.completion(bytes) }
     }
 
-    /// Fails the waiting loads of a state that is being discarded, and leaves its damage to the next state.
+    /// Fails the reads that wait for repairs when a state is discarded, and passes its damaged values to the next
+    /// state.
     func close() {
         for value in files.damaged.all {
-            // Freeing a description can release addresses, which accesses the table. So do it before the table is
-            // replaced.
+            // Freeing a description can release addresses, which accesses the table of damaged values. So do it before
+            // that table is replaced.
             value.description = nil
             complete(value, with: nil)
             guard value.requiredBy != nil || value.foundAt == nil else { continue }
@@ -315,7 +321,7 @@ final class ValueRepairer {
 }
 
 extension DamagedValue {
-    /// Whether its attempt holds memory, or keeps a disk or a peer busy.
+    /// Whether the value's repair attempt holds memory, or keeps a disk or a peer busy.
     fileprivate var isActive: Bool {
         switch stage {
         case .inspecting, .asking, .rebuilding, .writing: true
