@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Identifies the commands that a state has executed. Unlike a log index, it stays valid in a backup and on a standby.
+/// Identifies the commands that a state machine has executed, by their count and a hash. Unlike a
+/// log index, it stays valid in a backup and on a standby.
 struct ExecutionCount: Equatable {
     private(set) var count: UInt64 = 0
-    /// A hash of the commands' positions, terms and times.
+    /// A running hash of the executed commands' log positions, terms and times.
     private var digest: UInt64 = 0
 
     mutating func add(_ context: ApplyContext) {
@@ -19,7 +20,7 @@ struct ExecutionCount: Equatable {
 extension ExecutionCount: WireCodable {
     private static var format: UInt8 { 1 }
 
-    /// Reads the format in 1 byte, the count in 8 and the hash in 8.
+    /// Reads the format in 1 byte, the number of executed commands in 8 and their hash in 8.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         guard try reader.read(UInt8.self) == Self.format else {
             throw DecodingFailure(
@@ -35,24 +36,25 @@ extension ExecutionCount: WireCodable {
     }
 }
 
-/// The metadata under key 0 of a ``DurableStateMachine``: its properties in order, followed by their CRC32C.
+/// The record under metadata key 0 of a ``DurableStateMachine``, which says how much of the log its files reflect.
+///
+/// It is encoded as its properties in order, followed by their CRC32C.
 struct DurableHeader {
     var executed: ExecutionCount
     let cluster: ClusterID
-    /// The last entry that the state reflects. A transaction never ends within an entry.
+    /// The last log entry that the state machine's files reflect. A transaction never ends within an entry.
     var index: LogIndex
-    /// The keys from ``firstKey`` on hold the cached replies of all commands after this execution
-    /// count.
+    /// The number of executed commands after which all cached replies are stored, in the metadata
+    /// keys from ``firstKey`` on.
     var repliesAfter: UInt64
-    /// The keys from here up to ``firstKey`` have yet to be deleted.
+    /// The metadata keys from here up to ``firstKey`` hold obsolete replies that have yet to be deleted.
     var oldestKey: Int64 = 1
     var firstKey: Int64 = 1
     var nextKey: Int64 = 1
 
-    /// Returns whether the machine's files can be used together with a snapshot.
+    /// Returns whether a restart can keep a durable state machine's files instead of rebuilding them from a snapshot.
     ///
-    /// The state must be the same as the snapshot's, or a later one whose journal has all replies
-    /// since.
+    /// The files must hold the snapshot's state, or a later state together with all cached replies since the snapshot.
     func continues(_ snapshot: ExecutionCount, at location: DurableLocation) -> Bool {
         guard cluster == location.cluster else { return false }
         return executed == snapshot
@@ -72,7 +74,8 @@ struct DurableHeader {
 }
 
 extension DurableHeader {
-    /// Returns nil if the bytes are missing, damaged or in another format. The member then rebuilds the state.
+    /// Decodes a durable state machine's header. Returns nil if the bytes are missing, damaged or
+    /// in another format. The member then rebuilds the state.
     init?(_ bytes: [UInt8]?) {
         guard var reader = ByteReader(sealed: bytes),
             let header = try? DurableHeader(
@@ -95,7 +98,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// Reads ``ByteWriter/sealed`` bytes; nil if their checksum is wrong.
+    /// Creates a reader for bytes that end with their CRC32C (``ByteWriter/sealed``); nil if the checksum is wrong.
     init?(sealed bytes: [UInt8]?) {
         guard let bytes, ByteWriter(bytes.dropLast(4)).sealed == bytes else { return nil }
         self.init(bytes, in: 0..<bytes.count - 4)

@@ -5,11 +5,12 @@
 struct DurableLocation: Sendable {
     let dataDirectory: String
     let cluster: ClusterID
-    /// The entry after which the member applies its log.
+    /// The index of the snapshot that the member starts from. It applies the log entries after that index.
     let snapshot: LogIndex
 
     static var name: String { "machine" }
-    /// This file exists while the directory ``name`` holds a complete state that can be trusted.
+    /// The name of a marker file, which exists while the state machine's directory holds a complete
+    /// state that can be trusted.
     static var marker: String { "machine.complete" }
 }
 
@@ -17,17 +18,19 @@ struct DurableLocation: Sendable {
 protocol DurableControl: AnyObject {
     /// The first failure, if any. Once it is set, the state machine is not called again.
     var failure: RaftError? { get }
-    /// While the member replays entries that the state already reflects, the last of them.
+    /// While the member replays log entries that the state machine has already committed, the index
+    /// of the last such entry. Otherwise nil.
     var replayEnd: LogIndex? { get }
-    /// The size of the replies that the next snapshot would remove from the metadata.
+    /// The size of the cached replies in the state machine's metadata, which the next snapshot would make obsolete.
     var replyBytes: Int { get }
     /// Records that an entry has been applied. Call it after every entry.
     func finishEntry(_ index: LogIndex)
-    /// Commits the open transaction, if there is one.
+    /// Commits the state machine's open transaction, if there is one.
     func commit()
-    /// Reports the newest durable snapshot, whose session table has the replies before it.
+    /// Reports the newest durable snapshot. Its session table has the earlier cached replies, so
+    /// the state machine's metadata no longer needs them.
     func noteSnapshot(at index: LogIndex)
-    /// Makes the next instance rebuild the state.
+    /// Marks the state machine's files as untrusted, so that they are rebuilt when they are next opened.
     func invalidate()
 }
 

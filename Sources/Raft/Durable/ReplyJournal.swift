@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Keeps the position and the cached replies of a ``DurableStateMachine`` in its metadata.
+/// Keeps the log position and the cached replies of a ``DurableStateMachine`` in its metadata.
 ///
 /// The session table is too large to store in every transaction. So a restart loads the table from
 /// the snapshot and replays the log into it, with the journal's replies in place of calls to the
@@ -12,12 +12,12 @@
 struct ReplyJournal {
     private(set) var header: DurableHeader
     private var uncommitted: ByteWriter = ByteWriter()
-    /// The unread part of the current value, and the next key, during a replay.
+    /// While stored replies are replayed: the unread part of the current metadata value, and the next key to load.
     private var replay: (reader: ByteReader, key: Int64)
-    /// The journal's position when the latest snapshot began.
+    /// The log index, the number of executed commands and the next metadata key when the latest snapshot began.
     private var snapshot: (index: LogIndex, count: UInt64, key: Int64)?
 
-    /// Bounds the work that deletions add to one transaction.
+    /// The most obsolete metadata keys that one transaction deletes, which bounds the work added to it.
     private static var deletionsPerCommit: Int64 { 16 }
 
     init(_ header: DurableHeader) {
@@ -25,13 +25,14 @@ struct ReplyJournal {
         replay = (ByteReader([]), header.firstKey)
     }
 
+    /// Buffers a command's reply until the transaction commits.
     /// - Parameter reply: nil if the output is too large to cache.
     mutating func add(_ reply: [UInt8]?, of executed: ExecutionCount) {
         uncommitted.write(executed.count)
         reply.write(to: &uncommitted)
     }
 
-    /// Returns the metadata of the transaction that ends after an entry.
+    /// Returns the metadata changes to commit with the transaction that ends after the entry at `index`.
     mutating func commit(_ executed: ExecutionCount, through index: LogIndex) -> [(
         key: Int64, value: [UInt8]?
     )] {
@@ -45,7 +46,7 @@ struct ReplyJournal {
         return [(0, header.encoded)] + changes
     }
 
-    /// Returns the reply of the next replayed command that has one; nil if the metadata lacks it.
+    /// Returns the stored reply of a replayed command; nil if the state machine's metadata lacks it.
     mutating func reply(of executed: ExecutionCount, load: (Int64) throws -> [UInt8]?) throws
         -> [UInt8]??
     {
@@ -66,7 +67,7 @@ struct ReplyJournal {
         snapshot = (index, header.executed.count, header.nextKey)
     }
 
-    /// Marks for deletion the replies that a durable snapshot now contains.
+    /// Marks for deletion the stored replies that a durable snapshot's session table now contains.
     mutating func noteSnapshot(at index: LogIndex) {
         guard let snapshot, snapshot.index == index else { return }
         (header.repliesAfter, header.firstKey) = (snapshot.count, snapshot.key)

@@ -8,7 +8,7 @@ public struct ExecutedCommand<Command: Sendable, Output: Sendable>: Sendable {
     public let term: Term
     /// The cluster time of the command's entry.
     public let time: ClusterTime
-    /// The command.
+    /// The command, decoded from the log.
     public let command: Command
     /// The output that this member's state machine returned.
     public let output: Output
@@ -38,7 +38,7 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
     /// The error that the sequence throws.
     public typealias Failure = AppliedCommandsError
 
-    /// The position after which the sequence starts.
+    /// The log position after which the sequence of commands starts.
     public let position: CommandPosition
     let history: CommandHistory
 
@@ -52,7 +52,7 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
         private let history: CommandHistory
         /// The position of the last delivered command, or the start of the sequence.
         private var position: CommandPosition
-        /// The entry that is being delivered, and its records after `position`.
+        /// The log entry whose commands are being delivered. `records` holds its commands after `position`.
         private var entry: RecordedEntry?
         private var records: ArraySlice<RecordedEntry.Record> = []
         private var isFinished = false
@@ -67,7 +67,7 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
         /// - Throws: ``AppliedCommandsError`` if the next command is unavailable.
         public mutating func next() async throws(AppliedCommandsError) -> Element? {
             guard !isFinished else { return nil }
-            // Every exit but the last one ends the sequence.
+            // Assume that the sequence ends here. Only the path that returns a command resets the flag.
             isFinished = true
             if records.isEmpty {
                 entry = nil

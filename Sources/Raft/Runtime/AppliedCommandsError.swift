@@ -5,20 +5,21 @@
 /// The sequence never skips a command. To continue, rebuild your view from the state with
 /// ``RaftNode/readAndFollow(_:timeout:_:)``.
 public struct AppliedCommandsError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Why the commands are unavailable.
+    /// Why a member cannot deliver the applied commands that a consumer asked for.
     public enum Reason: Hashable, Sendable {
-        /// The consumer fell behind by more than ``NodeConfiguration/commandHistoryBytes``.
+        /// The consumer fell behind by more than ``NodeConfiguration/commandHistoryBytes``, so the
+        /// commands were dropped.
         case evicted
-        /// The member loaded a snapshot, at its start or from the leader, instead of applying them.
+        /// The member loaded a snapshot, at its start or from the leader, instead of applying the requested commands.
         case replacedBySnapshot
-        /// The member applied them before it started recording.
+        /// The member applied the requested commands before it started to record its command history.
         /// See ``NodeConfiguration/recordsCommandsFromStart``.
         case notRecorded
         /// The state machine cannot read back the next command or its output, for the given reason.
         case undecodable(String)
     }
 
-    /// Why the commands are unavailable.
+    /// Why the requested commands are unavailable.
     public let reason: Reason
     /// The position after which the consumer asked for commands.
     public let position: CommandPosition

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Holds the callers that wait for a member's results, by the token that the member reports with each result.
+/// Holds the callers that wait for a member's results, by the request id (token) that comes with each result.
 struct CallTable<Caller> {
     private var callers: [UInt64: Caller] = [:]
-    /// The token that the next ``add(_:)`` uses. A token is added at most once.
+    /// The request id under which the next ``add(_:)`` stores its caller. An id is never reused.
     private(set) var nextToken: UInt64 = 1
 
-    /// The count is stored, because in generic code querying the dictionary costs more than an idle
-    /// iteration.
+    /// The number of waiting callers. It is stored, because in generic code querying the dictionary
+    /// costs more than an idle event-loop iteration.
     private var count: Int = 0
 
     @inline(__always)
@@ -15,7 +15,7 @@ struct CallTable<Caller> {
 
     @inline(__always)
     mutating func add(_ caller: Caller) {
-        // The subscript's setter would look up two generic types.
+        // Use `updateValue`, because the subscript's setter would look up the metadata of two generic types.
         callers.updateValue(caller, forKey: nextToken)
         nextToken += 1
         count += 1

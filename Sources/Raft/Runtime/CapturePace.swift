@@ -19,16 +19,16 @@ struct CapturePace {
         case rest(until: MonotonicTime)
     }
 
-    /// True from a capture's first slice until its last one, or until ``stop()``.
+    /// True from an incremental snapshot's first slice until its last one, or until ``stop()``.
     private(set) var isCapturing: Bool = false
     private var appliedBytes = 0
     private var writtenBytes = 0
     private var lastApplied: MonotonicTime?
     private var lastSlice = MonotonicTime.zero
-    /// The event loop's total idle time at the end of the last slice.
+    /// The event loop's total idle time at the end of the snapshot's last slice of work.
     private var idleAtLastSlice = Interval(nanoseconds: 0)
-    /// The number of further snapshots that get long slices from their start, because one was
-    /// overrun.
+    /// The number of further snapshots that get long time slices from their start, because an
+    /// earlier one was overrun: too much of the state changed while it was written.
     ///
     /// The bytes of commands do not predict an overrun, because short commands can make the machine
     /// retain much data.
@@ -39,20 +39,20 @@ struct CapturePace {
     private static let shortestSlice = Interval(nanoseconds: 250_000)
     private static let longestSlice = Interval(nanoseconds: 750_000)
     private static let hurriedSlice = Interval.milliseconds(2)
-    /// The slice if value files cannot be deleted before the snapshot is done.
+    /// The time that a snapshot gets per iteration if obsolete value files cannot be deleted before it is done.
     ///
-    /// It is long, because under a flood of writes the directory keeps growing until then.
+    /// It is long, because under a flood of writes the data directory keeps growing until then.
     private static let freeingSlice: Interval = .milliseconds(10)
-    /// The shortest pause. With a shorter one, the loop would spin instead of sleeping, and record
-    /// no idle time.
+    /// The shortest pause between two slices of a snapshot. With a shorter one, the event loop
+    /// would spin instead of sleeping, and record no idle time.
     private static let shortestRest = Interval(nanoseconds: 100_000)
-    /// The ratio of the pause before a slice to the slice itself.
+    /// The ratio of the pause before a slice of snapshot work to the length of that slice.
     private static let restFactor: UInt64 = 3
-    /// The ratio of pause to slice if commands leave no spare time.
+    /// The ratio of a snapshot's pauses to its slices of work if commands leave the event loop no spare time.
     private static let longestRestFactor: UInt64 = 24
-    /// For how long after a command the loop counts as busy with commands.
+    /// For how long after applying a command the event loop counts as busy, so that a snapshot pauses between slices.
     private static let busyTime = Interval.milliseconds(100)
-    /// For how long after the last slice commands wait for a snapshot whose disk makes no progress.
+    /// For how long after a snapshot's last slice commands keep waiting for it, if its disk makes no progress.
     private static let diskPatience = Interval.milliseconds(500)
     /// The bytes of commands that may be applied during a snapshot before it counts as behind.
     ///
@@ -65,7 +65,7 @@ struct CapturePace {
         lastApplied = now
     }
 
-    /// Records the end of a slice.
+    /// Records the end of a slice of snapshot work that wrote `byteCount` bytes.
     /// - Parameter idle: The event loop's total idle time so far.
     mutating func wrote(
         _ byteCount: Int, isFirst: Bool, _ progress: CaptureProgress, at now: MonotonicTime,
@@ -82,20 +82,19 @@ struct CapturePace {
         }
     }
 
-    /// Notes that the member has given up the capture.
+    /// Records that the member has abandoned the snapshot in progress.
     mutating func stop() { isCapturing = false }
 
-    /// Forgets the measurements of a discarded state machine. A capture still has to be stopped.
+    /// Forgets the measurements of a discarded state machine. A snapshot in progress still needs a call of `stop()`.
     mutating func reset() {
         let wasCapturing: Bool = isCapturing
         self = CapturePace()
         isCapturing = wasCapturing
     }
 
-    /// Whether an overrun snapshot is retried at once.
+    /// Whether a snapshot that was abandoned because too much of the state changed (an overrun) is retried at once.
     ///
-    /// Retries end after the third overrun in a row, because commands already waited for all of
-    /// that attempt.
+    /// Retries end after the third overrun in a row, because commands already waited for all of that attempt.
     var triesAgain: Bool { overruns <= 2 }
 
     /// Returns the time until which applying pauses for the current snapshot, or nil if it

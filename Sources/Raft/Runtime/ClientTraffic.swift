@@ -13,7 +13,7 @@ public final class ClientTraffic: Sendable {
     /// Creates a counter at zero.
     public init() {}
 
-    /// Counts bytes that have been sent.
+    /// Counts bytes that your server has sent to its clients.
     /// - Parameter byteCount: The number of bytes since the last call.
     public func add(byteCount: UInt64) { total.wrappingAdd(byteCount, ordering: .relaxed) }
 

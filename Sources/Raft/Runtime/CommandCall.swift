@@ -2,17 +2,18 @@
 
 internal import SwiftRaftPlatform
 
-/// One command of `await propose`.
+/// One pending call of the async `propose`: its encoded command, and the callbacks that resume the caller.
 @usableFromInline @safe
 final class CommandCall: PendingCall, @unchecked Sendable {
-    /// How a retry is recognized.
+    /// How a retry of the command is recognized: by a session stamp or by an idempotency token.
     @usableFromInline
     enum Identity: Sendable {
         case stamp(SessionStamp)
         case token(CommandToken)
     }
 
-    /// Receives a pointer to an ``AppliedCommand``. Only the caller's code is specialized for its type.
+    /// Hands a command's outcome to its caller, as a pointer to an ``AppliedCommand``. The pointer
+    /// is untyped, because only the caller's code is specialized for the output type.
     @usableFromInline
     typealias Delivery = @Sendable (UnsafeRawPointer, LogIndex) -> Void
 
@@ -34,7 +35,7 @@ final class CommandCall: PendingCall, @unchecked Sendable {
         return command.failure == nil && command.bytes.count <= 4096
     }
 
-    /// A batch of this command alone.
+    /// A proposal batch that contains only this command.
     var batch: ProposalBatch {
         var batch: ProposalBatch = ProposalBatch()
         append(to: &batch)
@@ -64,18 +65,18 @@ final class CommandCall: PendingCall, @unchecked Sendable {
     func fail(_ error: ProposalError) { if finish() { onFailure?(error) } }
 }
 
-/// Carries the calls that may share a batch from any thread to the event loop.
+/// Carries the async `propose` calls that may share a batch from any thread to the event loop.
 final class CommandCalls: @unchecked Sendable {
     private let mailbox: Mailbox<CommandCall> = Mailbox(capacityHint: 0)
     private var taken: [CommandCall] = []
 
-    /// The maximum size of a command's header and its stamp or token, in bytes.
+    /// The maximum size of a command's header and its session stamp or idempotency token, in bytes.
     private static var overhead: Int { CommandHead.overhead + 32 + CommandToken.lengths.upperBound }
 
-    /// Returns whether the event loop must be woken.
+    /// Queues a `propose` call, and returns whether the event loop must be woken.
     func add(_ call: CommandCall) -> Bool { mailbox.append(call) }
 
-    /// Takes the calls for this iteration, and returns whether there are any.
+    /// Takes the queued `propose` calls for this event-loop iteration, and returns whether there are any.
     @inline(__always)
     func take() -> Bool {
         guard !mailbox.isEmpty else { return false }
@@ -88,7 +89,7 @@ final class CommandCalls: @unchecked Sendable {
         return (exchange(&taken, with: []), byteCount)
     }
 
-    /// Fails the calls that no iteration will take. Any thread may call it.
+    /// Fails the queued `propose` calls, because the node has stopped. Any thread may call it.
     func refuseAll() {
         var late: [CommandCall] = []
         mailbox.swap(into: &late)
@@ -97,7 +98,8 @@ final class CommandCalls: @unchecked Sendable {
 }
 
 extension Outcomes {
-    /// - Parameter calls: The calls of the batch, by ordinal.
+    /// Resumes each `propose` call of a batch with its command's outcome.
+    /// - Parameter calls: The calls, in the order of their commands in the batch.
     func deliver(to calls: [CommandCall]) {
         switch self {
         case .failed(let ordinals, let error): for call in calls[ordinals] { call.fail(error) }

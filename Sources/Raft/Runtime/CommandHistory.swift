@@ -7,13 +7,13 @@ internal import SwiftRaftPlatform
 /// The event loop appends entries and never waits for a consumer. Each consumer keeps only its own
 /// position, so the memory does not grow with the number of consumers or with their delay.
 final class CommandHistory: Sendable {
-    /// The next entry for a consumer, or nil if there will be none.
+    /// The next recorded log entry for a consumer of applied commands, or nil if the node has stopped and has no more.
     typealias Lookup = Result<RecordedEntry?, AppliedCommandsError>
 
     private struct State: Sendable {
         /// Every command executed after this position is in `entries`. Nil until recording starts.
         var floor: CommandPosition?
-        /// Why the commands up to `floor` are missing.
+        /// Why the commands up to `floor`, the start of the recorded history, are missing.
         var reason = AppliedCommandsError.Reason.notRecorded
         /// Entries with at least one executed command, in log order.
         var entries = Queue<RecordedEntry>()
@@ -22,7 +22,8 @@ final class CommandHistory: Sendable {
         var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
         var lastWaiter: UInt64 = 0
 
-        /// Returns nil if the consumer has to wait.
+        /// Finds the first recorded entry with a command after `position`. Returns nil if the
+        /// consumer has to wait for one.
         func lookUp(after position: CommandPosition) -> Lookup? {
             if let floor, position < floor {
                 return .failure(.init(reason: reason, position: position, availableAfter: floor))
@@ -49,7 +50,7 @@ final class CommandHistory: Sendable {
     /// The position after which the history has every command. Nil until recording starts.
     var floor: CommandPosition? { state.withLock { $0.floor } }
 
-    /// Drops all entries. The next appended entry is the first with commands after `index`.
+    /// Drops all recorded entries. The next appended entry is the first with commands after `index`.
     ///
     /// The index may be lower than before, if the member rebuilds its state. Consumers then skip
     /// the replayed commands by their positions.
@@ -62,7 +63,7 @@ final class CommandHistory: Sendable {
         }
     }
 
-    /// Appends an entry, and evicts the oldest ones that exceed the limit.
+    /// Appends an applied entry to the command history, and evicts the oldest entries while it exceeds its byte limit.
     func append(_ entry: RecordedEntry) {
         guard !entry.records.isEmpty else { return }
         update { state in
@@ -72,14 +73,14 @@ final class CommandHistory: Sendable {
                 state.floor = state.entries[0].lastPosition
                 state.reason = .evicted
                 state.byteCount -= state.entries[0].byteCount
-                // The queue itself releases removed elements only later.
+                // Free the entry's bytes now, because the queue releases removed elements only later.
                 state.entries[0].release()
                 state.entries.removeFirst(1)
             }
         }
     }
 
-    /// Lets consumers end after the last entry.
+    /// Records that the node has stopped, so that each consumer's sequence ends after the last recorded entry.
     func finish() { update { $0.isFinished = true } }
 
     /// Waits for the first entry that has a command after `position`.
@@ -114,15 +115,15 @@ final class CommandHistory: Sendable {
         }
     }
 
-    /// Changes the state and wakes all waiting consumers.
+    /// Changes the command history under its lock, and wakes all waiting consumers.
     private func update(_ change: (inout State) -> Void) {
         let waiters = state.withLock { state in
             change(&state)
             defer { state.waiters = [:] }
             return state.waiters
         }
-        // Resume outside the lock. A task that is being cancelled holds its own lock and waits for
-        // this one.
+        // Resume the consumers outside the lock, to avoid a deadlock: a task that is being
+        // cancelled holds its own lock and waits for the history's.
         for waiter in waiters.values { waiter.resume() }
     }
 }

@@ -11,14 +11,14 @@ final class DiskWorkers {
     let fileSystem: any FileSystem
     let valueDirectory: ValueDirectory
     private let logOptions: WriteAheadLog.Options
-    /// The threads that a hosted node shares; nil if the node starts its own.
+    /// The thread pools that the node shares with the other groups of a ``RaftHost``; nil if it starts its own threads.
     private let pools: DiskPools?
     private var log: LogLane?
     private var reader: ReaderLane?
-    /// nil until the value files have a job.
+    /// The threads that read and write value files; nil until their first job.
     private var values: ValueLane?
-    /// The pending reads. Only the first is submitted, so that backups do not delay reads for other
-    /// members.
+    /// The pending reads for backups and log shipping. Only the first is submitted to the reader
+    /// thread, so that they do not delay reads for other members.
     private var snapshotReads: Queue<SnapshotRead> = Queue()
 
     init(

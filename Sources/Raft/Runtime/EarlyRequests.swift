@@ -13,11 +13,10 @@ struct EarlyRequests<Request: Sendable>: Sendable {
     private var byteCount = 0
     /// The earliest deadline of a waiting request, or nil if none is waiting.
     private(set) var deadline: MonotonicTime?
-    /// True if a request was queued since the last ``takeAll()``, even if it has been removed
-    /// since.
+    /// True if a request was queued since the last ``takeAll()``, even if it has expired or been cancelled since.
     private(set) var hasKept: Bool = false
 
-    /// Queues a request until its deadline.
+    /// Queues a request until the node is ready or the request's deadline passes.
     /// - Parameters:
     ///   - deadline: Nil if the caller has set no timeout.
     ///   - limit: The maximum total size of the waiting requests in bytes. A single request may

@@ -19,10 +19,10 @@ public final class InMemoryFileSystem: FileSystem {
     /// Creates an empty directory.
     public init() {}
 
-    /// Always `memory`.
+    /// The name of this file system in messages, which is always `memory`.
     public var location: String { "memory" }
 
-    /// Returns `nil`, because there is no limit.
+    /// Returns `nil`, because a file system in memory has no fixed capacity.
     public func space() -> FileSystemSpace? { nil }
 
     /// Opens a file.
@@ -59,7 +59,7 @@ public final class InMemoryFileSystem: FileSystem {
         try access(file, writing: true) { $0.write(bytes, at: offset) }
     }
 
-    /// Does nothing.
+    /// Does nothing, because a file in memory has no disk to sync to.
     public func sync(_ file: FileHandle) throws(FileError) {}
 
     /// Truncates a file to the given size, or extends it with zeros.
@@ -107,7 +107,7 @@ public final class InMemoryFileSystem: FileSystem {
         state.withLock { _ = $0.directories.insert(path) }
     }
 
-    /// Does nothing.
+    /// Does nothing, because a directory in memory has no disk to sync to.
     public func syncDirectory(_ path: String) throws(FileError) {}
 
     /// Acquires an exclusive lock.

@@ -12,14 +12,15 @@ final class LogLane: Sendable {
     typealias RecoveryRequest = LogWriter.RecoveryRequest
 
     private let worker: any BatchWorker<Job>
-    /// Calls `worker`, without the unspecialized code of a protocol call.
+    /// Submits a job to the log thread's `worker`. It is a closure, because a protocol call would
+    /// run unspecialized code.
     private let enqueue: @Sendable (Job) -> Bool
     /// Only one thread uses the writer at a time, so the lock is never contended.
     private let writer: Locked<LogWriter>
     private let times: Locked<DurationHistogram>
     private let crashFile: Locked<CrashFileOwner>
 
-    /// Starts the thread, unless there are `pools` to run on.
+    /// Starts the log thread, unless there are shared thread `pools` to run on.
     ///
     /// The directory is locked and its identity is loaded before any other job runs.
     /// - Parameter report: Called on the log thread.
@@ -56,8 +57,8 @@ final class LogLane: Sendable {
             worker = pooled
             enqueue = { pooled.submit($0) }
         } else if fileSystem is InMemoryFileSystem {
-            // An in-memory write never blocks. So it runs on the caller's thread, unless it must
-            // follow queued jobs.
+            // A write to an in-memory file system never blocks. So it runs on the caller's thread,
+            // unless it must follow queued jobs.
             let queuedCount: Locked<Int> = Locked(0)
             let own: Worker<Job> = Worker(name: "raft-log", capacity: 1 << 16) { batch in
                 body(&batch)
@@ -80,10 +81,10 @@ final class LogLane: Sendable {
         }
     }
 
-    /// The time that each batch of jobs took to write and sync.
+    /// The time that the log thread took to write and sync each batch of jobs.
     var writeTimes: DurationHistogram { times.withLock { $0 } }
 
-    /// Queues a job.
+    /// Queues a job for the log thread.
     /// - Returns: False if the queue is full.
     func submit(_ job: Job) -> Bool { enqueue(job) }
 

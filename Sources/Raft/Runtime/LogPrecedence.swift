@@ -7,14 +7,15 @@
 /// acknowledgement. In return, watchers see the state up to a millisecond later. Applying is not
 /// delayed while a proposal or a read waits on this member.
 struct LogPrecedence {
-    /// The latest time until which applying is delayed, or nil if it is not delayed.
+    /// The latest time until which applying waits for a pending log write, or nil if it does not wait.
     private(set) var end: MonotonicTime?
-    /// Whether the last iteration left entries to apply. If so, applying is not delayed.
+    /// Whether the last event-loop iteration left entries to apply. If so, applying does not wait for log writes.
     var isApplyingBehind = false
     private var wasAsked = false
     private var hasAnswered = false
 
-    /// The longest delay. If the disk takes longer, there is enough time to apply during the write.
+    /// The longest time that applying waits for a log write. If the disk takes longer, there is
+    /// enough time to apply during the write.
     private static let patience = Interval.milliseconds(1)
 
     /// Records that a write was submitted to the log thread.
@@ -23,7 +24,8 @@ struct LogPrecedence {
     /// Records that the log thread has completed a job.
     mutating func answered() { hasAnswered = true }
 
-    /// Updates ``end``. Call it once per event-loop iteration.
+    /// Decides whether applying waits for a pending log write, so that the write is acknowledged
+    /// sooner. It sets ``end`` to the end of the wait. Call it once per event-loop iteration.
     /// - Parameter isAwaited: Whether a caller waits for a command or a read.
     mutating func decide(isAwaited: Bool, at now: MonotonicTime) {
         defer { (wasAsked, hasAnswered) = (false, false) }

@@ -12,7 +12,7 @@ struct MachineLifecycle {
     private(set) var hasValueFiles: Bool = false
     /// False if the state machine is wholly in memory, so that no read of it can fail.
     private(set) var readsDisk: Bool = false
-    /// False only if the state machine is known to have no deferred frees.
+    /// False only if the state machine is known to have no deferred work, such as memory to free.
     var mayHaveDeferredFrees: Bool = true
     /// Whether executed commands are added to the ``CommandHistory``. Once true, it stays true.
     private var recordsCommands: Bool
@@ -37,10 +37,11 @@ struct MachineLifecycle {
         mayHaveDeferredFrees = true
     }
 
-    /// Turns the recording of commands on, and returns whether it was off.
+    /// Turns on the recording of executed commands in the command history, and returns whether it was off.
     mutating func startRecording() -> Bool { !exchange(&recordsCommands, with: true) }
 
-    /// Why a history that starts after `index` lacks the earlier commands; nil if there is nothing to record.
+    /// Returns why a command history that starts after `index` lacks the earlier commands; nil if
+    /// recording is off or no state machine is loaded.
     func historyGap(through index: LogIndex) -> AppliedCommandsError.Reason? {
         guard recordsCommands, let loadedIndex else { return nil }
         return index == loadedIndex ? .replacedBySnapshot : .notRecorded

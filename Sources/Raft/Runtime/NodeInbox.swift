@@ -13,10 +13,10 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
     /// About how many bytes of frames wait in `arrivals`.
     private let arrivedBytes: Atomic<Int> = Atomic(0)
 
-    /// While this many bytes wait, further frames are dropped. Only a transport with its own thread
-    /// can queue so many.
+    /// While this many bytes of received frames wait for the event loop, further frames are
+    /// dropped. Only a transport with its own thread can queue so many.
     static var arrivalLimit: Int { 128 << 20 }
-    // The batch of the current iteration. Only the event loop may use it.
+    // The inputs that the current event-loop iteration has taken. Only the event loop may use them.
     private(set) var takenRequests: [Request] = []
     private(set) var takenReports: [LaneReport] = []
     private(set) var takenArrivals: [TransportEvent] = []
@@ -26,8 +26,8 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
 
     private let closed: Locked<Bool> = Locked(false)
 
-    /// True once the event loop takes no more batches. Check it after you add a request: either you see that the
-    /// inbox is closed, or the event loop sees your request when it closes the inbox.
+    /// True once the node has stopped taking requests. Check it after you add a request: either you
+    /// see that the inbox is closed, or the event loop sees your request when it closes the inbox.
     var isClosed: Bool { closed.withLock { $0 } }
 
     func close() { closed.withLock { $0 = true } }
@@ -39,13 +39,13 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
                 contentsOf: events.filter { if case .received = $0 { false } else { true } })
         }
         var byteCount: Int = 0
-        // The constant stands for the event and its arrays' headers.
+        // The 128 bytes estimate the memory of the event and of its arrays' headers.
         for case .received(let frame) in events { byteCount += frame.byteCount + 128 }
         arrivedBytes.add(byteCount, ordering: .relaxed)
         return arrivals.append(contentsOf: events)
     }
 
-    /// Replaces the batch with everything that has arrived since the last one.
+    /// Takes the requests, disk reports and transport events that have arrived since the last iteration.
     @inline(__always)
     func takeBatch() {
         reports.swap(into: &takenReports)
@@ -60,9 +60,9 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
         hasRequests = takenRequests.count > 0
     }
 
-    /// Moves the requests out of the batch, in order.
+    /// Passes this iteration's requests to `body` in order, and gives up ownership of each.
     ///
-    /// If the batch kept a reference to a request, the request's commands would have to be copied.
+    /// If the inbox kept a reference to a request, the request's commands would have to be copied.
     @inline(__always)
     func drainRequests(_ body: (consuming Request) -> Void) {
         if takenRequests.count > 1 { takenRequests.reverse() }
@@ -70,7 +70,7 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
         hasRequests = false
     }
 
-    /// Removes the requests that no batch will take, because the inbox is closed. Any thread may call it.
+    /// Removes the requests that the event loop will never take, because the inbox is closed. Any thread may call it.
     func takeLateRequests() -> [Request] {
         var late: [Request] = []
         requests.swap(into: &late)

@@ -18,7 +18,8 @@ extension NodeLane where Machine: ~Copyable {
         if lifecycle.isLoaded { lifecycle.discard(at: applier.index) }
         containment.recorder?.move(to: nil)
         slot.clear()
-        // The log thread builds the next state, and the allocator would not give it this thread's free memory.
+        // Return the freed memory to the system. The log thread builds the next state machine, and
+        // the allocator would not give it this thread's free memory.
         ProcessMemory.giveBack()
     }
 
@@ -45,7 +46,7 @@ extension NodeLane where Machine: ~Copyable {
         if let notify = observers.notify { look(notify) }
     }
 
-    /// Records commands from the next entry that begins, if recording is on and a state machine is loaded.
+    /// Restarts the command history at the next entry that begins, if recording is on and a state machine is loaded.
     func restartHistory() {
         guard !isBlocking, lifecycle.isLoaded else { return }
         let index: LogIndex = applier.isHalfway ? applier.index.next : applier.index

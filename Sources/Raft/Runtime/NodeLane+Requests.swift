@@ -12,7 +12,7 @@ extension NodeLane where Machine: ~Copyable {
                 member.take(done, at: now)
             case .crashes(let history, let recorder):
                 member.crashes = history
-                // The log thread closes the recorder of a member that is ending.
+                // If the member is stopping, ignore the crash recorder, because the log thread closes it.
                 guard let recorder, !member.isEnding else { break }
                 member.inspector = recorder.watching(member.inspector)
                 containment.recorder = recorder
@@ -86,8 +86,7 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Proposes the commands of `await propose` as one batch, if they can be sent in this
-    /// iteration.
+    /// Proposes the commands of the queued async `propose` calls as one batch, if they can be sent in this iteration.
     ///
     /// Otherwise each command is proposed separately, so that its caller can still withdraw it.
     @inline(never)
@@ -129,8 +128,8 @@ extension NodeLane where Machine: ~Copyable {
         }
         let limit = member.configuration.options.outboxBytes
         var deadline: MonotonicTime? = caller.deadline
-        // A halt can last until an operator ends it, so the request must not wait without a
-        // deadline.
+        // A member that has halted at a crashing command may stay halted until an operator acts, so
+        // the request must not wait without a deadline.
         if deadline == nil, member.replica?.halt != nil {
             deadline = now.monotonic + member.configuration.options.proposalTimeout
         }
@@ -200,8 +199,8 @@ extension NodeLane where Machine: ~Copyable {
             reader, for: caller, timeout: now.monotonic + member.configuration.options.readTimeout)
     }
 
-    /// Starts a read between two iterations. If it could overtake earlier work, it is queued
-    /// instead.
+    /// Starts a read between two event-loop iterations. If it could overtake earlier requests or
+    /// actions, it is queued instead.
     func readAtOnce(_ consistency: ReadConsistency, _ reader: Reader) {
         guard !member.hasYetToServe, !member.hasActions, !early.hasKept, inbox.requests.isEmpty
         else {

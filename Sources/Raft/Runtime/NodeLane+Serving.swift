@@ -88,8 +88,8 @@ extension NodeLane where Machine: ~Copyable {
         for job in output.logJobs {
             submit(.perform(job))
             precedence.asked()
-            // Do not preload while catching up. A crash here cannot be attributed to a command, so
-            // it would recur at every start.
+            // Do not preload the entries' cold values while catching up. A crash in the preload
+            // cannot be attributed to a command, so it would recur at every start.
             if lifecycle.hasValueFiles, member.isReady { applier.preload(job.entries) }
         }
         for job in output.readerJobs { submit(job) }
@@ -137,8 +137,8 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Serves a read, or queues it if it is incremental and unfinished, or if another such read is
-    /// in progress.
+    /// Serves a read whose consistency is confirmed. Queues it if it is incremental and unfinished,
+    /// or if another incremental read is in progress.
     func answer(_ reader: Reader) {
         if isBlocking { return blocking?.add(reader) ?? () }
         if !readers.holdsState, reads(reader) { return }
@@ -210,13 +210,13 @@ extension NodeLane where Machine: ~Copyable {
 
     var waitsForValues: Bool { lifecycle.hasValueFiles && applier.waitsForValues }
 
-    /// Evicts and compacts values, and starts the disk work that they need.
+    /// Moves values from memory to disk, compacts the value files, and starts the disk jobs that this needs.
     func serveValues(at now: Moment) -> ValueWork? {
         guard lifecycle.isLoaded else { return nil }
         if waitsForValues { member.replica?.awaitValues(at: moment) }
         let work: ValueWork = applier.serveValues(
             of: &member, isBeingRead: readers.holdsState, at: now)
-        // Evictions leave memory to return, even if nothing has been applied.
+        // Evicting values leaves memory to free later, even if no entry has been applied.
         if !applier.isHalfway, applier.machine.hasLeftovers {
             lifecycle.mayHaveDeferredFrees = true
         }
@@ -228,8 +228,8 @@ extension NodeLane where Machine: ~Copyable {
         return work
     }
 
-    /// The time budget for applying in one iteration. It is short, because heartbeats and other
-    /// clients wait meanwhile.
+    /// The time budget for applying entries in one event-loop iteration. It is short, because
+    /// heartbeats and other clients wait meanwhile.
     private static var applyingNanoseconds: UInt64 { 2_000_000 }
 
     @inline(never)
@@ -323,8 +323,8 @@ extension NodeLane where Machine: ~Copyable {
         return part.progress == .done ? nil : now.monotonic
     }
 
-    /// Returns the latest time until which applying waits for the log or a snapshot, or nil if it
-    /// does not wait.
+    /// Returns the latest time until which applying entries waits for a log write or a snapshot, or
+    /// nil if it does not wait.
     ///
     /// It never waits for a snapshot in the middle of an entry, because no read can be served
     /// there.
@@ -349,7 +349,8 @@ extension NodeLane where Machine: ~Copyable {
         containment.recorder = nil
         guard disk.isStarted else { return member.closed(because: nil) }
         guard let blocking else { return stopDisk() }
-        // The state machine closes its files while the directory is still locked.
+        // Stop the state machine before the disk threads, so that it closes its files while the
+        // data directory is still locked.
         blocking.abandon(because: .stopped)
         blocking.thread.stop { self.loop.perform { self.stopDisk() } }
     }

@@ -33,7 +33,7 @@ extension NodeLane where Machine: ~Copyable {
 
     var clusterTime: ClusterTime { member.replica?.glanceAtClock(at: moment) ?? .zero }
 
-    /// True if there are sessions or tokens, or if that is not known.
+    /// True if there are client sessions or idempotency tokens, or if that is unknown because no state is loaded.
     var hasRetryRecords: Bool {
         !lifecycle.isLoaded
             || blocking?.summary.hasSessions ?? applier.sessions.hasClients(at: clusterTime)

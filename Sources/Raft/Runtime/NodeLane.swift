@@ -23,7 +23,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         @Sendable (Result<MembershipOutcome, MembershipError>) -> Void
     typealias Watcher = StateObservers<Machine>.Watcher
 
-    /// What callers ask for.
+    /// A request that the node's public API queues for the event loop.
     enum Request: Sendable {
         case submit(ProposalBatch, Patience, Completion)
         case operate(SessionOperation, Patience, SessionCompletion)
@@ -52,7 +52,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     }
 
     let transport: any Transport
-    /// The same transport, if it checks addresses.
+    /// The node's `transport`, if it is of a kind that accepts a member only at its configured address.
     let addressed: (any AddressedTransport)?
     let healthObserver: Locked<(@Sendable (GroupHealth) -> Void)?> = Locked(nil)
     let loop: EventLoop
@@ -65,18 +65,19 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     var member: Member
     let slot: MachineSlot<Machine>
-    /// With a ``blocking`` state machine, only its thread may use it.
+    /// The owner of the state machine. With a ``blocking`` state machine, only the state machine's thread may use it.
     @safe var applier: Applier<Machine> {
         @inline(__always) unsafeAddress { unsafe UnsafePointer(slot.address) }
         @inline(__always) unsafeMutableAddress { unsafe slot.address }
     }
-    /// Set by `start` for ``ApplyScheduling/blocking``, and otherwise nil.
+    /// Runs the state machine on its own thread. Set by `start` for ``ApplyScheduling/blocking``, and otherwise nil.
     private(set) var blocking: BlockingDriver<Machine>?
     let isBlocking: Bool = Machine.applyScheduling == .blocking
-    /// Set by `start` for ``ApplyScheduling/timed``, and otherwise nil.
+    /// Limits how long the event loop applies entries at a time. Set by `start` for
+    /// ``ApplyScheduling/timed``, and otherwise nil.
     private(set) var timer: SliceTimer?
     let commands: CommandCalls = CommandCalls()
-    /// The shipping requests that wait for the member's first snapshot.
+    /// The log-shipping requests that wait for the member's first snapshot.
     var waitingShipments:
         [(request: ShippingRequest, completion: @Sendable (ShippingWork.Answer) -> Void)] = []
     var lifecycle: MachineLifecycle
@@ -88,7 +89,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var capturePace = CapturePace()
     var precedence = LogPrecedence()
 
-    // Callers.
+    // The callers that wait for proposals, reads, state changes, leadership transfers and membership changes.
     var pending = ProposalCallers<Machine.Output>()
     var readers: StateReaders<Reader> = StateReaders()
     var observers: StateObservers<Machine> = StateObservers()
@@ -230,8 +231,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     func turn(now: UInt64) -> Turn {
         lastTurn = loop.turnCount
-        // Calls are taken before the inbox and proposed after it, so that no call overtakes an
-        // earlier request of its task.
+        // Async `propose` calls are taken before the inbox's requests and proposed after them, so
+        // that no call overtakes an earlier request of its task.
         let hasCalls: Bool = commands.take()
         inbox.takeBatch()
         // Read the clocks only after taking the inputs. Otherwise the process could stall between
@@ -248,8 +249,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         if isBlocking { return finishBlockingTurn(at: now) }
         precedence.decide(
             isAwaited: !pending.isEmpty || !readers.waiting.isEmpty, at: now.monotonic)
-        // Applying may complete commands and make room for waiting ones, so the iteration is ended
-        // again after it.
+        // Applying may complete commands and make room for waiting proposals, so `endTurn` runs
+        // again afterwards to send them.
         if !(readers.holdsState && goOnReading()), applyingWaits(at: now) == nil,
             applySlice(at: now)
         {
@@ -260,7 +261,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             recorder.unmap()
         }
         let nextCapture = capture(at: now)
-        // Deferred work may move memory that a paused read points into.
+        // The state machine's deferred work waits for a paused read, because it may move memory
+        // that the read points into.
         if lifecycle.mayHaveDeferredFrees, !readers.holdsState {
             freeDeferred()
         }
@@ -292,7 +294,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         return Turn(deadline: deadline?.nanoseconds)
     }
 
-    /// Whether the event loop has applied a part of an entry.
+    /// Whether the event loop has applied some, but not all, of a log entry.
     var isHalfway: Bool { !isBlocking && lifecycle.isLoaded && applier.isHalfway }
 
     // A generic function looks up the metadata of all its types on entry. So work that an idle
@@ -326,7 +328,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds())
     }
 
-    /// The current time, read afresh from both clocks.
+    /// The current time, read afresh from the monotonic clock and the wall clock.
     ///
     /// The time at which the loop's iteration began must not be used, because the member would see
     /// time go back.

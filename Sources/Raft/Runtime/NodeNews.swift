@@ -26,8 +26,8 @@ final class NodeNews: Sendable {
             if case .roleChanged(let role) = event { state.role = role }
             return state.listeners
         }
-        // Notify outside the lock. A task that is being cancelled holds its own lock and waits for
-        // this one.
+        // Notify the listeners outside the lock, to avoid a deadlock: a task that is being
+        // cancelled holds its own lock and waits for this one.
         for listener in listeners { listener.hear(event) }
     }
 

@@ -155,7 +155,8 @@ public final class POSIXFileSystem: FileSystem {
                 fd.close()
                 return false
             }
-            // The lock on the directory outlasts a deleted lock file. Not every file system supports it.
+            // Also lock the directory itself, because that lock outlasts a deleted lock file. Not
+            // every file system supports it.
             let directory: FileDescriptor? = try? Files.open(root, .directory)
             if let directory, (try? Files.tryLock(directory)) == false {
                 directory.close()
@@ -168,7 +169,7 @@ public final class POSIXFileSystem: FileSystem {
         if !isLocked { throw FileError("lock", path, .locked) }
     }
 
-    /// Releases the lock.
+    /// Releases the lock on the directory.
     public func unlock(_ path: String) {
         for file in lockFiles.withLock({ exchange(&$0, with: []) }) { Files.unlockAndClose(file) }
     }

@@ -4,10 +4,10 @@ internal import Synchronization
 
 /// The event loop's view of a call that its caller may cancel.
 protocol RevocableCall: AnyObject, Sendable {
-    /// Marks the call as begun, and assigns its sequence number or read token.
+    /// Marks the call as begun, and assigns its proposal's sequence number or its read's id.
     /// - Returns: False if the call has already been cancelled, and must not be started.
     func begin(as number: UInt64) -> Bool
-    /// The number that was passed to `begin(as:)`, or nil if the call has not begun.
+    /// The proposal's sequence number or the read's id, or nil if the call has not begun.
     var number: UInt64? { get }
 
     /// True once the caller no longer waits.
@@ -31,7 +31,7 @@ class PendingCall: RevocableCall, @unchecked Sendable {
     }
 
     private let state: Atomic<State> = Atomic(.new)
-    /// Only the event loop uses it.
+    /// The proposal's sequence number or the read's id, once the call has begun. Only the event loop uses it.
     private(set) final var number: UInt64?
     private var onCancel: (@Sendable (_ wasSent: Bool) -> Void)?
 
@@ -45,7 +45,7 @@ class PendingCall: RevocableCall, @unchecked Sendable {
             .exchanged
     }
 
-    /// Call it once, when the caller begins to wait.
+    /// Installs the call's cancellation handler. Call it once, when the caller begins to wait.
     /// - Returns: False if the call was cancelled before, and has now ended.
     final func arm(onCancel: @escaping @Sendable (_ wasSent: Bool) -> Void) -> Bool {
         self.onCancel = onCancel
@@ -60,6 +60,7 @@ class PendingCall: RevocableCall, @unchecked Sendable {
         return true
     }
 
+    /// Marks the command as sent to the leader, so that it can no longer be withdrawn.
     /// - Returns: False if the call was cancelled before.
     final func markSent() -> Bool { change(.waiting, to: .sent) }
 
@@ -70,7 +71,7 @@ class PendingCall: RevocableCall, @unchecked Sendable {
         state.exchange(.finished, ordering: .acquiringAndReleasing) != .finished
     }
 
-    /// Ends the call, unless it is a proposal that the event loop has to withdraw.
+    /// Ends the call because its task was cancelled, unless it is a proposal that the event loop has to withdraw.
     final func cancel(isRead: Bool) {
         if change(.new, to: .finished) { return }
         if change(.waiting, to: .finished) || isRead && change(.begun, to: .finished) {

@@ -7,7 +7,7 @@ struct ProposalTimes {
     private(set) var histogram = DurationHistogram()
     private var sample: (sequence: UInt64, since: MonotonicTime)?
 
-    /// Starts to measure a proposed command, unless another one is being measured.
+    /// Starts to measure a proposed command's latency, unless another command is being measured.
     mutating func began(_ sequence: UInt64, at now: MonotonicTime) {
         if sample == nil { sample = (sequence, now) }
     }
@@ -19,7 +19,7 @@ struct ProposalTimes {
         self.sample = nil
     }
 
-    /// Discards the current sample. Call it when commands fail, because the sampled one may be
-    /// among them.
+    /// Abandons the current latency measurement. Call it when commands fail, because the measured
+    /// command may be among them.
     mutating func forget() { sample = nil }
 }

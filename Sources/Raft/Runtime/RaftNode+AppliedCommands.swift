@@ -55,7 +55,7 @@ extension RaftNode where Machine: ~Copyable {
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         _ body: @escaping @Sendable (borrowing Machine) -> Value
     ) async throws(ReadError) -> (value: Value, commands: AppliedCommands<Machine>) {
-        // Requests are taken in order, so recording starts no later than the read is served.
+        // Requests are handled in order, so the recording of commands starts no later than the read is served.
         lane.request(.recordCommands)
         let (value, index) = try await read(consistency, timeout: timeout) { [lane] machine in
             (body(machine), lane.applier.durable?.replayEnd ?? lane.applier.index)

@@ -68,8 +68,8 @@ extension RaftNode where Machine: ~Copyable {
         try await propose(command, identity: .token(token), timeout)
     }
 
-    /// Implements the public overloads. It is inlinable so that it is specialized in the state
-    /// machine's module.
+    /// Implements the public overloads of `propose`. It is inlinable so that it is specialized in
+    /// the state machine's module.
     @inlinable
     func propose(_ command: Machine.Command, identity: CommandCall.Identity?, _ timeout: Duration?)
         async throws(ProposalError) -> Applied<Machine.Output>

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension RaftNode where Machine: ~Copyable {
-    /// Sets the observer of degraded members, missing links and lost entries.
+    /// Sets the observer of the group's health: degraded members, missing connections and lost committed entries.
     /// - Parameter observer: Called on the event loop when ``NodeStatus/health`` may have changed. It replaces the
     ///   previous observer.
     public func observeHealth(_ observer: @escaping @Sendable (GroupHealth) -> Void) {
         lane.healthObserver.withLock { $0 = observer }
     }
 
-    /// How much more log the full disks can take. Access this property only on the event loop.
+    /// How much more log the group can write while its disks are full. Access this property only on the event loop.
     ///
     /// While ``refusesGrowth`` is true, every command still takes space in the log. Propose only what this value allows, so
     /// that the commands that free space always fit.
@@ -20,7 +20,7 @@ extension RaftNode where Machine: ~Copyable {
     /// Moves cluster time forward to the time on which the wall clocks of a majority agree.
     ///
     /// It has no effect unless this member leads and ``NodeStatus/agreedClockOffset`` is positive.
-    /// - Warning: Timers, sessions and tokens that end within the skipped time end at once.
+    /// - Warning: Timers, client sessions and idempotency tokens that end within the skipped time end at once.
     public func correctClock() {
         eventLoop.perform { [lane] in
             if lane.member.takesPart { lane.member.replica?.correctClock(at: lane.moment) }
@@ -33,7 +33,7 @@ extension RaftNode where Machine: ~Copyable {
     /// It has no effect unless this member leads, and it moves time by at most 25 days. So repeat
     /// it while cluster time is behind.
     /// - Parameter time: The time to reach.
-    /// - Warning: Timers, sessions and tokens that end within the skipped time end at once.
+    /// - Warning: Timers, client sessions and idempotency tokens that end within the skipped time end at once.
     public func advanceClock(to time: ClusterTime) {
         eventLoop.perform { [lane] in
             if lane.member.takesPart {
@@ -77,7 +77,8 @@ extension RaftNode where Machine: ~Copyable {
         lane.wake()
     }
 
-    /// Whether there are sessions or tokens, which a jump of cluster time would end early. Read it only on the event loop.
+    /// Whether there are client sessions or idempotency tokens, which a jump of cluster time would
+    /// end early. Read it only on the event loop.
     public var hasRetryRecords: Bool {
         precondition(eventLoop.isCurrent, "hasRetryRecords was read outside the node's event loop")
         return lane.hasRetryRecords

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension RaftNode where Machine: ~Copyable {
-    /// Adds a member and returns its invitation once the change is committed.
+    /// Adds a member to the group. Once the change is committed, returns the invitation with which that member starts.
     ///
     /// You can call this method on any member. Pass the invitation to
     /// ``NodeConfiguration/init(accepting:in:)`` in the new member's process.

@@ -33,7 +33,7 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Runs `body` in each term that this member leads, also on a standby.
+    /// Runs `body` in each term that this member leads, even if the group is a standby of another cluster.
     func whileLeading(
         _ retryDelay: Duration, _ onError: @escaping @Sendable (any Error) -> Void,
         _ body: @escaping @Sendable (Term) async throws -> Void
@@ -51,7 +51,7 @@ extension RaftNode where Machine: ~Copyable {
                         }
                     }
                 }
-                // The stream starts with the current role, so no change is missed.
+                // Wait until this leadership ends. The stream starts with the current role, so no change is missed.
                 for await current in roles where current != elected { break }
                 work.cancelAll()
             }
@@ -64,6 +64,7 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
+    /// Runs `body`, and cancels it if the group becomes a standby of another cluster.
     /// - Returns: False if `body` did not run to its end, because the group is a standby.
     private func runAsPrimary(_ body: @escaping @Sendable () async throws -> Bool) async throws
         -> Bool
@@ -79,8 +80,8 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Runs `body` on an up-to-date state, unless this member no longer leads in `term`.
-    /// - Returns: False if that state is a standby's.
+    /// Waits until the state is up to date, and then runs `body`, unless this member no longer leads in `term`.
+    /// - Returns: False if the group is a standby of another cluster.
     private func lead(_ term: Term, _ body: (Term) async throws -> Void) async throws -> Bool {
         guard try await read(.linearizable, { [lane] _ in !lane.applier.standby.isStandby }) else {
             return false

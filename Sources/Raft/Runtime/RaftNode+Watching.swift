@@ -41,7 +41,8 @@ extension RaftNode where Machine: ~Copyable {
     private func startWatching(
         _ body: @escaping ReadBody, onStop: @escaping @Sendable () -> Void
     ) -> WatchHandle {
-        // The flag takes effect at once; the event loop removes the watcher in its next iteration.
+        // The flag stops calls of `body` at once, although the event loop removes the watcher only
+        // in its next iteration.
         let isCancelled = Locked(false)
         let watcher = NodeLane<Machine>.Watcher(id: ObjectIdentifier(isCancelled), onStop: onStop) {
             machine, context in

@@ -39,7 +39,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     let lane: NodeLane<Machine>
     private let loop: EventLoop
     private let ownsLoop: Bool
-    /// The node's share of a ``RaftHost``, if it has one.
+    /// The node's claim on its group id and on the shared threads of a ``RaftHost``; nil if it has no host.
     private let slot: HostSlot?
     private let acceptsJoinRequests: Bool
     private let hasRun = Locked(false)
@@ -280,7 +280,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         return lane.isBlocking || !lane.lifecycle.isLoaded || lane.applier.stateFailure == nil
     }
 
-    /// The transport that connects this member to its peers: that of its host, if it has one.
+    /// The transport that connects this member to its peers. On a ``RaftHost``, it is the transport
+    /// that all groups share.
     package var transport: any Transport {
         (lane.transport as? PrimaryTransport)?.base ?? (lane.transport as? GroupTransport)?.base
             ?? lane.transport

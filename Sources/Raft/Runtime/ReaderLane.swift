@@ -8,12 +8,12 @@ internal import SwiftRaftPlatform
 final class ReaderLane: Sendable {
     private let worker: any BatchWorker<LogReader.Job>
 
-    /// Starts the thread, unless there are `pools` to run on.
+    /// Starts the reader thread, unless there are shared thread `pools` to run on.
     /// - Parameter report: Called on the reader thread.
     init(
         _ reader: LogReader, pools: DiskPools?, report: @escaping @Sendable (LogReader.Done) -> Void
     ) {
-        // Only the reader thread uses it, so the lock is never contended.
+        // Only the reader thread uses the log reader, so the lock is never contended.
         let reader = Locked(reader)
         let body: @Sendable (inout [LogReader.Job]) -> Void = { batch in
             for job in batch { if let done = reader.withLock({ $0.run(job) }) { report(done) } }

@@ -16,7 +16,7 @@ struct StateObservers<Machine: StateMachine & ~Copyable> {
     }
     /// Calls every watcher; nil if there is none. It is stored, because generic code iterates slowly.
     private(set) var notify: RaftNode<Machine>.ReadBody?
-    /// The requests that arrived while an entry was partly applied.
+    /// The status requests that wait because they arrived while an entry was partly applied.
     private var statusRequests: [@Sendable (NodeStatus) -> Void] = []
 
     @inline(__always)

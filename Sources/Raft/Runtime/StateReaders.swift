@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Holds a node's unfinished reads: first until the member admits them, then while an incremental read has the state.
+/// Holds a node's unfinished reads: until their consistency is confirmed, and then while they wait
+/// behind an incremental read.
 ///
 /// It calls no reader itself, so that a callback never runs during an access to this value.
 struct StateReaders<Reader> {
-    /// The reads that the member has not yet reported as readable.
+    /// The reads whose consistency the member has not confirmed yet, for example by a read index.
     var waiting: CallTable<Reader> = CallTable()
-    /// An incremental read, and the readable reads that came after it.
+    /// The incremental read in progress, followed by the reads that are ready but must wait for it.
     private var queue: Queue<Reader> = Queue()
-    /// True while the queue has a read. The state must not change meanwhile.
+    /// True while an incremental read is in progress or reads wait behind it. The state must not change meanwhile.
     ///
     /// It is stored, because in generic code querying the queue costs more than the rest of an idle
     /// iteration.

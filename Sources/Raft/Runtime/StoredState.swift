@@ -63,7 +63,7 @@ final class StoredFile: Sendable {
 
     init(_ manifest: Manifest, _ view: Manifest.View) { source = .manifest(manifest, view) }
 
-    /// Takes over an open file.
+    /// Takes over an open snapshot file, whose reads are verified against the checksums in `pages`.
     init(_ file: FileHandle, at path: String, in fileSystem: any FileSystem, _ pages: PageChecksums)
     {
         source = .disk(fileSystem, file, path: path, pages)

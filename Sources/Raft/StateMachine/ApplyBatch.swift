@@ -2,9 +2,9 @@
 
 /// The commands of one committed entry, as they are applied to a state machine.
 ///
-/// The batch itself answers commands that a session or token marks as duplicate or invalid, so they
-/// never reach the state machine. It keeps only the outcomes that a caller on this member is
-/// waiting for. Other outcomes, which are the majority on a follower, are computed and discarded.
+/// The batch itself answers commands that a client session or an idempotency token marks as duplicate or invalid, so
+/// they never reach the state machine. It keeps only the outcomes that a caller on this member is waiting for. Other
+/// outcomes, which are the majority on a follower, are computed and discarded.
 public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// The state machine's output type.
     public typealias Output = Machine.Output
@@ -13,42 +13,43 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     public private(set) var context: ApplyContext
     /// The outcomes that callers are waiting for, in log order.
     public var outputs: [AppliedCommand<Output>] { kept }
-    /// The error if a committed command failed to decode. The member must stop instead of skipping
-    /// it.
+    /// The error if a committed command failed to decode. The member must stop instead of skipping the command.
     public private(set) var failure: DecodingFailure?
 
-    /// Whether some of the entry's work has been done in an earlier slice.
+    /// Whether some of the entry has been applied in an earlier slice of work, so that this slice resumes it.
     @usableFromInline private(set) var isContinued = false
     /// The command that the state machine has started and paused, if any.
     @usableFromInline var begun: CommandHead?
 
     @usableFromInline var kept: [AppliedCommand<Output>]
-    /// The sequence number of the last command in ``kept``.
+    /// The sequence number of the last command whose outcome was kept for a waiting caller.
     @usableFromInline var lastKept: UInt64?
-    /// True once a command of this entry has involved a client session or a token.
+    /// True once a command of this entry has involved a client session or an idempotency token.
     private(set) var hasSessions = false
-    /// The member streams, on loan from the session table until the entry is finished.
+    /// Each member's last sequence number in the log, which detects commands that a member has resent.
     ///
-    /// Every command is checked against them, so the batch holds them directly.
+    /// Every command is checked against these numbers, so the batch borrows them from the session
+    /// table until the entry is finished.
     var streams = MemberStreams()
-    /// The rest of the deduplication state. Plain commands do not use the session table.
+    /// Holds the client sessions and idempotency tokens. Commands that have neither do not use the session table.
     private let sessions: ApplierState
     private var reader: ByteReader
     @usableFromInline private(set) var remaining: UInt32
-    /// The number of commands that follow those that ``lookAhead()`` has already returned.
+    /// The number of the entry's commands that ``lookAhead()`` has not yet returned for prefetching.
     @usableFromInline var unshown: UInt32
-    /// The byte offset at which the current slice ends. The command that reaches it is the slice's
-    /// last.
+    /// The byte offset in the entry at which the current slice of applying ends. The command that
+    /// reaches it is the slice's last.
     private var sliceEnd: Int
-    /// Commands that start before this byte offset begin without a check of the clock.
+    /// Commands that start before this byte offset in the entry begin without a check of the slice's time budget.
     private var untimedEnd: Int
-    /// The stream whose outcomes are kept, or nil to keep all outcomes.
+    /// This member's command stream, whose outcomes are kept for its waiting callers; nil to keep all outcomes.
     private let awaitedStream: StreamID?
-    /// The stream whose outputs reach `finish`; nil for all streams, as while recording.
+    /// The command stream whose outputs are passed to `finish`; nil for all streams, as while
+    /// executed commands are recorded.
     private var finishedStream: StreamID?
     /// The commands executed so far; nil unless ``startRecording(_:)`` was called.
     private(set) var recorded: RecordedEntry?
-    /// True if `recorded` is not nil. Inlinable code cannot name that type.
+    /// True if executed commands are being recorded. It mirrors `recorded`, whose type inlinable code cannot name.
     @usableFromInline private(set) var isRecording = false
     private let count: UInt32
     /// Records the running command's offset for crash reports. Nil if the member records no
@@ -56,13 +57,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     var cursor: CommandCursor?
     /// The commands to skip in this entry. Nil unless a member has crashed at this entry.
     private(set) var precautions: Precautions?
-    /// The skipped command at which ``next()`` has paused.
+    /// The command at which ``next()`` has paused because the group decided to skip it after crashes.
     var skipped: CommandHead?
 
     /// Creates a batch from an entry, starting with no open sessions.
     /// - Parameters:
     ///   - entry: A committed entry.
-    ///   - stream: The stream whose outcomes to keep, or `nil` to keep all outcomes.
+    ///   - stream: The command stream of the member whose outcomes to keep, or `nil` to keep all outcomes.
     ///   - version: The active machine version.
     public init(
         _ entry: LogEntry, awaiting stream: StreamID?, version: MachineVersion = .first
@@ -72,7 +73,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             sessions: ApplierState(ReplicatedMetadata(sessions: SessionTable())))
     }
 
-    /// Creates a batch from an entry. The caller must then move the member streams into `streams`.
+    /// Creates a batch from an entry. The caller must then move the members' last sequence numbers
+    /// from the session table into `streams`.
     /// - Parameter outputs: An empty array in which the outcomes are collected.
     init(
         to outputs: [AppliedCommand<Output>], _ entry: LogEntry, awaiting stream: StreamID?,
@@ -92,13 +94,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         untimedEnd = sessions.hasTime == nil ? sliceEnd : reader.position + 1
     }
 
-    /// The approximate number of bytes of small commands that are applied in one step.
+    /// The approximate number of bytes of small commands that are applied in one step, about a microsecond of work.
     private static var bytesPerStep: Int { 128 }
 
     /// True if all commands are complete, or if one has failed to decode.
     var isFinished: Bool { failure != nil || remaining == 0 && begun == nil }
 
-    /// The offset of the command that has begun and not finished, if any.
+    /// The offset within the entry of the command that has begun and not finished, if any.
     var pausedOffset: UInt32? { begun == nil ? nil : count - remaining - 1 }
 
     /// Records every executed command of `entry` with its output. Call it before the first command.
@@ -108,7 +110,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         finishedStream = nil
     }
 
-    /// Sets the precautions for an entry at which a member has crashed.
+    /// Sets which commands to skip in an entry at which a member has crashed.
     ///
     /// Call it before the first command. It turns off prefetching, because a crash during a
     /// prefetch cannot be attributed to a single command.
@@ -117,20 +119,20 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         unshown = 0
     }
 
-    /// Rejects a skipped command and its retries.
+    /// Rejects a command that the group decided to skip after crashes, and makes its retries fail too.
     mutating func reject(skipped command: CommandHead) {
         if command.keepsOutput { sessions.table.keepSkipped() }
         refuse(command, .rejected(.malformed))
     }
 
-    /// Starts a new slice, so that ``next()`` continues where it paused.
+    /// Starts a new slice of applying the entry, so that ``next()`` continues where it paused.
     mutating func goOn() {
         isContinued = true
         sliceEnd = reader.position + context.steps * Self.bytesPerStep
         untimedEnd = sessions.hasTime == nil ? sliceEnd : reader.position + 1
     }
 
-    /// Returns the next commands to prefetch, once those that were returned before have been taken.
+    /// Returns the next commands to prefetch, once all commands of the previous prefetch have begun.
     @inlinable
     mutating func lookAhead() -> UpcomingCommands? {
         remaining > 1 && remaining <= unshown ? showNext() : nil
@@ -178,8 +180,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Returns the bytes of a command that ``next()->CommandHead?`` returned.
     public func payload(of command: CommandHead) -> ByteReader { reader.sub(command.payload) }
 
-    /// Handles a record that needs more than the fast path, such as a duplicate or a session's
-    /// command.
+    /// Handles a command record that needs more than the fast path, such as a duplicate or a client session's command.
     /// - Returns: The command that the state machine must execute, or nil if there is none.
     @inline(never)
     private mutating func take(
@@ -215,7 +216,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         }
     }
 
-    /// Records the output of an awaited command. Call it before you take the next command.
+    /// Records the output of a command whose `isAwaited` is `true`. Call it before you take the next command.
     ///
     /// This method is inlinable for the same reason as ``StateMachine/applyBatch(_:)``.
     /// - Parameters:
@@ -275,15 +276,16 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         awaitedStream == nil || command.stream == awaitedStream
     }
 
-    /// Drops a command that is a duplicate in its member stream, or whose stream has ended.
+    /// Drops a command that its member sent twice, or that comes from an earlier incarnation of that member.
     ///
     /// No caller waits for such a command.
     private mutating func refuse(_ command: CommandHead) {
-        // A caller that asks for the outcomes of all streams expects one for every command.
+        // Report the dropped command only to a caller that asks for the outcomes of all members'
+        // commands, because it expects one for every command.
         if awaitedStream == nil { keep(.refused(.outcomeUnknown), of: command) }
     }
 
-    /// Returns whether the state machine must execute a command that has a stamp or a token.
+    /// Returns whether the state machine must execute a command that has a session stamp or an idempotency token.
     ///
     /// Otherwise, this method records the refusal or the cached reply as the command's outcome.
     private mutating func isDue(
@@ -299,8 +301,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         return false
     }
 
-    // These paths are rare. They are not inlined, because generic code pays for them on entry to
-    // the caller.
+    // Refusing a command and answering a retry are rare. These functions are not inlined, because a
+    // generic caller would pay for them every time it is entered.
 
     @inline(never)
     private mutating func refuse(_ command: CommandHead, _ error: ProposalError) {

@@ -4,9 +4,9 @@
 public enum ClockEvent: Sendable, Hashable, CustomStringConvertible {
     /// This leader set cluster time from the members' wall clocks, after a restart of all members or as a correction.
     case setByWallClocks(ClusterTime)
-    /// A clock alarm was raised.
+    /// A problem with a clock was detected.
     case raised(ClockAlarm)
-    /// The clock alarm was cleared.
+    /// The problem with a clock that was reported earlier has ended.
     case cleared
 
     /// The event as one line of text.

@@ -17,7 +17,7 @@ package struct ClusterClock: Sendable {
     /// The maximum adjustment of a leader's clock rate toward the wall clocks, in parts per
     /// million.
     static let steeringLimit: Int64 = 500
-    /// The length of a window in which a follower keeps the highest time received from the leader.
+    /// The length of a window in which a follower keeps the highest cluster time received from the leader.
     ///
     /// This bounds how long the two members' clocks can drift apart unnoticed.
     static let hearingWindow = Interval.seconds(1)
@@ -28,7 +28,7 @@ package struct ClusterClock: Sendable {
     /// further ahead.
     private struct Hearing: Sendable {
         var best: SteeredClock
-        /// The highest reading of the previous window, which ended at ``begun``.
+        /// The leader's highest clock reading in the previous window, which ended at ``begun``.
         var earlier: SteeredClock?
         var begun: MonotonicTime
 
@@ -38,7 +38,7 @@ package struct ClusterClock: Sendable {
     }
 
     private enum State: Sendable {
-        /// This incarnation has not heard from a leader.
+        /// The member has not heard from a leader since it started, so it has no estimate of cluster time.
         case unknown
         case following(Hearing)
         case leading(SteeredClock)
@@ -57,9 +57,10 @@ package struct ClusterClock: Sendable {
     /// True while this leader's clock, which began after a restart of the whole cluster, has not been compared
     /// with a majority of wall clocks that agree.
     var awaitsMajority = false
-    /// Wall clocks do not start cluster time later than this. See ``RaftNode/limitClockStart(to:)``.
+    /// An upper bound for the cluster time that a new leader takes from the wall clocks. See
+    /// ``RaftNode/limitClockStart(to:)``.
     var startLimit: SteeredClock?
-    /// The time at which this leader's clock would have started without the limit.
+    /// The cluster time that this leader would have taken from the wall clocks without ``startLimit``.
     private var unlimitedStart: SteeredClock?
 
     /// Returns the current cluster time, or nil if this member has not known it since it started.
@@ -71,13 +72,13 @@ package struct ClusterClock: Sendable {
         }
     }
 
-    /// Whether there is an estimate.
+    /// Whether this member has an estimate of cluster time.
     var isKnown: Bool {
         if case .unknown = state { return false }
         return true
     }
 
-    /// Returns when the leader's clock will reach `time`, or nil if this member is not the leader.
+    /// Returns the monotonic time at which cluster time will reach `time`, or nil if this member is not the leader.
     func moment(showing time: ClusterTime) -> MonotonicTime? {
         guard case .leading(let clock) = state else { return nil }
         return clock.moment(showing: time)
@@ -100,7 +101,7 @@ package struct ClusterClock: Sendable {
             others.append(other)
             return true
         }
-        // A delayed frame without a clock must not erase the time that a vote has just brought.
+        // A delayed frame without a cluster time must not erase the sender's estimate that a vote has just brought.
         let known: Other = others[index]
         if other.estimate != nil || known.estimate == nil || now - known.heard > recent {
             others[index] = other
@@ -108,7 +109,7 @@ package struct ClusterClock: Sendable {
         return false
     }
 
-    /// Updates a follower's estimate with a time that the leader has sent.
+    /// Updates a follower's estimate of cluster time with a reading that the leader has sent.
     mutating func follow(_ leaderClock: ClusterTime, at now: MonotonicTime) {
         let heard = SteeredClock(showing: leaderClock, at: now)
         switch state {
@@ -125,8 +126,8 @@ package struct ClusterClock: Sendable {
         }
     }
 
-    /// Turns a former leader's clock into a follower's estimate, which keeps advancing without
-    /// steering.
+    /// Turns a former leader's clock into a follower's estimate of cluster time, whose rate is no
+    /// longer adjusted toward the wall clocks.
     mutating func stopLeading(at now: MonotonicTime) {
         guard case .leading(var clock) = state else { return }
         clock.steer(by: 0, at: now)
@@ -139,15 +140,15 @@ package struct ClusterClock: Sendable {
 extension ClusterClock {
     /// The source of the time at which a leader's clock started.
     package enum Beginning: Sendable, Hashable {
-        /// This member's own estimate or log, because no other member had a later time.
+        /// The new leader's own estimate of cluster time, or its log, because no other member had a later time.
         case own
-        /// Another member's estimate, which was later than this member's.
+        /// Another member's estimate of cluster time, which was later than the new leader's.
         case others
-        /// The median of the wall clocks, or the log's time if that is later. No member had an
-        /// estimate.
+        /// The median of the wall clocks, or the last log entry's time if that is later. No member
+        /// had an estimate of cluster time.
         case wallClocks
-        /// The log's time, because no member had an estimate and the wall clocks exceeded the jump
-        /// limit.
+        /// The last log entry's time, because no member had an estimate of cluster time, and the
+        /// wall clocks were further ahead than the jump limit allows.
         ///
         /// They were `ahead` milliseconds ahead of the log.
         case log(ahead: Int64)
@@ -187,12 +188,14 @@ extension ClusterClock {
         return beginning
     }
 
-    /// Returns a time, or ``startLimit`` if that is earlier.
+    /// Caps a time from the wall clocks at ``startLimit``, the latest cluster time at which a leader may start.
     func limited(_ time: ClusterTime, at now: MonotonicTime) -> ClusterTime {
         min(time, startLimit?.time(at: now) ?? time)
     }
 
-    /// Returns the time that this leader's clock would show if it had started under the present limit. It does so only once.
+    /// Returns the cluster time that this leader would have now if it had started under the present ``startLimit``.
+    ///
+    /// Returns nil on later calls, and if the clock did not start from the wall clocks.
     mutating func takeRevisedStart(at now: MonotonicTime) -> ClusterTime? {
         unlimitedStart.take().map { limited($0.time(at: now), at: now) }
     }
@@ -215,7 +218,7 @@ extension ClusterClock {
         }.map { ClusterTime(milliseconds: $0) }
     }
 
-    /// Sets a leader's clock.
+    /// Sets a leader's cluster time to `time` at once.
     mutating func jump(to time: ClusterTime, at now: MonotonicTime) {
         state = .leading(SteeredClock(showing: time, at: now))
     }
@@ -237,8 +240,8 @@ extension ClusterClock {
             let low = offsets[(offsets.count - 1) / 2]
             let high = offsets[offsets.count / 2]
             let offset = max(low, min(high, 0))
-            // This rate corrects an offset of up to five milliseconds in ten seconds. Larger
-            // offsets take longer.
+            // This clock rate corrects an offset from the wall clocks of up to five milliseconds in
+            // ten seconds. Larger offsets take longer.
             steering = max(-5, min(5, offset)) * (Self.steeringLimit / 5)
         }
         guard steering != clock.steering else { return }

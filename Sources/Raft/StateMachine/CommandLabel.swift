@@ -4,10 +4,10 @@
 public struct CommandLabel: Hashable, Sendable {
     /// The command's name. It appears in logs and metrics, so it should hold none of the command's values.
     public let name: String
-    /// Whether the group may skip the command.
+    /// Whether the group may skip the command if it keeps crashing members.
     public let isSkippable: Bool
 
-    /// Creates a label.
+    /// Creates the label that operators see for a command that crashes members.
     /// - Parameters:
     ///   - name: The command's name. It is cut to 64 Unicode scalars.
     ///   - isSkippable: `false` for an internal step of your service that later steps rely on.
@@ -18,7 +18,7 @@ public struct CommandLabel: Hashable, Sendable {
 }
 
 extension StateMachine where Self: ~Copyable {
-    /// Returns the first version, so every command is accepted.
+    /// Returns the first machine version, so every command is accepted.
     @inlinable
     public static func requiredVersion(of command: borrowing Command) -> MachineVersion { .first }
 
@@ -30,7 +30,8 @@ extension StateMachine where Self: ~Copyable {
         return CommandLabel(mirror.children.first?.label ?? "\(value)")
     }
 
-    /// Returns `nil`, so the proposal is rejected.
+    /// Returns `nil`, so the proposer of a command that the group skips after crashes gets a
+    /// rejection instead of an output.
     public mutating func skip(_ command: consuming Command, _ context: ApplyContext) -> Output? {
         nil
     }
@@ -40,10 +41,10 @@ extension StateMachine where Self: ~Copyable {
 package struct CommandInspector: Sendable {
     /// The machine version that a command needs.
     package var requiredVersion: @Sendable (ByteReader) -> MachineVersion = { _ in .first }
-    /// The label of the command at a position; nil if it cannot be decoded.
+    /// Returns the name that operators see for a crashing command at a position; nil if the command cannot be decoded.
     package var label: @Sendable (ByteReader, CommandPosition) -> CommandLabel? = { _, _ in nil }
 
-    /// Whether state checksums cover the cached replies.
+    /// Whether the state checksums that members compare cover the replies that are cached for retries.
     var comparesReplies: Bool = true
 
     package init() {}

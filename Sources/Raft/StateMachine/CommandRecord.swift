@@ -10,35 +10,35 @@
 /// The header holds no reference to the entry, because reference counting would cost more than many
 /// commands do.
 public struct CommandHead: Sendable {
-    /// The kind of a record's payload.
+    /// What a record in a log entry holds: a command, with or without an identity for retries, or a session operation.
     enum Form: UInt8, Sendable {
-        /// A command.
+        /// A command without a session stamp or an idempotency token.
         case plain = 0
-        /// A ``SessionStamp`` and a command.
+        /// A command of a client session, preceded by its ``SessionStamp``.
         case ofSession = 1
-        /// A ``SessionOperation``.
+        /// A ``SessionOperation``, which opens, renews or closes a client session.
         case operation = 2
-        /// A ``CommandToken`` and a command.
+        /// A command that is preceded by its idempotency token (``CommandToken``).
         case ofToken = 3
     }
 
-    /// The stream through which the command was proposed.
+    /// The command stream of the member that proposed the command. Each incarnation of a member has its own.
     public let stream: StreamID
-    /// The command's sequence number in that stream, starting at 1.
+    /// The command's sequence number in the proposing member's command stream, starting at 1.
     public let sequence: UInt64
     /// The range of the command's bytes in the entry.
     var payload: Range<Int>
     /// Whether the output is needed: by a caller on this member, for the retry cache, or for
     /// ``AppliedCommands``.
     public let isAwaited: Bool
-    /// Whether the output is cached for retries, because the command has a session stamp or token.
+    /// Whether the output is cached for retries, because the command has a session stamp or an idempotency token.
     public let keepsOutput: Bool
     let form: Form
 
-    /// The size of the header in bytes: stream id, sequence number and length.
+    /// The size of a command's header in bytes: stream id, sequence number and length.
     package static let overhead = 8 + 8 + 4
-    /// The number of low bits of the length field that hold the length. The other bits hold the
-    /// form.
+    /// The number of low bits of a command header's length field that hold the length. The other
+    /// bits hold the kind of payload (`Form`).
     private static let lengthBits: UInt32 = 28
 
     /// Packs a payload's length and form into the 4-byte length field.
@@ -50,8 +50,8 @@ public struct CommandHead: Sendable {
     /// Extracts the payload's length from the 4-byte length field.
     static func length(_ header: UInt32) -> Int { Int(header & (1 << lengthBits - 1)) }
 
-    /// Reads a header from `reader`, and skips the payload that follows it.
-    /// - Parameter awaited: The stream whose outputs are needed, or nil for all streams.
+    /// Reads a command's header from `reader`, and skips the payload that follows it.
+    /// - Parameter awaited: The member's command stream whose outputs are needed, or nil for all streams.
     @inline(__always)
     init(from reader: inout ByteReader, awaiting awaited: StreamID?) throws(DecodingFailure) {
         let fields = try reader.skip(Self.overhead)
@@ -80,9 +80,9 @@ public struct CommandRecord: Sendable {
     /// The command's bytes.
     public let payload: ByteReader
 
-    /// The stream through which the command was proposed.
+    /// The command stream of the member that proposed the command. Each incarnation of a member has its own.
     public var stream: StreamID { head.stream }
-    /// The command's sequence number in that stream, starting at 1.
+    /// The command's sequence number in the proposing member's command stream, starting at 1.
     public var sequence: UInt64 { head.sequence }
     private var form: CommandHead.Form { head.form }
 
@@ -91,7 +91,7 @@ public struct CommandRecord: Sendable {
         self.payload = payload
     }
 
-    /// Reads the next record from `reader`.
+    /// Reads the next command record, a header and its payload, from `reader`.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         head = try CommandHead(from: &reader, awaiting: nil)
         payload = reader.sub(head.payload)
@@ -103,8 +103,7 @@ public struct CommandRecord: Sendable {
         return form == .ofSession ? try? SessionStamp(from: &reader) : nil
     }
 
-    /// The token at the start of the payload and the command after it, or nil if the record has no
-    /// token.
+    /// The idempotency token at the start of the payload and the command after it, or nil if the record has no token.
     package var named: (token: CommandToken, command: ByteReader)? {
         var reader = payload
         guard form == .ofToken, let token = try? CommandToken(from: &reader) else { return nil }
@@ -117,7 +116,7 @@ public struct CommandRecord: Sendable {
         return form == .operation ? try? SessionOperation(from: &reader) : nil
     }
 
-    /// The bytes of the command without its stamp or token; nil if the record holds no command.
+    /// The bytes of the command without its session stamp or idempotency token; nil if the record holds no command.
     package var command: ByteReader? {
         var bytes: ByteReader = payload
         switch form {
@@ -153,7 +152,7 @@ public struct CommandRecord: Sendable {
         return isCommand(bytes, head.keepsOutput)
     }
 
-    /// Returns all records of an entry, including those that would be refused or deduplicated.
+    /// Returns all command records of a log entry, including those that would be refused or deduplicated.
     package static func all(in entry: LogEntry) throws(DecodingFailure) -> [CommandRecord] {
         var reader = ByteReader(entry.bytes, in: LogEntry.headerLength..<entry.bytes.count)
         var records: [CommandRecord] = []
@@ -170,10 +169,11 @@ public struct UpcomingCommands {
     let records: ByteReader
     let count: UInt32
 
-    /// About the number of cache lines that a processor can fetch in parallel.
+    /// The most commands to prefetch at once, which is about the number of cache lines that a
+    /// processor can fetch in parallel.
     static let mostCommands: UInt32 = 16
 
-    /// Calls `body` with the bytes of each command that has no stamp or token.
+    /// Calls `body` with the bytes of each command that has no session stamp or idempotency token.
     /// - Parameter body: Receives bytes that have not been decoded yet and may be invalid. It must
     ///   not keep the pointer.
     public func forEach(_ body: (UnsafeRawBufferPointer) -> Void) {
@@ -184,7 +184,7 @@ public struct UpcomingCommands {
         }
     }
 
-    /// Calls `body` with each command, including those that have a stamp or a token.
+    /// Calls `body` with each command, including those that have a session stamp or an idempotency token.
     /// - Parameter body: Receives bytes that have not been decoded yet and may be invalid. It
     ///   returns whether to continue.
     public func visitAll(_ body: (ByteReader) -> Bool) {
@@ -212,7 +212,7 @@ package typealias CommandCheck = @Sendable (ByteReader, _ keepsOutput: Bool) -> 
 public enum CommandOutcome<Output: Sendable>: Sendable {
     /// The command was executed and produced this output.
     case executed(Output)
-    /// The command was already executed at this index, with this output.
+    /// The command is a retry. It was already executed at this log index, with this output.
     case repeated(Output, at: LogIndex)
     /// The command was refused and has no effect.
     case refused(ProposalError)
@@ -222,7 +222,7 @@ public enum CommandOutcome<Output: Sendable>: Sendable {
 
 /// A command's outcome, identified by its sequence number.
 public struct AppliedCommand<Output: Sendable>: Sendable {
-    /// The command's sequence number in its stream.
+    /// The command's sequence number in the proposing member's command stream.
     public let sequence: UInt64
     /// The command's outcome.
     public let outcome: CommandOutcome<Output>

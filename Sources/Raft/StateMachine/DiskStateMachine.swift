@@ -20,7 +20,7 @@ public protocol DiskStateMachine: StateMachine, ~Copyable {
     /// - Throws: If the bytes are not a valid capture.
     init(restoring state: StoredState, _ environment: Environment) throws(DecodingFailure)
 
-    /// Tells the state machine that its latest capture is on disk.
+    /// Tells the state machine that its latest snapshot is on disk.
     ///
     /// The state machine can now read from it, and free any data in memory that has not changed
     /// since.
@@ -34,7 +34,7 @@ public protocol DiskStateMachine: StateMachine, ~Copyable {
 }
 
 extension DiskStateMachine where Self: ~Copyable {
-    /// Restores the state machine from a serialized capture in memory.
+    /// Restores the state machine from the bytes of a snapshot, which it reads into memory.
     public init(
         restoring reader: inout ByteReader, _ environment: Environment
     ) throws(DecodingFailure) {
@@ -54,7 +54,7 @@ extension DiskStateMachine where Self: ~Copyable {
 }
 
 extension DiskStateMachine where Capture == Self {
-    /// Serializes a copy of the state machine by writing all parts of an incremental capture.
+    /// Serializes a copy of the state machine by writing all parts of an incremental snapshot.
     public static func write(_ capture: Self, to writer: inout ByteWriter) {
         var copy = capture
         guard copy.beginCapture() else {

@@ -40,7 +40,7 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     /// - Throws: If the transaction cannot be committed.
     func commit(metadata: [(key: Int64, value: [UInt8]?)]) throws
 
-    /// Returns the value that was last committed for a key, or `nil` if there is none.
+    /// Returns the value that was last committed for a key of the library's metadata, or `nil` if there is none.
     /// - Throws: If it cannot be read.
     func metadata(for key: Int64) throws -> [UInt8]?
 
@@ -69,10 +69,11 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
     /// A hash of the state without the metadata, which members compare. It is read after every commit. The default is `nil`.
     var stateHash: UInt64? { get }
 
-    /// See ``StateMachine/machineVersions``. The active version is ``ApplyContext/version``.
+    /// The machine versions that this program supports; see ``StateMachine/machineVersions``. The
+    /// active version is ``ApplyContext/version``.
     static var machineVersions: ClosedRange<MachineVersion> { get }
 
-    /// See ``StateMachine/requiredVersion(of:)``.
+    /// Returns the lowest machine version that can run a command. See ``StateMachine/requiredVersion(of:)``.
     static func requiredVersion(of command: Command) -> MachineVersion
 }
 
@@ -83,15 +84,15 @@ public protocol DurableStateMachine: AnyObject, SendableMetatype {
 public typealias SnapshotParts = () throws -> [UInt8]?
 
 extension DurableStateMachine {
-    /// Does nothing.
+    /// Does nothing, which suits a state machine that needs no call to open a transaction.
     public func beginTransaction() throws {}
 
     /// Always `nil`, so members do not compare their states.
     public var stateHash: UInt64? { nil }
 
-    /// Version 1 only.
+    /// By default, the state machine supports only machine version 1.
     public static var machineVersions: ClosedRange<MachineVersion> { .first ... .first }
 
-    /// Returns the first version, so every command is accepted.
+    /// Returns the first machine version, so every command is accepted.
     public static func requiredVersion(of command: Command) -> MachineVersion { .first }
 }

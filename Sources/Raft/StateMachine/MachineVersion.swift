@@ -38,7 +38,7 @@ public struct MachineVersion: Hashable, Comparable, Sendable, ExpressibleByInteg
 }
 
 extension MachineVersion: WireCodable {
-    /// Reads 4 bytes.
+    /// Reads a machine version from 4 bytes, and rejects version 0.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         let offset = reader.position
         let number = try reader.read(UInt32.self)
@@ -46,17 +46,17 @@ extension MachineVersion: WireCodable {
         self.init(number)
     }
 
-    /// Writes 4 bytes.
+    /// Writes the machine version in 4 bytes.
     public func write(to writer: inout ByteWriter) { writer.write(rawValue) }
 }
 
 extension ClosedRange<MachineVersion> {
-    /// Why a state machine cannot declare these versions, if so.
+    /// Why a state machine cannot declare this range of machine versions; nil if the range is valid.
     package var problem: String? {
         lowerBound < .first ? "machineVersions includes version 0; versions start at 1" : nil
     }
 
-    /// The range as text, for use in a message.
+    /// The range of machine versions as text, for use in a message.
     package var words: String {
         lowerBound == upperBound ? "\(lowerBound) alone" : "\(lowerBound) to \(upperBound)"
     }

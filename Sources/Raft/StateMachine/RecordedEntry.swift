@@ -52,7 +52,7 @@ struct RecordedEntry: Sendable {
             + Self.overhead
     }
 
-    /// The value itself and the headers of its three arrays.
+    /// The approximate memory of a recorded entry's struct and of the headers of its three arrays, in bytes.
     private static let overhead = 192
 
     /// The position of the last executed command.

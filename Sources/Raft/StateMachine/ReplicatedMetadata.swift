@@ -4,7 +4,7 @@
 /// snapshot.
 package struct ReplicatedMetadata: Sendable {
     package var sessions: SessionTable
-    /// The skipped commands whose skip decisions have not been applied yet.
+    /// The crashing commands that were skipped, but whose logged decisions to skip them have not been applied yet.
     ///
     /// If such a command is missing from this list, the state has executed it.
     package var skipped: [CommandPosition] = []
@@ -33,12 +33,14 @@ extension ReplicatedMetadata {
 /// The part of an ``Applier`` that is not generic. It is a class, so that an ``ApplyBatch`` can change it in place.
 final class ApplierState {
     var table: SessionTable
-    /// See ``ReplicatedMetadata/skipped``.
+    /// The crashing commands that were skipped, but whose logged decisions to skip them have not been applied yet.
     var skipped: [CommandPosition]
     var standby: StandbyState
-    /// Set by a standby's `install` step.
+    /// The complete copy of the source cluster's snapshot that must replace a standby's state. The
+    /// `install` step sets it.
     var completedCopy: CompletedCopy?
-    /// Returns whether the current slice may begin another command; nil if only steps limit a slice.
+    /// Returns whether the current slice of applying has time for another command; nil if only a
+    /// step budget limits a slice.
     var hasTime: (() -> Bool)?
 
     init(_ metadata: ReplicatedMetadata) {

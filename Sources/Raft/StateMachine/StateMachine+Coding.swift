@@ -12,7 +12,7 @@ extension StateMachine where Self: Codable, Capture == Self, Environment == Void
 }
 
 extension StateMachine where Capture: Codable {
-    /// Serializes the capture through its `Codable` conformance.
+    /// Serializes a captured state for a snapshot, through its `Codable` conformance.
     public static func write(_ capture: Capture, to writer: inout ByteWriter) {
         let start: Int = writer.bytes.count
         writer.encode(capture)
@@ -109,7 +109,8 @@ extension StateMachine where Self: ~Copyable, Output: Codable & WireCodable {
 }
 
 extension StateMachine where Self: ~Copyable {
-    /// See ``CommandCheck``.
+    /// Returns whether the bytes are exactly one command that this program can decode and run. If
+    /// `keepsOutput` is true, its output must also be allowed in the retry cache.
     @inlinable
     static func canApply(_ bytes: ByteReader, keepsOutput: Bool) -> Bool {
         var reader: ByteReader = bytes

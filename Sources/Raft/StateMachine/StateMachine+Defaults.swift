@@ -13,39 +13,39 @@ extension StateMachine where Self: ~Copyable {
     /// Commands run on the event loop, in slices of a few milliseconds.
     public static var applyScheduling: ApplyScheduling { .timed }
 
-    /// Returns the bytes unchanged.
+    /// Returns a command's bytes unchanged when a log in an old format is migrated.
     public static func _migrateCommand(_ bytes: [UInt8]) throws(DecodingFailure) -> [UInt8] {
         bytes
     }
 
-    /// Version 1 only.
+    /// By default, the state machine supports only machine version 1.
     public static var machineVersions: ClosedRange<MachineVersion> { .first ... .first }
 
-    /// Returns `true` for every command.
+    /// Returns `true`, so every command may carry a session stamp or an idempotency token for retries.
     public static func mayBeRepeated(_ command: borrowing Command) -> Bool { true }
 
     /// Does nothing, which suits a state machine that has one version or uses
     /// ``ApplyContext/version``.
     public mutating func adopt(_ version: MachineVersion) {}
 
-    /// Returns `false`, so the state is captured at once by ``capture()``.
+    /// Returns `false`, so snapshots are not incremental: ``capture()`` takes the whole state at once.
     @inlinable
     public mutating func beginCapture() -> Bool { false }
 
-    /// Writes nothing, because no incremental capture is ever started.
+    /// Writes nothing, because by default no incremental snapshot is ever started.
     @inlinable
     public mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
     { .overrun }
 
-    /// Always `false`, because no data is retained for a capture.
+    /// Always `false`, because by default no old data is retained for an incremental snapshot.
     @inlinable
     public var isCaptureUrgent: Bool { false }
 
-    /// Does nothing, because no data is retained for a capture.
+    /// Does nothing, because by default no old data is retained for an incremental snapshot.
     @inlinable
     public mutating func endCapture() {}
 
-    /// Ignores the secret.
+    /// Ignores the group's secret seed for hash tables.
     public mutating func take(secret: UInt64, in version: MachineVersion) {}
 
     /// Does nothing, which suits a state machine without timers.
@@ -54,10 +54,10 @@ extension StateMachine where Self: ~Copyable {
     /// Always `nil`, which suits a state machine without timers.
     public var nextDeadline: ClusterTime? { nil }
 
-    /// Always `nil`, so the member hashes a serialized capture when it needs a hash.
+    /// Always `nil`, so the member serializes and hashes the whole state when it needs a hash.
     public var stateHash: UInt64? { nil }
 
-    /// Applies the whole command.
+    /// Applies the whole command without pausing.
     @inlinable
     public mutating func begin(
         _ command: consuming Command, _ context: ApplyContext
@@ -70,7 +70,7 @@ extension StateMachine where Self: ~Copyable {
         preconditionFailure("a machine that leaves something to do has to implement proceed(_:)")
     }
 
-    /// Does nothing.
+    /// Does nothing, so no data is prefetched for upcoming commands.
     @inlinable
     public func prefetch(for commands: UpcomingCommands) {}
 
@@ -78,7 +78,7 @@ extension StateMachine where Self: ~Copyable {
     @inlinable
     public var hasLeftovers: Bool { false }
 
-    /// Whether there is no deferred work.
+    /// By default, a snapshot may begin only when the state machine has no deferred work.
     @inlinable
     public var canBeginCapture: Bool { !hasLeftovers }
 

@@ -28,7 +28,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     associatedtype Command: Sendable
     /// The result of a command, including any failure. It is `Codable` or ``WireCodable``.
     associatedtype Output: Sendable
-    /// An immutable view of the state that can be serialized while further commands are applied.
+    /// An immutable view of the state that can be serialized for a snapshot while further commands are applied.
     associatedtype Capture: Sendable = Self
     /// The external values that the state machine is created with, such as limits or directories.
     associatedtype Environment: Sendable = Void
@@ -49,10 +49,10 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
 
     // MARK: Snapshots, unless the state is Codable
 
-    /// Returns an immutable view of the state. It runs between commands, so it should be fast.
+    /// Returns an immutable view of the state, for a snapshot. It runs between commands, so it should be fast.
     mutating func capture() -> Capture
 
-    /// Serializes a capture. Equal states must produce equal bytes.
+    /// Serializes a captured state for a snapshot. Equal states must produce equal bytes.
     ///
     /// A `Codable` capture has a default implementation.
     /// - Parameters:
@@ -60,7 +60,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     ///   - writer: The destination.
     static func write(_ capture: Capture, to writer: inout ByteWriter)
 
-    /// Restores the state machine from a serialized capture.
+    /// Restores the state machine from a snapshot, which holds a serialized capture.
     ///
     /// This is an initializer so that a snapshot always replaces the whole state. A `Codable` state
     /// machine without an environment has a default implementation.
@@ -101,7 +101,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
 
     // MARK: Timers
 
-    /// Advances time before the commands of each entry. For a tick, this is the only call.
+    /// Advances time before the commands of each entry. For a tick, an entry without commands, this is the only call.
     /// - Parameter now: The entry's cluster time, which never decreases between calls.
     mutating func advance(to now: ClusterTime)
 
@@ -192,7 +192,7 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
 
     // MARK: Incremental snapshots
 
-    /// Starts an incremental capture, which ``writeCapture(_:to:)`` writes while commands continue.
+    /// Starts an incremental snapshot (capture), which ``writeCapture(_:to:)`` writes while commands continue.
     ///
     /// Implement this method if the state is too large to copy at once. Only one incremental
     /// capture is active at a time, and one starts only if ``canBeginCapture`` is `true`.
@@ -207,21 +207,21 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// time.
     /// - Parameters:
     ///   - steps: The approximate step budget; see ``ApplyContext/steps``. If it is 0, write
-    ///     nothing and only report whether the capture is overrun.
+    ///     nothing and only report whether too much has changed to finish the snapshot (an overrun).
     ///   - writer: The destination.
     mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
 
-    /// Ends the incremental capture, either early or after its last part.
+    /// Ends the incremental snapshot, either early or after its last part.
     mutating func endCapture()
 
-    /// Whether ``beginCapture()`` may be called now.
+    /// Whether ``beginCapture()`` may be called now to start an incremental snapshot.
     ///
     /// By default, a capture waits until ``hasLeftovers`` is `false`. Implement this property if
     /// deferred work need not delay a snapshot, because a steady load could otherwise prevent
     /// snapshots indefinitely.
     var canBeginCapture: Bool { get }
 
-    /// Whether the incremental capture retains so much data that it is about to be overrun.
+    /// Whether the incremental snapshot retains so much old data that it is about to be abandoned as overrun.
     ///
     /// If so, the member spends more time on the capture. The default is `false`. This property is
     /// read in every event-loop iteration during a capture, so it must be O(1).
@@ -229,13 +229,15 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
 
     // MARK: Retries
 
-    /// Returns whether a command may carry a session stamp or token. The default is `true`.
+    /// Returns whether a command may carry a session stamp or an idempotency token. The default is `true`.
     ///
     /// The output of such a command is cached for retries as part of the replicated state. Return
     /// `false` for a command whose output can differ between members, as a read's can.
     static func mayBeRepeated(_ command: borrowing Command) -> Bool
 
-    /// Whether the member should call ``take(_:)`` after the current entry's commands. The default is `false`.
+    /// Whether the state machine wants a copy of the outputs that are cached for retries. The default is `false`.
+    ///
+    /// If so, the member calls ``take(_:)`` after the current entry's commands.
     var wantsCachedOutputs: Bool { get }
 
     /// Provides a copy of the outputs that the group keeps for retries.
@@ -251,7 +253,8 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// See <doc:CrashingCommands>.
     static func label(of command: borrowing Command) -> CommandLabel
 
-    /// Fails a command that the group has decided to skip. It is called instead of ``apply(_:_:)``.
+    /// Fails a command that the group has decided to skip, because it crashes members. It is called
+    /// instead of ``apply(_:_:)``.
     /// - Parameters:
     ///   - command: The command that crashed the members. Do not execute it.
     ///   - context: The entry's cluster time and position in the log.
@@ -283,12 +286,12 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
 
 }
 
-/// The progress of an incremental capture.
+/// The progress of an incremental snapshot.
 public enum CaptureProgress: Sendable, Hashable {
-    /// More parts follow.
+    /// More parts of the snapshot follow.
     case more
-    /// The last part has been written.
+    /// The last part of the snapshot has been written.
     case done
-    /// Too much has changed since the capture began. The member ends it and retries later.
+    /// Too much of the state has changed since the snapshot began. The member abandons it and retries later.
     case overrun
 }

@@ -44,8 +44,8 @@ struct SteeredClock: Sendable {
     func moment(showing time: ClusterTime) -> MonotonicTime {
         guard time.milliseconds > milliseconds else { return since }
         let (ahead, isTooLarge) = time.milliseconds.subtractingReportingOverflow(milliseconds)
-        // No boot clock runs this long (about 30 years). The limit keeps the nanoseconds from
-        // overflowing.
+        // Treat a time more than about 30 years ahead as never, because no boot clock runs that
+        // long. The limit keeps the nanoseconds from overflowing.
         guard !isTooLarge, ahead < 1_000_000_000_000 else {
             return MonotonicTime(nanoseconds: .max)
         }

@@ -29,7 +29,7 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
         _ environment: Environment
     ) throws(DecodingFailure)
 
-    /// Starts to load the values that an entry will need, usually before it is committed.
+    /// Starts to load from disk the values that a log entry will need, usually before it is committed.
     /// - Parameters:
     ///   - commands: The entry's commands. They may never be applied, so the state must not depend
     ///     on them.
@@ -58,7 +58,7 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// this version or a later one is active.
     static var valueRepairVersion: MachineVersion? { get }
 
-    /// Passes the value addresses in the state to a search, until the search is complete.
+    /// Passes the addresses of the state's values on disk to a search for damaged values, until the search is complete.
     ///
     /// The member also calls this method while a command or a read is paused, and commands can run
     /// between two calls.
@@ -68,7 +68,7 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// - Returns: Whether the search has ended.
     func locate(_ search: ValueSearch, steps: Int) -> Bool
 
-    /// Returns the places where this state may have a value that another member has lost.
+    /// Returns the places where this state may have a copy of a value that another member cannot read from its disk.
     ///
     /// That member's state can be older or newer. This method must not read from the disk. It is
     /// also called on a member without a budget, and while a command is paused.
@@ -90,16 +90,16 @@ extension TieredStateMachine where Self: ~Copyable {
     /// Removes nothing, so a directory with a damaged value cannot be recovered.
     public mutating func removeUnreadableValues() -> [String] { [] }
 
-    /// Is `nil`, so damage makes the member replace its state.
+    /// Is `nil`, so a damaged value makes the member replace its whole state.
     public static var valueRepairVersion: MachineVersion? { nil }
 
-    /// Finds nothing.
+    /// Ends the search for damaged values without finding any.
     public func locate(_ search: ValueSearch, steps: Int) -> Bool { true }
 
-    /// Returns no copies.
+    /// Returns no copies, so other members cannot repair a damaged value from this state.
     public func copies(of locator: [UInt8]) -> [ValueCopy] { [] }
 
-    /// Returns `false`.
+    /// Returns `false`, so the member rebuilds its state to abandon a command that waits for a lost value.
     public mutating func abandonCommand() -> Bool { false }
 
     /// The hooks through which the library calls a tiered state machine.

@@ -7,7 +7,7 @@
 /// ``framework``, and keep the old behavior until the new version is active. The same log entries
 /// raise both versions; see ``VersionSurvey``.
 package struct Versions: Hashable, Sendable, CustomStringConvertible {
-    /// The framework's version, which is at least 1.
+    /// The version of the Raft library's own replicated behavior, which is at least 1.
     package var framework: UInt32
     package var machine: MachineVersion
 
@@ -32,6 +32,7 @@ package struct Abilities: Hashable, Sendable {
     package var framework: ClosedRange<UInt32>
     package var machine: ClosedRange<MachineVersion>
 
+    /// Creates the ranges of versions that a program supports.
     /// - Parameter framework: The supported framework versions. Only tests override the default.
     package init(
         machine: ClosedRange<MachineVersion> = .first ... .first,
@@ -59,7 +60,7 @@ package struct Abilities: Hashable, Sendable {
         return programs.allSatisfy { $0.include(versions) } ? versions : nil
     }
 
-    /// The ranges as text for a message. The framework's range is omitted if it is only version 1.
+    /// The supported versions as text for a message. The framework's range is omitted if it is only version 1.
     package var words: String {
         machine.words
             + (framework == 1...1
@@ -68,7 +69,7 @@ package struct Abilities: Hashable, Sendable {
 }
 
 extension Versions: WireCodable {
-    /// Reads 8 bytes.
+    /// Reads 8 bytes: the framework version and the machine version.
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         let offset = reader.position
         framework = try reader.read()
@@ -76,7 +77,7 @@ extension Versions: WireCodable {
         machine = try MachineVersion(from: &reader)
     }
 
-    /// Writes 8 bytes.
+    /// Writes 8 bytes: the framework version and the machine version.
     package func write(to writer: inout ByteWriter) {
         writer.write(framework)
         machine.write(to: &writer)

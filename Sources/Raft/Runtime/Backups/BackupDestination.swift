@@ -9,9 +9,10 @@ enum BackupDestination {
     /// The kernel's limit for a chain of symbolic links.
     private static let maximumLinks: Int = 40
 
+    /// Checks that a backup's path, and every symbolic link that it leads to, is outside all data directories.
     /// - Throws: `.invalidConfiguration` if the path is in this data directory, or in that of another member.
     static func check(_ path: String, isOutside data: String) throws(RaftError) {
-        // A subdirectory may be a link to another disk.
+        // Check the data directory's subdirectories too, because one may be a link to another disk.
         let names: [String] = ["."] + ((try? Files.list(data)) ?? [])
         let owned: [String] = names.map { "\(data)/\($0)" }.filter(Files.isDirectory)
         var target: String = path
@@ -36,7 +37,7 @@ enum BackupDestination {
                 return true
             }
             directory += "/.."
-            // The root is its own parent.
+            // Stop at the root directory, which is its own parent.
             if Files.isNamed(open, directory) { break }
         }
         return false

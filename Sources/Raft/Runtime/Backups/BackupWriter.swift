@@ -13,12 +13,12 @@ public final class BackupWriter: Sendable {
     private let path: String
     private let directory: String
     private let partialPath: String
-    /// The partial file. Its lock distinguishes a running writer's file from one that a killed
-    /// writer left behind.
+    /// The partial backup file. Its lock distinguishes a running writer's file from one that a
+    /// killed writer left behind.
     private let file: FileDescriptor
     private let length = Locked(0)
 
-    /// Creates the partial file, and replaces one that a killed process left behind.
+    /// Creates the partial backup file, and replaces one that a killed process left behind.
     /// - Parameter path: The final path of the file, in a directory that exists.
     /// - Throws: `.directoryLocked` if another writer is writing the same file,
     ///   `.invalidConfiguration` if the path is not that of a regular file, `.noSpace` or
@@ -47,7 +47,7 @@ public final class BackupWriter: Sendable {
         Files.unlockAndClose(file)
     }
 
-    /// Appends bytes to the partial file.
+    /// Appends bytes to the partial backup file.
     /// - Throws: `.noSpace` or `.inputOutput`.
     public func append(_ bytes: [UInt8]) throws(RaftError) {
         let offset = length.withLock { length in
@@ -58,7 +58,7 @@ public final class BackupWriter: Sendable {
         }
     }
 
-    /// Discards the bytes that have been appended.
+    /// Empties the partial backup file, so that you can write the backup again from its start.
     /// - Throws: `.inputOutput`.
     public func restart() throws(RaftError) {
         try Self.writing(path) { () throws(SystemError) in try Files.ftruncate(file, size: 0) }
@@ -74,7 +74,7 @@ public final class BackupWriter: Sendable {
         return backup
     }
 
-    /// Makes the file durable and gives it its final name, for data in a format of your own.
+    /// Makes the file durable and gives it its final name without verifying it, for data in a format of your own.
     /// - Throws: `.noSpace` or `.inputOutput`.
     public func commitUnverified() throws(RaftError) {
         try Self.writing(path) { () throws(SystemError) in
@@ -87,9 +87,9 @@ public final class BackupWriter: Sendable {
     /// Takes the lock of an open file. Also returns true on a file system that has no locks.
     private static func lock(_ file: FileDescriptor) -> Bool { (try? Files.tryLock(file)) ?? true }
 
-    /// Creates and locks a file. Returns nil if another writer has it.
+    /// Creates and locks a partial backup file. Returns nil if another writer is writing that file.
     private static func claim(_ path: String) throws(SystemError) -> FileDescriptor? {
-        // Only the holder of a file's lock may remove its name.
+        // Remove a file that a killed writer left behind. Only the holder of a file's lock may remove its name.
         if let leftover = try? Files.open(path, .write) {
             defer { Files.unlockAndClose(leftover) }
             guard lock(leftover), Files.isNamed(leftover, path) else { return nil }

@@ -2,13 +2,13 @@
 
 internal import SwiftRaftPlatform
 
-/// The disk space that one or more nodes may use together for their ``LogHold``s.
+/// The disk space that one or more nodes may use together to retain old log files for their ``LogHold``s.
 ///
 /// It is half of the space that would be free without the retained files, less what the nodes need for themselves.
 /// Give the nodes on one disk the same object. They then also leave each other the space for their next snapshots.
 /// This class is thread-safe.
 public final class LogRetentionBudget: Sendable {
-    /// The upper limit in bytes, or `nil` if only the free space limits the budget.
+    /// The most bytes that retained log files may take, or `nil` if only the free space limits the budget.
     public let maximumBytes: Int?
 
     private let users: Locked<(lastID: Int, all: [Int: Usage])> = Locked((0, [:]))
@@ -16,14 +16,14 @@ public final class LogRetentionBudget: Sendable {
     /// One node's use of the disk. The dictionary of usages is only looked up and aggregated, so
     /// its order does not matter.
     private struct Usage: Sendable {
-        /// The size of the retained files. `reserveBytes` is the space that they must leave free.
+        /// The size of the node's retained log files. `reserveBytes` is the disk space that they must leave free.
         var byteCount: Int = 0
         var reserveBytes: Int = 0
-        /// What a node needs for its next snapshot and its log.
+        /// The disk space that the node needs for its next snapshot and its log.
         var claimedBytes: Int = 0
     }
 
-    /// Creates a budget.
+    /// Creates a disk budget for retained log files.
     /// - Parameter maximumBytes: An upper limit. Without one, a file system that does not report its free space gets 1 GiB.
     public init(maximumBytes: Int? = nil) { self.maximumBytes = maximumBytes.map { max(0, $0) } }
 
@@ -37,7 +37,7 @@ public final class LogRetentionBudget: Sendable {
         return Share(id, of: self)
     }
 
-    /// One node's part of the budget.
+    /// One node's part of the disk budget for retained log files.
     final class Share: Sendable {
         private let id: Int
         private let budget: LogRetentionBudget
@@ -67,7 +67,7 @@ public final class LogRetentionBudget: Sendable {
             }
         }
 
-        /// Returns how many bytes this node may retain, and how many all nodes may retain together.
+        /// Returns how many bytes of old log files this node may retain, and how many all nodes may retain together.
         ///
         /// A node may use whatever the others leave, and at least an equal share. So the largest
         /// users shrink first.

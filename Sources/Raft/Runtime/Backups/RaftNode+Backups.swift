@@ -70,7 +70,8 @@ extension RaftNode where Machine: ~Copyable {
         return status.snapshotIndex
     }
 
-    /// A member abandons a snapshot if too much of the state changes while it is written.
+    /// How often to try to take or copy a snapshot. A member abandons a snapshot if too much of the
+    /// state changes while it is written.
     private static var maximumAttempts: Int { 5 }
 
     /// Returns the status after a short pause. A snapshot can end without an event, so callers poll.
@@ -81,6 +82,7 @@ extension RaftNode where Machine: ~Copyable {
         return await status()
     }
 
+    /// Copies a snapshot file to a backup, in parts.
     /// - Returns: False if the node could not read the whole snapshot.
     private func copySnapshot(
         at index: LogIndex, to writer: BackupWriter

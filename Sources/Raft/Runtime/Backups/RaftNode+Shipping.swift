@@ -16,7 +16,7 @@ extension RaftNode where Machine: ~Copyable {
         lane.request(.ship(request, completion))
     }
 
-    /// Reads applied entries, or finds a snapshot, and waits for the result.
+    /// Reads applied entries, or finds a snapshot, for a receiver outside the cluster, and waits for the result.
     /// - Throws: ``ShippingError``.
     public func ship(_ request: ShippingRequest) async throws(ShippingError) -> Shipment {
         let result: Result<Shipment, ShippingError> = await withCheckedContinuation {
@@ -26,36 +26,40 @@ extension RaftNode where Machine: ~Copyable {
         return try result.get()
     }
 
-    /// Keeps the entries that a receiver needs on this member's disk, within ``NodeConfiguration/logRetentionBudget``.
+    /// Keeps the entries that a log-shipping receiver needs on this member's disk, within
+    /// ``NodeConfiguration/logRetentionBudget``.
     ///
     /// A hold survives restarts, but is not replicated: call this on every member. Call it again as the receiver advances.
     /// A hold never moves back. ``NodeStatus/retention`` shows it once it has taken effect.
     /// - Parameter hold: The receiver's name and position.
     public func holdLog(_ hold: LogHold) { lane.request(.hold(.advance(hold))) }
 
-    /// Ends a hold on this member, and deletes what only that hold has needed.
+    /// Stops retaining log entries for a log-shipping receiver on this member, and deletes the
+    /// files that only it needed.
     /// - Parameter name: The ``LogHold/name``.
     public func releaseLog(heldBy name: String) { lane.request(.hold(.release(name))) }
 
-    /// This member's record of following another cluster. Read it only on the event loop.
+    /// The group's progress in following another cluster as a standby, as this member has applied
+    /// it. Read it only on the event loop.
     public var standby: StandbyState {
         precondition(lane.loop.isCurrent, "the standby state was read outside the event loop")
         return lane.standby
     }
 
-    /// Returns this member's record of following another cluster, as of its last applied entry.
-    /// - Throws: ``ReadError`` if the member has no state, for example while it loads a copy.
+    /// Returns the group's progress in following another cluster as a standby, as of this member's last applied entry.
+    /// - Throws: ``ReadError`` if the member has no state, for example while it loads the other cluster's snapshot.
     public func standbyState() async throws(ReadError) -> StandbyState {
         try await read(.stale) { [lane] _ in lane.applier.standby }
     }
 
-    /// Appends a step if this member leads, and no other step has followed the state from which you derived it.
+    /// Appends a change of the standby state to the log, if this member leads and no other change
+    /// has followed the state from which you derived it.
     ///
-    /// Otherwise nothing happens, so you can repeat the call. The state's count rises when a step is applied.
+    /// Otherwise nothing happens, so you can repeat the call. The state's step count rises when a step is applied.
     /// All members must run release 0.3.0 or later.
     /// - Parameters:
-    ///   - step: The next step.
-    ///   - stepCount: The ``StandbyState/stepCount`` of that state.
+    ///   - step: The change of the standby state.
+    ///   - stepCount: The ``StandbyState/stepCount`` of the state from which you derived the step.
     public func submit(_ step: StandbyStep, after stepCount: UInt64) {
         lane.request(.step(step, after: stepCount))
     }
@@ -86,7 +90,7 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Answers the requests that wait for the first snapshot, once that is written or has failed.
+    /// Answers the log-shipping requests that wait for the member's first snapshot, once it is written or has failed.
     @inline(never)
     func retryShipments(at now: Moment) {
         let hasSnapshot: Bool = member.replica?.snapshotIndex ?? .zero > .zero

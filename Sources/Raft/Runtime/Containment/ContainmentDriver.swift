@@ -2,25 +2,27 @@
 
 internal import SwiftRaftPlatform
 
-/// Performs a member's ``ContainmentOutput`` for a node.
+/// Performs a node's I/O and callbacks for containing commands that crash members (``ContainmentOutput``).
 ///
 /// It is confined to the event loop, except for its `Locked` properties.
 final class ContainmentDriver: @unchecked Sendable {
     typealias Completion = @Sendable (Result<Void, SkipError>) -> Void
 
-    /// nil until the directory is open, after the node has stopped applying, and if crashes cannot be recorded.
+    /// Records which command is being applied, in case the process crashes. It is nil until the data directory is open,
+    /// after the node has stopped applying, and if crashes cannot be recorded.
     var recorder: CrashRecorder?
     let observer: Locked<@Sendable (ContainmentEvent) -> Void> = Locked {
         Console.write("swift-raft: \($0)\n", to: .standardError)
     }
     let heldObserver: Locked<(@Sendable (HeldCommand) -> Void)?> = Locked(nil)
-    /// True if watchers do not see the entry that is being applied; see ``Precautions/isUnwatched``.
+    /// True if the entry that is being applied is hidden from watchers, because a watcher may have
+    /// crashed on it before. See ``Precautions/isUnwatched``.
     var hidesEntry: Bool = false
     private var callers: [Completion] = []
-    /// True once a halt has waited for an operator or a corrected program.
+    /// True once the member has halted at a command that crashes it, and needs an operator or a corrected program.
     let hasStalled: Locked<Bool> = Locked(false)
 
-    /// Registers a caller that waits for the result of the pending skip.
+    /// Registers a caller that waits for the result of the pending request to skip a crashing command.
     func awaitSkip(_ completion: @escaping Completion) { callers.append(completion) }
 
     func perform(_ outputs: [ContainmentOutput]) {

@@ -10,7 +10,7 @@ internal import SwiftRaftPlatform
 /// the node killed later does so again during the next catch-up, and is recorded then.
 final class CrashRecorder: @unchecked Sendable {
     private let note: CrashNote
-    /// True while the position survives `SIGKILL`.
+    /// True while the running command's position is kept in a mapping of the crash file, so that it survives `SIGKILL`.
     private(set) var isMapped: Bool = true
 
     /// Takes over the open ``CrashFile``.
@@ -30,18 +30,19 @@ final class CrashRecorder: @unchecked Sendable {
 
     var cursor: CommandCursor { unsafe CommandCursor(note.words + CrashFile.Word.offset.rawValue) }
 
-    /// Attributes crashes of this thread to the recorded position, until ``leave()``.
+    /// Attributes crashes of this thread to the command whose position is recorded, until ``leave()``.
     func enter() { note.enter() }
 
     func leave() { note.leave() }
 
-    /// Records what is being applied; nil for nothing.
+    /// Records the log position of the command that is being applied; nil if there is none.
     func move(to position: CommandPosition?) {
         self[.offset] = UInt64(position?.offset ?? .max)
         self[.index] = position?.index.rawValue ?? 0
     }
 
-    /// Records that the state has reached an index. Call it before any result leaves the node.
+    /// Records in the crash file that the state machine has applied the log up to an index. Call it
+    /// before any result leaves the node.
     func reached(_ index: LogIndex) { self[.applied] = max(self[.applied], index.rawValue) }
 
     func setHorizon(_ index: LogIndex?) {
@@ -49,16 +50,16 @@ final class CrashRecorder: @unchecked Sendable {
         note.confirm()
     }
 
-    /// Ends the mapping. Call it between entries.
+    /// Stops mapping the crash file, so that recording a position cannot block on the disk. Call it between entries.
     func unmap() {
         isMapped = false
         note.detach()
     }
 
-    /// Records a clean stop. It blocks.
+    /// Records in the crash file that the node has stopped cleanly. It blocks.
     func close() { note.close() }
 
-    /// Wraps an inspector, so that a crash while it labels a command counts against that command.
+    /// Wraps a command inspector, so that a crash while it decodes and names a command is attributed to that command.
     func watching(_ inspector: CommandInspector) -> CommandInspector {
         var watched: CommandInspector = inspector
         watched.label = { [self] bytes, position in
@@ -82,11 +83,12 @@ struct CrashFileOwner: Sendable {
 
     init(_ fileSystem: any FileSystem) { self.fileSystem = fileSystem }
 
-    /// Opens the file as early as possible, but does not create it in a directory that the member may yet refuse.
+    /// Opens the crash file as early in startup as possible, but does not create it in a data
+    /// directory that the member may yet refuse.
     mutating func open(after done: LogWriter.Done) -> (CrashHistory, CrashRecorder?)? {
         guard !hasOpened else { return nil }
         if case .loaded(let founding, _) = done {
-            // A signal handler needs a file descriptor.
+            // Record no crashes on other file systems, because the signal handler needs a file descriptor.
             hasOpened = !(fileSystem is POSIXFileSystem)
             isNewMember = founding?.isEstablished != true
             guard !hasOpened, !isNewMember, CrashFile.read(in: fileSystem) != nil else {

@@ -3,7 +3,8 @@
 internal import SwiftRaftPlatform
 
 extension RaftNode where Machine: ~Copyable {
-    /// Sets the observer of halts, skipped commands, and commands that some member could not run.
+    /// Sets the observer of events about commands that crash members: halts, skipped commands, and
+    /// commands that some member could not run.
     ///
     /// Until you call this method, the node writes these events to standard error.
     /// - Parameter observer: Called on the event loop. It replaces the previous observer.
@@ -11,7 +12,8 @@ extension RaftNode where Machine: ~Copyable {
         lane.containment.observer.withLock { $0 = observer }
     }
 
-    /// Sets the observer of the commands that a halt keeps this member from applying. Call it before ``run()``.
+    /// Sets the observer of the commands that this member does not apply because it has halted at a
+    /// crashing command. Call it before ``run()``.
     ///
     /// A halted member's state can be much older than it was before the crash. If the state decides who may use your
     /// service, follow the later changes of permissions here.
@@ -29,7 +31,7 @@ extension RaftNode where Machine: ~Copyable {
         return lane.member.replica?.versions.active.machine
     }
 
-    /// Waits like ``ready()``, but also returns if a halt needs an operator.
+    /// Waits like ``ready()``, but also returns if the member has halted at a crashing command and needs an operator.
     ///
     /// The program must be running for the operator to end the halt.
     package func readyOrStalled() async throws {
@@ -45,7 +47,7 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Makes the command at which this member is halted fail on every member, so that the group goes on.
+    /// Makes the crashing command at which this member is halted fail on every member, so that the group goes on.
     ///
     /// Call this method when the ``Halt/resolution`` in ``NodeStatus/halt`` needs an operator.
     ///
@@ -60,7 +62,8 @@ extension RaftNode where Machine: ~Copyable {
         try result.get()
     }
 
-    /// Does the same as ``skipCommand(at:)`` with a callback.
+    /// Makes the crashing command at which this member is halted fail on every member. It is
+    /// ``skipCommand(at:)`` with a callback.
     /// - Parameters:
     ///   - position: The ``Halt/position``.
     ///   - completion: Called once on the event loop, when the decision is committed or has failed.

@@ -5,18 +5,18 @@
 /// Use only ``machine``. The library calls everything else. Outside a node with a ``POSIXFileSystem``, each
 /// instance keeps its files in a temporary directory under `$TMPDIR`.
 public final class Durable<Machine: DurableStateMachine>: StateMachine {
-    /// The state machine's command.
+    /// The command type of the wrapped state machine.
     public typealias Command = Machine.Command
-    /// The state machine's output.
+    /// The output type of the wrapped state machine.
     public typealias Output = Machine.Output
-    /// The state machine's environment.
+    /// The external values that the wrapped state machine is opened with.
     public typealias Environment = Machine.Environment
 
     private let store: DurableStore<Machine>
-    /// The snapshot in progress, and its header until that is written.
+    /// The snapshot in progress: the source of its parts, and its header until the header is written.
     private var snapshot: (nextPart: SnapshotParts, header: ExecutionCount?)?
 
-    /// The state machine, for reading.
+    /// The wrapped state machine, for reading.
     /// - Throws: If the state machine has failed.
     public var machine: Machine {
         get throws(RaftError) {
@@ -41,7 +41,8 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         try self.init(restoring: &reader, at: nil, environment)
     }
 
-    /// A snapshot is an ``ExecutionCount``, followed by optional byte strings up to the first that is nil.
+    /// Restores a snapshot, which is an ``ExecutionCount`` followed by optional byte strings up to
+    /// the first that is nil.
     private convenience init(
         restoring reader: inout ByteReader, at location: DurableLocation?,
         _ environment: Environment
@@ -58,10 +59,10 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         self.init(store: store)
     }
 
-    /// Always ``ApplyScheduling/blocking``.
+    /// Always ``ApplyScheduling/blocking``, because a durable state machine waits for its disk.
     public static var applyScheduling: ApplyScheduling { .blocking }
 
-    /// The state machine's versions.
+    /// The machine versions that the wrapped state machine supports.
     public static var machineVersions: ClosedRange<MachineVersion> { Machine.machineVersions }
 
     /// Returns the version that the state machine needs for a command.
@@ -69,7 +70,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         Machine.requiredVersion(of: command)
     }
 
-    /// The state machine's hash, unless its state is ahead of the applied index.
+    /// The state machine's hash, or `nil` while its files are ahead of the applied index, as after a restart.
     public var stateHash: UInt64? { store.replayEnd == nil ? try? machine.stateHash : nil }
 
     /// The hooks through which the library opens and commits the state.
@@ -100,7 +101,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
             do throws(DecodingFailure) { try apply(head, of: &batch) } catch {
                 batch.stop(at: head, error)
             }
-            // The applier reports the store's failure instead.
+            // This error only stops the batch. The applier reports the state machine's own failure instead.
             if store.failure != nil {
                 batch.stop(at: head, DecodingFailure("a working state machine", at: 0))
             }
@@ -132,7 +133,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
 
     // MARK: Snapshots
 
-    /// False while the state is ahead of the applied index.
+    /// Whether a snapshot may begin. It may not while the state machine's files are ahead of the applied index.
     public var canBeginCapture: Bool { store.replayEnd == nil }
 
     /// Starts the state machine's snapshot.
@@ -141,7 +142,7 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         return true
     }
 
-    /// Writes the next part of that snapshot.
+    /// Writes the next part of the state machine's snapshot in progress.
     public func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress {
         guard let nextPart = snapshot?.nextPart else { return .overrun }
         guard steps > 0 else { return .more }
@@ -158,13 +159,14 @@ public final class Durable<Machine: DurableStateMachine>: StateMachine {
         return .more
     }
 
-    /// Releases that snapshot.
+    /// Releases the state machine's snapshot in progress.
     public func endCapture() { snapshot = nil }
 
     /// Returns a whole snapshot for the simulator. A node never calls it.
     public func capture() -> ByteWriter {
         var writer: ByteWriter = ByteWriter()
-        // The state machine has one snapshot at a time, so the rest of an incremental one moves to memory.
+        // The state machine allows one snapshot at a time, so first read the rest of an incremental
+        // snapshot into memory.
         var rest: Queue<[UInt8]> = Queue()
         store.attempt(to: "read its snapshot") { _ in
             while let part = try snapshot?.nextPart() { rest.append(part) }

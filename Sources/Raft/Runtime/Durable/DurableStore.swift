@@ -10,13 +10,15 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
     private(set) var executed: ExecutionCount
     private(set) var machine: Machine?
     private var directory: MachineDirectory?
-    /// nil in a temporary directory, which is never opened again.
+    /// Stores the log position and the cached replies in the state machine's metadata. It is nil in
+    /// a temporary directory, which is never opened again.
     private var journal: ReplyJournal?
     private var index: LogIndex
     private let isTemporary: Bool
     private var isInTransaction: Bool = false
 
-    /// Opens the existing state if it continues the snapshot, and otherwise replaces it.
+    /// Opens the state machine's files if they hold the snapshot's state or a usable later one, and
+    /// otherwise rebuilds them from the snapshot.
     /// - Parameters:
     ///   - location: nil for a temporary directory.
     ///   - restore: Fills an empty directory from the snapshot.
@@ -67,7 +69,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         var header: DurableHeader = DurableHeader(
             executed: executed, cluster: location.cluster, index: index,
             repliesAfter: executed.count)
-        // A snapshot may bring the metadata of the member that took it.
+        // A snapshot may bring the metadata of the member that took it. Mark that member's stored replies for deletion.
         if let other = DurableHeader(try machine.metadata(for: 0)) {
             (header.oldestKey, header.firstKey, header.nextKey) = (
                 other.oldestKey, other.nextKey, other.nextKey
@@ -78,7 +80,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         try machine.commit(metadata: [(0, header.encoded)])
     }
 
-    /// Calls the state machine, unless it has failed before.
+    /// Calls the state machine and records any error that it throws. Returns nil if it fails now or has failed before.
     func attempt<Value>(to action: @autoclosure () -> String, _ body: (Machine) throws -> Value)
         -> Value?
     {
@@ -105,6 +107,7 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
 
     // MARK: Commands
 
+    /// Applies a command in the open transaction, and begins a transaction if there is none.
     /// - Returns: nil if the state machine has failed.
     func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
         executed.add(context)
@@ -114,7 +117,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         }
     }
 
-    /// Stores the reply of the last command in its transaction.
+    /// Stores the reply of the command that was just applied in the open transaction, so that
+    /// retries get it after a restart.
     func keep(_ reply: [UInt8]?) {
         journal?.add(reply, of: executed)
         replyBytes += reply?.count ?? 0
@@ -141,7 +145,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         self.index = index
         guard index == replayEnd else { return }
         replayEnd = nil
-        // For example, the group has decided to skip a command that this state has executed.
+        // After the replay, the log and the files must agree on the executed commands. They differ
+        // if, for example, the group has decided to skip a command that the files reflect.
         if executed != journal?.header.executed { noteMismatch() }
     }
 
@@ -152,7 +157,8 @@ final class DurableStore<Machine: DurableStateMachine>: DurableControl {
         }
     }
 
-    /// Commits a temporary store. It runs outside a member, so nothing else calls ``commit()``.
+    /// Commits the open transaction if the files are in a temporary directory. Such a state machine
+    /// runs outside a member, so nothing else calls ``commit()``.
     func commitIfTemporary() { if isTemporary { commit() } }
 
     // MARK: Snapshots

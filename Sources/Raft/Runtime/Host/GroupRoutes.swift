@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Maps the other members of one hosted group to their hosts.
+/// Maps the other members of one Raft group to the hosts (``RaftHost`` processes) on which they run.
 struct GroupRoutes {
     struct Route {
         let member: MemberID
@@ -11,17 +11,17 @@ struct GroupRoutes {
         var isRunning = false
     }
 
-    /// The most unlisted members to remember. The oldest is forgotten first.
+    /// The most members outside the configuration whose hosts are remembered. The oldest is forgotten first.
     private static let maximumUnlisted = 16
 
     private(set) var routes: [Route] = []
 
-    /// Returns the host id in a member's address, or `nil` if the address is not one.
+    /// Parses a member's address as the id of its host. Returns `nil` if the address is not a host id in decimal.
     static func host(at address: String) -> MemberID? {
         UInt64(address).flatMap { MemberID($0) }.flatMap { $0.description == address ? $0 : nil }
     }
 
-    /// Describes a member whose address is not a host id.
+    /// Returns the error message for a member whose address is not a host id.
     static func invalidAddress(of peer: Peer) -> String {
         "invalid address '\(peer.address)' of member \(peer.id): "
             + "expected the id of its host, a number from 1 to 65535"
@@ -29,7 +29,8 @@ struct GroupRoutes {
 
     func host(of member: MemberID) -> MemberID? { routes.first { $0.member == member }?.host }
 
-    /// Replaces the listed members. Those that are no longer listed can still be answered.
+    /// Replaces the routes to the configuration's members. Former members keep their routes, so
+    /// that they can still be answered.
     /// - Returns: The peers whose addresses are not host ids.
     mutating func list(_ peers: [Peer]) -> [Peer] {
         for index in routes.indices { routes[index].isListed = false }
@@ -50,7 +51,7 @@ struct GroupRoutes {
     }
 
     /// Notes that a member has sent a message, or has said that it stopped.
-    /// - Returns: Whether it was known to be running before, or `nil` if it belongs on another host.
+    /// - Returns: Whether the member was known to be running before, or `nil` if it belongs on another host.
     mutating func heard(_ member: MemberID, on host: MemberID, isRunning: Bool) -> Bool? {
         guard let index = routes.firstIndex(where: { $0.member == member }) else {
             routes.append(Route(member: member, host: host, isListed: false, isRunning: isRunning))

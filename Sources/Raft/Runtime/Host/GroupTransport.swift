@@ -2,7 +2,7 @@
 
 package import SwiftRaftPlatform
 
-/// The transport of one hosted node, which tunnels its frames through the host's transport.
+/// The transport of one node of a ``RaftHost``, which tunnels its frames through the transport that all groups share.
 ///
 /// The members of a group have no connections of their own. A node is told that a member is
 /// connected when its host connects or when its first message arrives, and that it is disconnected
@@ -21,11 +21,11 @@ package final class GroupTransport: Transport, TurnTaker {
         var routes = GroupRoutes()
         /// The bytes of frames delivered since the node's last event-loop iteration began.
         var queuedBytes = 0
-        /// The texts of the refusals that have been reported.
+        /// The texts of the errors about peers that have been reported, so that each is reported once.
         var refusals: [String] = []
     }
 
-    /// Frames are dropped while this many bytes wait for a node whose loop is blocked.
+    /// Incoming frames are dropped while this many bytes wait for a node whose event loop is blocked.
     private static let queueLimit = 64 << 20
     private static let maximumRefusals = 16
 
@@ -38,7 +38,7 @@ package final class GroupTransport: Transport, TurnTaker {
         self.outbox = outbox
     }
 
-    /// The host's transport.
+    /// The underlying transport, which all groups of the host share.
     var base: any Transport { outbox.base }
 
     package func start(
@@ -68,7 +68,7 @@ package final class GroupTransport: Transport, TurnTaker {
         outbox.send(routed, from: own, in: group)
     }
 
-    /// Only reports the frame, because closing the connection would disturb all other groups.
+    /// Only reports an invalid frame, because closing the shared connection would disturb all other groups.
     package func refuse(_ frame: Frame, because reason: String) {
         report { state, _ in
             Self.refusal(
@@ -83,11 +83,11 @@ package final class GroupTransport: Transport, TurnTaker {
         outbox.send(
             routes.map { (Frame(peer: $0.member, channel: .control, bytes: []), $0.host) },
             from: node.own, in: group)
-        // The host's transport may be stopped next.
+        // Send the stop notices now, because the host's transport may be stopped next.
         outbox.flush()
     }
 
-    /// Notes that the node is about to take all delivered frames.
+    /// Resets the count of queued bytes, because the node is about to take all delivered frames.
     package func beginIteration() { state.withLock { $0.queuedBytes = 0 } }
 
     package func turn(now: UInt64) -> Turn {
@@ -95,7 +95,8 @@ package final class GroupTransport: Transport, TurnTaker {
         return .idle
     }
 
-    /// Passes an input to the node, on the delivery thread of the host's transport.
+    /// Passes a message or a connection event from another host to the node. It runs on the
+    /// delivery thread of the host's transport.
     func take(_ input: Input, from host: MemberID) {
         report { state, own in
             switch input {
@@ -125,7 +126,7 @@ package final class GroupTransport: Transport, TurnTaker {
         _ state: inout State
     ) -> [TransportEvent] {
         let sender = record.sender.member
-        // The record may be meant for an earlier member of the group on this host.
+        // Check the receiver, because the message may be meant for an earlier member of the group on this host.
         guard record.receiver == own.member, sender != own.member else { return [] }
         if let theirs = record.sender.cluster, let ours = own.cluster, theirs != ours {
             return refusal(
@@ -144,14 +145,15 @@ package final class GroupTransport: Transport, TurnTaker {
         var events: [TransportEvent] =
             wasRunning ? [] : [.connected(sender, .control), .connected(sender, .bulk)]
         if state.queuedBytes < queueLimit {
-            // The constant stands for the event itself and its array's header.
+            // The 64 bytes estimate the memory of the event itself and of its array's header.
             state.queuedBytes += frame.byteCount + 64
             events.append(.received(frame))
         }
         return events
     }
 
-    /// Returns the event for a refusal, unless it is a repetition or there have been too many.
+    /// Returns the event that reports a refused peer or message, unless the same text or too many
+    /// others have been reported.
     private static func refusal(
         of member: MemberID, _ text: String, _ state: inout State
     ) -> [TransportEvent] {

@@ -2,24 +2,25 @@
 
 internal import SwiftRaftPlatform
 
-/// Sends the frames of all hosted groups, and combines their control frames into one per host.
+/// Sends the frames of all Raft groups on a host, and combines their control frames into one frame
+/// (an envelope) per receiving host.
 ///
 /// A control frame waits only for the event loops that are already runnable, which may add to its
 /// envelope. With no such loop it leaves immediately. Thread-safe.
 package final class HostOutbox: Sendable {
     private struct State {
-        /// The unsent control envelope for each host.
+        /// For each receiving host, the envelope that collects the unsent control frames of all groups.
         var envelopes: [(host: MemberID, writer: ByteWriter)] = []
         var isFlushScheduled = false
     }
 
-    /// An envelope is sent as soon as it has this many bytes.
+    /// An envelope of combined control frames is sent as soon as it has this many bytes.
     private static let envelopeBytes = 32 << 10
 
     let base: any Transport
     private let loops: any TaskQueue
     private let state = Locked(State())
-    /// Held during a flush, so that envelopes reach the transport in order.
+    /// Held during a flush, so that the combined control frames reach the transport in order.
     private let flushing = Lock()
 
     package init(base: any Transport, loops: any TaskQueue) {
@@ -59,7 +60,7 @@ package final class HostOutbox: Sendable {
         }
     }
 
-    /// Hands all waiting envelopes to the transport.
+    /// Hands the waiting control frames to the transport, combined into one frame per receiving host.
     func flush() {
         flushing.withLock {
             let envelopes = state.withLock { state in

@@ -6,7 +6,7 @@ internal import SwiftRaftPlatform
 package final class HostRouter: Sendable {
     private struct State {
         var groups: [GroupID: GroupTransport] = [:]
-        /// The pool that runs the groups; nil until there is one.
+        /// The thread pool that runs the groups' event loops; nil until the first group is added.
         var loops: (any TaskQueue)?
         var packetHandler: RaftHost.PacketHandler?
     }
@@ -15,8 +15,8 @@ package final class HostRouter: Sendable {
 
     package init() {}
 
-    /// Routes a group's records to its transport from now on.
-    /// - Throws: `.invalidConfiguration` if the group already has one.
+    /// Routes a group's incoming messages to its transport from now on.
+    /// - Throws: `.invalidConfiguration` if the group already has a node on this host.
     package func add(_ transport: GroupTransport, runningOn loops: any TaskQueue) throws(RaftError)
     {
         try state.withLock { state throws(RaftError) in
@@ -39,8 +39,9 @@ package final class HostRouter: Sendable {
         state.withLock { $0.packetHandler = handler }
     }
 
-    /// Handles a batch of events on the transport's delivery thread.
-    /// - Returns: The events for the primary node, which are all but the envelopes.
+    /// Distributes a batch of transport events to the host's groups, on the transport's delivery thread.
+    /// - Returns: The events for the primary node, which owns the transport. They are all events
+    ///   except the envelopes, which carry the other groups' messages and application packets.
     package func route(_ events: [TransportEvent], from base: any Transport) -> [TransportEvent] {
         let concernsHost = events.contains { event in
             if case .received(let frame) = event { HostEnvelope.isEnvelope(frame) } else { true }
@@ -51,7 +52,7 @@ package final class HostRouter: Sendable {
         var primary: [TransportEvent] = []
         var inputs: [(group: GroupTransport, host: MemberID, input: GroupTransport.Input)] = []
         func tellGroups(_ input: GroupTransport.Input, about host: MemberID) {
-            // The order is fixed so that a simulated run can be replayed.
+            // Sort the groups, so that a simulated run can be replayed.
             for (_, group) in state.groups.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
                 inputs.append((group, host, input))
             }
@@ -79,7 +80,8 @@ package final class HostRouter: Sendable {
             primary.append(event)
         }
         if !inputs.isEmpty {
-            // The groups then run in one burst, and their replies share an envelope too.
+            // Wake the groups only after all have their inputs. They then run in one burst, and
+            // their replies are combined into one frame too.
             state.loops?.deferringWakeUps {
                 for (group, host, input) in inputs { group.take(input, from: host) }
             }

@@ -9,11 +9,11 @@ final class HostSlot: Sendable {
     let diskPools: DiskPools
     private let group: GroupID
     private let router: HostRouter
-    /// Nil once the claim has ended.
+    /// Keeps the host's shared threads running for this node; nil once the node has released them.
     private let threads: Locked<HostThreads?>
 
-    /// Claims the group of a transport.
-    /// - Throws: `.invalidConfiguration` if another node has claimed it.
+    /// Registers a node's transport with its host, which reserves the group id for that node.
+    /// - Throws: `.invalidConfiguration` if the group already has a node on this host.
     init(_ transport: GroupTransport, router: HostRouter, threads: HostThreads) throws(RaftError) {
         try router.add(transport, runningOn: threads.loops)
         diskPools = threads.disk
@@ -24,7 +24,7 @@ final class HostSlot: Sendable {
 
     deinit { release() }
 
-    /// Ends the claim. Further calls do nothing.
+    /// Frees the group id for another node, and releases the host's threads. Further calls do nothing.
     func release() {
         if threads.withLock({ $0.take() }) != nil { router.remove(group) }
     }

@@ -8,7 +8,7 @@ final class HostThreads: Sendable {
     let loops: ThreadPool
     let disk = DiskPools()
 
-    /// Starts the threads.
+    /// Starts the thread pool that runs the event loops of the host's groups.
     init(loopThreads: Int) {
         loops = ThreadPool(name: "raft-host", threads: loopThreads, hasTimer: true)
     }
@@ -19,7 +19,7 @@ final class HostThreads: Sendable {
     }
 }
 
-/// The threads that do the disk work of all hosted groups.
+/// The thread pools that do the disk work of all Raft groups on a ``RaftHost``.
 struct DiskPools: Sendable {
     /// Writes and syncs logs. These threads mostly wait, and there are enough for syncs to overlap.
     let log = ThreadPool(name: "raft-log", threads: 8)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A host's transport as its primary node sees it: unchanged, except that envelopes go to the host.
+/// The transport of a ``RaftHost``'s primary node, whose membership defines the hosts. It forwards
+/// every call to the shared transport, and diverts incoming messages for other groups to the host.
 struct PrimaryTransport: Transport {
     let base: any Transport
     let router: HostRouter

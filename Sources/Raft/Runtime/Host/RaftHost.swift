@@ -18,10 +18,10 @@ internal import SwiftRaftPlatform
 ///
 /// This class is thread-safe. See <doc:HostingManyGroups>.
 public final class RaftHost: Sendable {
-    /// A closure that receives the id of the sending host and a packet.
+    /// A closure that receives an application packet from another host, with the id of that host.
     public typealias PacketHandler = @Sendable (MemberID, [UInt8]) -> Void
 
-    /// The maximum size of a packet in bytes.
+    /// The maximum size of an application packet between hosts, in bytes.
     public static let maximumPacketBytes = 256 << 10
 
     /// The transport for the host's primary node, if it has one.
@@ -81,7 +81,7 @@ public final class RaftHost: Sendable {
         }
     }
 
-    /// Changes the hosts that a host without a primary node connects to.
+    /// Changes the set of hosts to connect to. Use it only if no primary node defines the hosts through its membership.
     /// - Parameter peers: All hosts with their transport addresses, including this one.
     public func connect(to peers: [Peer]) { base.connect(to: peers) }
 
@@ -161,12 +161,12 @@ public final class RaftHost: Sendable {
         return true
     }
 
-    /// Sets the handler for packets from other hosts. Without a handler, packets are dropped.
+    /// Sets the handler for application packets from other hosts. Without a handler, packets are dropped.
     /// - Parameter handler: Called on the transport's delivery thread. It must not block, because
     ///   that thread delivers the heartbeats of all groups.
     public func setPacketHandler(_ handler: PacketHandler?) { router.setPacketHandler(handler) }
 
-    /// Validates a configuration and returns it with the settings of a hosted node.
+    /// Validates a node's configuration, and adjusts it for a group that shares its host with many others.
     package static func adapt(
         _ configuration: NodeConfiguration, to group: GroupID
     ) throws(RaftError) -> NodeConfiguration {
@@ -182,7 +182,7 @@ public final class RaftHost: Sendable {
         return hosted
     }
 
-    /// Returns the threads and the outbox, and creates them on the first call.
+    /// Returns the threads and the send queue that the host's groups share, and creates them on the first call.
     private func startThreads() throws(RaftError) -> (HostThreads, HostOutbox) {
         try state.withLock { state throws(RaftError) in
             switch state {

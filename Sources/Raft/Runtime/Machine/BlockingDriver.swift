@@ -9,17 +9,17 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
     typealias Node = NodeLane<Machine>
 
     let thread: MachineThread<Machine>
-    /// The state machine's summary at the end of the last job.
+    /// What the event loop knows of the state machine, as of the end of the last job on the state machine's thread.
     private(set) var summary: MachineSummary = MachineSummary()
     private var isBusy: Bool = false
-    /// Rises when a state is discarded, so that the result of its last job is ignored.
+    /// Rises when the state machine is discarded, so that the result of its last job is ignored.
     private var generation: Int = 0
     private var entries: [(entry: LogEntry, precautions: Precautions?)] = []
-    /// The reads that are ready. The thread takes as many as fit into a job.
+    /// The reads that are ready to be served. The state machine's thread takes as many as fit into one job.
     private let readers: Locked<ArraySlice<Node.Reader>> = Locked([])
-    /// True after a job of reads, so that reads and entries take turns.
+    /// True if the state machine thread's last job served reads, so that serving reads and applying entries alternate.
     private var hasRead: Bool = false
-    /// The entry after which commands are recorded; nil while they are not.
+    /// The entry after which executed commands are added to the command history; nil while they are not recorded.
     private var historyStart: LogIndex?
 
     /// A leader accepts no commands while the next entry to apply is older than this.
@@ -68,7 +68,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
 
     func add(_ reader: Node.Reader) { readers.withLock { $0.append(reader) } }
 
-    /// Gives a watcher its first call.
+    /// Queues a watcher's first call, with the current state, ahead of the waiting reads.
     func show(to body: @escaping RaftNode<Machine>.ReadBody) {
         let first: Node.Reader = Node.Reader { machine, context in
             body(machine, context)
@@ -79,7 +79,8 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         hasRead = false
     }
 
-    /// Forgets all work for the current state.
+    /// Drops the queued entries, fails the queued reads and ignores the running job, because the
+    /// state machine is discarded or stops.
     func abandon(because error: ReadError) {
         (generation, isBusy, entries, historyStart, summary.stateHash) = (
             generation + 1, false, [], nil, nil
@@ -87,7 +88,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         for reader in readers.withLock({ exchange(&$0, with: []) }) { reader.failure(error) }
     }
 
-    /// Starts the next job, unless one is running.
+    /// Starts the next job on the state machine's thread, which serves reads or applies entries, unless one is running.
     func proceed(for node: Node, at now: Moment) {
         guard node.member.takesPart else { return }
         limitBacklog(of: node)
@@ -118,7 +119,7 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Handles a durable state that is ahead of the log although the member has caught up.
+    /// Handles a durable state machine whose files are ahead of the log although the member has caught up.
     ///
     /// This means that either the log or the state machine's files were restored from a copy.
     private func rejectState(of node: Node) {
@@ -155,7 +156,8 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         }
     }
 
-    /// Serves the reads, and takes a part of the snapshot.
+    /// Starts a job on the state machine's thread that serves the queued reads, and takes a part of
+    /// a snapshot if needed.
     private func read(_ need: SnapshotNeed?, for node: Node) {
         run(for: node) {
             [thread, readers, count = readers.withLock { $0.count }] () -> CapturedPart? in
@@ -181,14 +183,16 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
             entries: entries, stream: stream, snapshotIndex: snapshotIndex,
             recordsCommands: historyStart != nil,
             recorder: node.containment.recorder, notify: node.observers.notify)
-        // This lets a leader notice that its state machine hangs while those of the others go on.
+        // Report the wait for the state machine's thread, so that a leader notices if its state
+        // machine hangs while those of the other members go on.
         node.member.replica?.awaitValues(at: start)
         run(for: node) { [thread] in
             thread.apply(batch)
         } then: { [self] steps in
             let now: Moment = node.moment
             node.member.replica?.measureApplying(Interval(nanoseconds: 0), at: now)
-            // A durable state needs no snapshot to keep a restart short.
+            // Time spent applying counts toward the next snapshot, which keeps a restart short. A
+            // durable state machine needs no snapshot for that.
             if Machine._durable == nil {
                 node.member.replica?.hasApplied(for: now.monotonic - start.monotonic)
             }
@@ -225,7 +229,8 @@ final class BlockingDriver<Machine: StateMachine & ~Copyable>: @unchecked Sendab
         node.pending.finish(result.outputs, at: entry.index)
     }
 
-    /// Runs `job` on the thread, and then `finish` on the event loop unless the state machine has failed.
+    /// Runs `job` on the state machine's thread, and then `finish` on the event loop unless the
+    /// state machine has failed.
     private func run<Value: Sendable>(
         for node: Node, _ job: @escaping @Sendable () -> Value,
         then finish: @escaping @Sendable (Value) -> Void

@@ -10,19 +10,20 @@ internal import Synchronization
 final class HeartbeatRepeater: Sendable {
     private struct State {
         var frames: [Frame] = []
-        /// When the current slice of applying began; nil between slices.
+        /// When the event loop began its current slice of applying entries; nil between slices.
         var since: UInt64?
     }
 
     private let transport: any Transport
     private let interval: UInt64
-    /// The lock is held while frames are repeated, so that the event loop and the heartbeat thread
-    /// never send at once.
+    /// The lock is held while heartbeats are repeated, so that the event loop and the heartbeat
+    /// thread never send at once.
     private let state: Mutex<State> = Mutex(State())
 
     private static let all: Mutex<(nodes: [HeartbeatRepeater], hasThread: Bool)> = Mutex(
         ([], false))
-    /// Repeats stop after this time. The member then counts as hung, and another one may take over.
+    /// For how long heartbeats are repeated during a slow command. The member then counts as hung,
+    /// and another one may take over.
     private static var maximumNanoseconds: UInt64 { 5_000_000_000 }
 
     init(_ transport: any Transport, interval: Interval) {

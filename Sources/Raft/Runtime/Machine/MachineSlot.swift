@@ -13,7 +13,8 @@
         unsafe storage.deallocate()
     }
 
-    /// If no state is loaded, this creates the initial one. Only ``RaftNode/glance(_:)`` may rely on that.
+    /// A pointer to the applier. If no state machine is loaded, it creates one in the initial
+    /// state, but only ``RaftNode/glance(_:)`` may rely on that.
     @inline(__always)
     var address: UnsafeMutablePointer<Applier<Machine>> {
         if isEmpty { fillWithInitialState() }

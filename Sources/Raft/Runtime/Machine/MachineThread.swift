@@ -6,12 +6,13 @@ internal import Synchronization
 /// What the event loop knows of a state machine that runs on another thread.
 struct MachineSummary: Sendable {
     var index: LogIndex = .zero
-    /// The last entry that the state reflects. After a restart, a durable state is ahead of ``index``.
+    /// The last entry that reads of the state reflect. After a restart, a durable state machine is
+    /// ahead of the applied ``index``.
     var visibleIndex: LogIndex = .zero
     var stateHash: UInt64?
     var standby: StandbyState = StandbyState()
     var hasSessions: Bool = false
-    /// See ``DurableControl/replyBytes``.
+    /// The size of the cached replies that a durable state machine stores until the next snapshot.
     var replyBytes: Int = 0
     var canBeginSnapshot: Bool = false
     var isTakingSnapshot: Bool = false
@@ -20,7 +21,7 @@ struct MachineSummary: Sendable {
 
 /// The thread that creates, uses and destroys a blocking state machine. The methods under "Jobs" run only there.
 final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
-    /// The entries to apply, and what the event loop knows about them.
+    /// The entries for the state machine's thread to apply, with the event loop's data that it needs to apply them.
     struct Batch: Sendable {
         let entries: [(entry: LogEntry, precautions: Precautions?)]
         let stream: StreamID
@@ -30,16 +31,17 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         let notify: RaftNode<Machine>.ReadBody?
     }
 
-    /// The result of one entry.
+    /// The result of applying one log entry.
     struct Step: Sendable {
         let applied: Applier<Machine>.Applied
         let digest: StateDigest?
-        /// Set if the entry is a ``StandbyStep``.
+        /// The standby state after the entry, and any completed copy of the source cluster's
+        /// snapshot. Set only if the entry is a ``StandbyStep``.
         let standby: (state: StandbyState, copy: CompletedCopy?)?
     }
 
-    /// Stands in for a restored state in the report to the member. The state itself stays on this
-    /// thread.
+    /// Stands in for a restored state machine in the report to the member. The state machine itself
+    /// stays on its own thread.
     private final class Loaded: RestoredState {
         let deadline: ClusterTime?
         let skipped: [CommandPosition]
@@ -50,7 +52,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     }
 
     private let slot: MachineSlot<Machine>
-    /// nil unless the member's files are on a real disk.
+    /// The path of the member's data directory; nil unless its files are on a real disk.
     private let dataDirectory: String?
     private let worker: Worker<@Sendable () -> Void> = Worker(name: "raft-machine", capacity: .max)
     { jobs in for job in jobs { job() } }
@@ -62,7 +64,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
     /// The state's hash, as of its last change.
     private var stateHash: UInt64?
 
-    /// After this time a batch ends with the current entry, so that its callers and the reads need not wait longer.
+    /// The time budget of one job on the state machine's thread. A batch then ends with the current
+    /// entry, so that its proposers and the reads need not wait longer.
     private static var batchNanoseconds: UInt64 { 20_000_000 }
 
     @safe private var applier: Applier<Machine> {
@@ -75,6 +78,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         dataDirectory = (fileSystem as? POSIXFileSystem)?.location
     }
 
+    /// Queues a job for the state machine's thread.
     /// - Returns: False if the thread has stopped.
     @discardableResult
     func perform(_ job: @escaping @Sendable () -> Void) -> Bool { worker.submit(job) }
@@ -86,7 +90,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         worker.stop(drain: true, onStopped: onStopped)
     }
 
-    /// Returns a restoration that runs on this thread, while the log thread waits for it.
+    /// Returns the callback that restores a snapshot on the state machine's thread, while the log thread waits for it.
     func restoration(_ values: ValueDirectory) -> Restoration {
         Restoration(values: values) { [self] snapshot throws(RaftError) in
             let (saved, done): (SavedState, Gate) = (snapshot, Gate())
@@ -141,7 +145,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         applier.holder.hasTime = { [unowned self] in !isStopping.load(ordering: .relaxed) }
     }
 
-    /// Destroys a state that is outdated or wrong.
+    /// Destroys a state machine whose state is outdated or wrong, and marks any durable files of it for a rebuild.
     func discard() {
         if !slot.isEmpty { applier.durable?.invalidate() }
         slot.clear()
@@ -184,7 +188,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         return applier.capture(need) { $0 >= 1 << 20 || SystemClock.monotonicNanoseconds() >= end }
     }
 
-    /// Applies and commits the first entries of a batch. After a failure, none of them has a result.
+    /// Applies as many entries of a batch as fit into the time budget, and commits them in a
+    /// durable state machine. After a failure, none of them has a result.
     func apply(_ batch: Batch) -> [Step] {
         let end: UInt64 = SystemClock.monotonicNanoseconds() + Self.batchNanoseconds
         (applier.cursor, applier.recordsCommands) = (batch.recorder?.cursor, batch.recordsCommands)
@@ -199,8 +204,8 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
             for (entry, precautions) in batch.entries {
                 guard let step = try apply(entry, precautions, of: batch) else { return [] }
                 steps.append(step)
-                // End the batch after an entry at which a member has crashed. If the commit caused
-                // that crash, a repeat is then attributed to the same entry.
+                // End the batch after an entry at which a member has crashed. If committing the state machine's
+                // transaction caused that crash, a repeat is then attributed to the same entry.
                 if precautions != nil || SystemClock.monotonicNanoseconds() >= end { break }
             }
             try commit(batch)
@@ -213,6 +218,7 @@ final class MachineThread<Machine: StateMachine & ~Copyable>: @unchecked Sendabl
         return steps
     }
 
+    /// Applies one entry, and computes a state checksum and calls the watchers if needed.
     /// - Returns: nil if the node has stopped within the entry.
     private func apply(_ entry: LogEntry, _ precautions: Precautions?, of batch: Batch)
         throws(RaftError) -> Step?

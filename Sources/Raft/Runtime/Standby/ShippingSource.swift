@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One member of the cluster that a standby follows.
+/// One member of the source cluster, whose state and log a standby cluster copies.
 ///
 /// ``RaftNode`` conforms. For a member in another process, forward these calls to its node over your own connection.
 public protocol ShippingSource: Sendable {
@@ -8,7 +8,7 @@ public protocol ShippingSource: Sendable {
     /// - Throws: If the member cannot be reached.
     func clusterID() async throws -> ClusterID?
 
-    /// Reads applied entries, or finds a snapshot.
+    /// Reads the member's applied log entries, or finds a snapshot, for a standby to copy.
     /// - Throws: The member's ``ShippingError``, or any error if it cannot be reached.
     func ship(_ request: ShippingRequest) async throws -> Shipment
 
@@ -22,10 +22,10 @@ public protocol ShippingSource: Sendable {
 }
 
 extension RaftNode: ShippingSource where Machine: ~Copyable {
-    /// Returns ``NodeStatus/cluster``.
+    /// Returns the id of this member's cluster, which is ``NodeStatus/cluster``.
     public func clusterID() async -> ClusterID? { await status().cluster }
 
-    /// Does the same as ``readSnapshot(at:from:count:completion:)``, and waits for the result.
+    /// Reads part of a snapshot file like ``readSnapshot(at:from:count:completion:)``, and waits for the result.
     /// - Parameters:
     ///   - index: The snapshot's index.
     ///   - offset: The byte offset of the part.

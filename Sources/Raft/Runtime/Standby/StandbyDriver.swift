@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Derives a standby's next step from its state and its source.
+/// Decides what a standby group does next to follow its source cluster, such as copying a snapshot
+/// or receiving entries.
 struct StandbyDriver {
     let source: any ShippingSource
-    /// The snapshot that this driver is copying.
+    /// The source cluster's snapshot that this driver is copying.
     ///
     /// A driver never continues another driver's copy, because that driver's source may have had
     /// different bytes.
@@ -11,6 +12,7 @@ struct StandbyDriver {
 
     private static var partBytes: Int { 1 << 20 }
 
+    /// Returns the next change that the standby must log to follow its source cluster.
     /// - Returns: nil if there is nothing to do now.
     mutating func step(after state: StandbyState) async throws -> StandbyStep? {
         guard state.isStandby else { return nil }
@@ -54,7 +56,8 @@ struct StandbyDriver {
 extension RaftNode where Machine: ~Copyable {
     /// Makes the group a standby: it rejects commands, and ``follow(_:retryDelay:onError:)`` replaces its state.
     ///
-    /// Call it on the leader, once. On a standby, it forgets the source, so that a new copy follows.
+    /// Call it on the leader, once. A group that is already a standby forgets its source cluster,
+    /// and copies the state anew.
     /// - Throws: ``ProposalError/Rejection/noLeader`` if this member is not the leader,
     ///   ``ProposalError/outcomeUnknown`` if it loses the leadership during the call, or
     ///   ``ReadError``.
@@ -74,7 +77,7 @@ extension RaftNode where Machine: ~Copyable {
     /// - Throws: As ``becomeStandby()``.
     public func promote() async throws { try await change { $0.isStandby ? .promote() : nil } }
 
-    /// Copies the source's state and log while this member leads a standby. Call it on every member.
+    /// Copies the source cluster's state and log while this member leads a standby. Call it on every member.
     ///
     /// It returns when the node stops or the task is cancelled. It keeps the source's cluster id in ``StandbyState/note``.
     /// - Parameters:
@@ -102,7 +105,7 @@ extension RaftNode where Machine: ~Copyable {
         }
     }
 
-    /// Submits steps until the state needs none.
+    /// Submits the changes of the standby state that `next` returns, until it returns nil.
     private func change(_ next: (StandbyState) -> StandbyStep?) async throws {
         try await read { _ in }
         var failure: ProposalError = .rejected(.noLeader)

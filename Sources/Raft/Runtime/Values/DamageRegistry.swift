@@ -2,39 +2,41 @@
 
 internal import SwiftRaftPlatform
 
-/// What the threads of a member know about its damaged values. It outlives the member's states.
+/// What the threads of a member know about damaged values in its value files. It is kept when the
+/// state machine is replaced.
 final class DamageRegistry: Sendable {
-    /// A value that could not be read.
+    /// A value that could not be read from its value file.
     struct Finding: Sendable {
         let address: ValueAddress
         let error: RaftError
-        /// The entry that has failed on a blocking read of the value, if any.
+        /// The log entry that could not be applied because its blocking read of the value failed, if any.
         var requiredBy: LogIndex?
     }
 
-    /// The reports that the event loop has not taken yet.
+    /// The reports of damaged values and files that the event loop has not taken yet.
     struct News: Sendable {
         var findings: [Finding] = []
-        /// Files that probably have more damaged values.
+        /// The numbers of the value files that probably have more damaged values.
         var files: [UInt32] = []
     }
 
     private struct State {
         var isEnabled: Bool = false
         var news: News?
-        /// Repaired values that have not been read back from their files.
+        /// Repaired values that are kept in memory, because they have not been read back from their files yet.
         var patches: [ValueAddress: [UInt8]] = [:]
         var patchBytes: Int = 0
-        /// The files in which a repaired value could not be written.
+        /// The value files in which a repaired value could not be written.
         var unwritableFiles: [UInt32] = []
-        /// The latest damaged values that a search did not find in the state, each with the applied
-        /// index at the search's start.
+        /// The latest damaged values that the state machine no longer refers to, each with the
+        /// applied index at the start of the search that found so.
         var obsolete: Queue<(address: ValueAddress, index: LogIndex)> = Queue()
     }
 
     private let state: Locked<State> = Locked(State())
 
-    /// Whether the state machine can describe damaged values. If not, damage makes the member replace its state.
+    /// Whether single damaged values can be repaired, which needs the state machine to describe
+    /// them. If not, damage makes the member replace its whole state.
     var isEnabled: Bool {
         get { state.withLock { $0.isEnabled } }
         set { state.withLock { $0.isEnabled = newValue } }
@@ -49,7 +51,7 @@ final class DamageRegistry: Sendable {
         }
     }
 
-    /// Asks for a scrub of some files.
+    /// Asks for a scrub of some value files, to find their damaged values.
     func report(files: [UInt32]) {
         if !files.isEmpty { changeNews { $0.files += files } }
     }
@@ -86,12 +88,14 @@ final class DamageRegistry: Sendable {
 
     var patchBytes: Int { state.withLock { $0.patchBytes } }
 
-    /// The files that compaction has to empty, because their patches are only in memory.
+    /// The value files that compaction has to empty, because their repaired values could not be
+    /// written and are only in memory.
     var unwritableFiles: [UInt32] { state.withLock { $0.unwritableFiles } }
 
     func patch(for address: ValueAddress) -> [UInt8]? { state.withLock { $0.patches[address] } }
 
-    /// - Parameter bytes: nil once the file has the value.
+    /// Keeps a repaired value in memory, for reads that find it damaged on disk.
+    /// - Parameter bytes: nil once the value file has the repaired value.
     func setPatch(_ bytes: [UInt8]?, for address: ValueAddress) {
         state.withLock { state in
             state.patchBytes += (bytes?.count ?? 0) - (state.patches[address]?.count ?? 0)
@@ -103,7 +107,7 @@ final class DamageRegistry: Sendable {
         state.withLock { if !$0.unwritableFiles.contains(file) { $0.unwritableFiles.append(file) } }
     }
 
-    /// Drops the patches of a deleted file.
+    /// Drops the repaired values that are kept in memory for a deleted value file.
     func forget(file: UInt32) {
         state.withLock { state in
             state.unwritableFiles.removeAll { $0 == file }

@@ -6,10 +6,11 @@
 package struct LoadQueue: Sendable {
     private var urgent: Queue<ValueJob> = Queue()
     private var others: Queue<ValueJob> = Queue()
-    /// The number of urgent jobs since the last non-urgent one.
+    /// The number of urgent value loads that have started since the last non-urgent one.
     private var streak: Int = 0
 
-    /// Every fourth job may be a non-urgent one, so that clients' reads cannot starve.
+    /// The most urgent value loads in a row while others wait. Every fourth load may be a
+    /// non-urgent one, so that clients' reads cannot starve.
     private static var longestStreak: Int { 3 }
 
     package init() {}

@@ -37,33 +37,36 @@ final class Manifest: Sendable {
         let size: Int
     }
 
-    /// The two ways to read a manifest.
+    /// The two ways to read a snapshot manifest: with its values filled in (`content`), or with
+    /// their addresses in value files (`local`).
     enum View { case content, local }
 
     private typealias Start = (file: Int, local: Int, content: Int)
 
-    /// The block and the value that were read last. Reads are mostly sequential.
+    /// Caches the manifest block and the value that were read last, because reads are mostly sequential.
     private struct Cursor {
         var block: Int = -1
         var bytes: [UInt8] = []
         var marks: [UInt8] = []
-        /// The content pieces with their offsets in the content; empty until they are needed.
+        /// The block's literal bytes and value references, each with its offset in the snapshot
+        /// that has the values filled in. Empty until they are needed.
         var pieces: [(start: Int, piece: ManifestMark.Piece)] = []
         var value: (address: ValueAddress, bytes: [UInt8])?
-        /// The value on which the last read has failed.
+        /// The address of the damaged value on which the last read failed.
         var damaged: ValueAddress?
     }
 
     static let version: UInt32 = 3
     static let headerLength: Int = 12
 
-    /// The value files, by number, each with the size that it must have at least.
+    /// The value files that the snapshot refers to, by number, each with the size that it must have at least.
     let files: [File]
     let fileBytes: Int
-    /// The checksum at the end of the content.
+    /// The checksum at the end of the full snapshot, which has the values filled in.
     let checksum: UInt32
     private let blocks: [Block]
-    /// Where each block starts, and where the last one ends.
+    /// The offsets at which each block starts, and the last one ends: in the file, in the local
+    /// view and in the content view.
     private let starts: [Start]
     private let file: FileHandle
     private let path: String
@@ -74,7 +77,7 @@ final class Manifest: Sendable {
 
     /// Opens a snapshot file and reads its index.
     /// - Parameter pinsFiles: False if its value files may be deleted while it is open.
-    /// - Returns: nil if the file is not a manifest.
+    /// - Returns: nil if the file is not a manifest, which is a snapshot that refers to value files.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     init?(
         _ path: String, in fileSystem: any FileSystem, _ values: ValueDirectory,
@@ -148,7 +151,8 @@ final class Manifest: Sendable {
         view == .content ? starts[block].content : starts[block].local
     }
 
-    /// Reads and verifies a range that lies within a view.
+    /// Reads and verifies a byte range of the snapshot, with values filled in or with their
+    /// addresses, as `view` selects. The range must lie within the view.
     /// - Parameter verifiesAll: False if the caller verifies a checksum of its own. A small part of
     ///   a value is then read without reading and verifying the whole value.
     /// - Throws: `.logDamaged` or `.inputOutput`.
@@ -244,12 +248,12 @@ final class Manifest: Sendable {
         cursor = Cursor(block: block, bytes: Array(bytes[split...]), marks: Array(bytes[..<split]))
     }
 
-    /// The value on which the last read has failed, if any.
+    /// The address of the damaged value on which the last read of the snapshot failed, if any.
     var damagedValue: ValueAddress? { cursor.withLock { $0.damaged } }
 
     var blockCount: Int { blocks.count }
 
-    /// The addresses in a block, and the size of the block.
+    /// Returns the addresses of the values that one block of the manifest refers to, and the size of the block.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func addresses(inBlock block: Int) throws(RaftError) -> (
         addresses: [ValueAddress], byteCount: Int
@@ -262,7 +266,8 @@ final class Manifest: Sendable {
         }
     }
 
-    /// Checks that the value files exist and are long enough, and reads the values that are in suspect files.
+    /// Checks that the snapshot's value files exist and are long enough. Also reads its values in
+    /// suspect files, of which an earlier read has failed.
     ///
     /// A member that can repair single values only requests a scrub of short or suspect files. It
     /// still fails if too many bytes are missing.
@@ -305,7 +310,8 @@ final class Manifest: Sendable {
         try cursor.withLock { cursor throws(RaftError) in try body(&cursor) }
     }
 
-    /// The last index below `count` that satisfies a condition which holds for a prefix that is not empty.
+    /// Finds by binary search the last index below `count` that satisfies a condition. The
+    /// condition must hold for a non-empty prefix of the indexes.
     private static func last(below count: Int, _ isSatisfied: (Int) -> Bool) -> Int {
         var (low, high): (Int, Int) = (0, count - 1)
         while low < high {
@@ -317,7 +323,7 @@ final class Manifest: Sendable {
 }
 
 extension FileSystem {
-    /// Reads a range, or what the file has of it.
+    /// Reads a byte range of a file. The result is shorter if the file ends within the range.
     fileprivate func bytes(_ range: Range<Int>, of file: FileHandle) throws(RaftError) -> [UInt8] {
         var bytes: [UInt8] = []
         do throws(FileError) {

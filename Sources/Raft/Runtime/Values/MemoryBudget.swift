@@ -14,28 +14,30 @@ public final class MemoryBudget: Sendable {
     private struct State {
         var bytes: Int
         var accounts: [(owner: ValueJob.Owner, statistics: ValueStatistics)] = []
-        /// The state whose compaction uses the reserve of disk space. Nodes that share a budget usually share a disk.
+        /// The state machine whose value-file compaction is using the reserved disk space. Nodes
+        /// that share a memory budget usually share a disk.
         var reserveHolder: ValueJob.Owner?
         var openFileLimit: Int = 512
     }
 
-    /// The most memory for cached values, however much of ``bytes`` is free.
+    /// The most memory for cached values, even if more of the budget (``bytes``) is free.
     public let cacheBytes: Int
     private let state: Locked<State>
 
-    /// The fraction of the budget that remains for values when the fixed memory alone exceeds it.
+    /// Cached values keep 1/32 of the memory budget, even if the data that cannot move to disk exceeds the budget.
     private static var reserveDivisor: Int { 32 }
 
-    /// Creates a budget. Negative sizes count as zero.
+    /// Creates a memory budget. Negative sizes count as zero.
     /// - Parameters:
-    ///   - bytes: The memory for fixed data and cached values together.
+    ///   - bytes: The memory for fixed data, which cannot move to disk, and cached values together.
     ///   - cacheBytes: The most memory for cached values. With 0, values are loaded for each use.
     public init(bytes: Int, cacheBytes: Int = .max) {
         state = Locked(State(bytes: max(0, bytes)))
         self.cacheBytes = max(0, cacheBytes)
     }
 
-    /// The memory for fixed data and cached values together. You can change it while nodes run.
+    /// The memory for fixed data, which cannot move to disk, and cached values together. You can
+    /// change it while nodes run.
     public var bytes: Int {
         get { state.withLock { $0.bytes } }
         set { state.withLock { $0.bytes = max(0, newValue) } }
@@ -47,14 +49,14 @@ public final class MemoryBudget: Sendable {
         set { state.withLock { $0.openFileLimit = max(0, newValue) } }
     }
 
-    /// The sums over all nodes that use the budget.
+    /// The statistics of cached and cold values, summed over all nodes that share this memory budget.
     public var statistics: ValueStatistics {
         state.withLock { state in
             state.accounts.reduce(into: ValueStatistics()) { $0.add($1.statistics) }
         }
     }
 
-    /// Records a state machine's figures.
+    /// Records a state machine's memory use, and computes its share of the budget.
     /// - Returns: The memory that its cached values may take.
     func report(_ statistics: ValueStatistics, of owner: ValueJob.Owner) -> Int {
         state.withLock { state in
@@ -77,10 +79,11 @@ public final class MemoryBudget: Sendable {
         }
     }
 
-    /// The number of states that use the budget.
+    /// The number of state machines that share this memory budget.
     var stateCount: Int { state.withLock { $0.accounts.count } }
 
-    /// - Returns: False if another state is using the reserve of disk space.
+    /// Claims the disk space that is reserved for compacting value files.
+    /// - Returns: False if another state machine is using that space.
     func claimReserve(for owner: ValueJob.Owner) -> Bool {
         state.withLock { state in
             if state.reserveHolder == nil { state.reserveHolder = owner }
@@ -99,6 +102,7 @@ public final class MemoryBudget: Sendable {
 }
 
 extension ValueUsage {
-    /// The memory that the state machine could use, with space to grow until it next reports.
+    /// The memory that the state machine would need to cache all its values, plus a quarter to grow
+    /// until it next reports its use.
     fileprivate var demand: Int { (cachedBytes + coldBytes) / 4 * 5 }
 }

@@ -14,19 +14,20 @@ package final class ValueDirectory: Sendable {
     private struct State {
         var exists: Bool = false
         var nextNumber: UInt32 = 1
-        /// The files of the current state.
+        /// The numbers of the value files that the current state machine uses.
         var inUse: Set<UInt32> = []
-        /// For each file, the number of open manifests that name it.
+        /// For each value file, the number of open snapshot manifests that refer to it. Such a file is not deleted.
         var pins: [UInt32: Int] = [:]
         var suspects: [UInt32] = []
-        /// Open files that no thread is reading.
+        /// The handles of open value files that no thread is reading, kept for later reads.
         var idle: [(number: UInt32, handle: FileHandle)] = []
         var maximumIdle: Int = 128
     }
 
     package static let name: String = "values"
 
-    /// nil if the member keeps its whole state in memory. It can then still read the files of an earlier run.
+    /// The settings for moving values to disk; nil if the member keeps its whole state in memory.
+    /// It can then still read the value files of an earlier run.
     package let options: ValueOptions?
     let damage: DamageRegistry = DamageRegistry()
     private let fileSystem: any FileSystem
@@ -46,10 +47,11 @@ package final class ValueDirectory: Sendable {
     /// False if there has never been a value file.
     var exists: Bool { state.withLock { $0.exists } }
 
-    /// The files of which a read has failed.
+    /// The numbers of the value files of which a read has failed.
     var suspects: [UInt32] { state.withLock { $0.suspects } }
 
-    /// Finds the existing files before a state is loaded. No earlier state is in use from here on.
+    /// Finds the existing value files before a state machine is loaded. The files of an earlier
+    /// state machine no longer count as in use.
     package func open() throws(FileError) {
         let found: [(number: UInt32, isMarker: Bool)]? = try list()
         closeIdleHandles()
@@ -81,7 +83,7 @@ package final class ValueDirectory: Sendable {
 
     // MARK: References to files
 
-    /// Returns the number of a new file of the current state.
+    /// Allocates the number of a new value file, and marks that file as used by the current state machine.
     func takeNumber() -> UInt32 {
         state.withLock { state in
             defer { state.nextNumber += 1 }
@@ -97,20 +99,21 @@ package final class ValueDirectory: Sendable {
 
     func stopUsing(_ numbers: [UInt32]) { state.withLock { $0.inUse.subtract(numbers) } }
 
-    /// Counts a manifest that is opened (1) or closed (-1).
+    /// Changes the reference counts of value files, which keep them from being deleted while an open snapshot manifest
+    /// refers to them. `change` is 1 when a manifest is opened, and -1 when it is closed.
     func pin(_ numbers: [UInt32], by change: Int) {
         state.withLock { state in
             for number in numbers {
                 let count: Int = state.pins[number, default: 0] + change
                 state.pins[number] = count == 0 ? nil : count
-                // The file may be missing. Its number must not be given to another.
+                // The value file may be missing from the directory, but its number must not be given to a new file.
                 state.nextNumber = max(state.nextNumber, number &+ 1)
             }
         }
     }
 
-    /// Removes the files that are not in `named`, not used by the current state, and not pinned by
-    /// an open manifest.
+    /// Deletes the value files that are not in `named`, not used by the current state machine, and
+    /// not referred to by an open snapshot manifest.
     func removeAll(except named: Set<UInt32>) throws(FileError) {
         let garbage: [(number: UInt32, isMarker: Bool)] = (try list() ?? []).filter { number, _ in
             !named.contains(number)
@@ -118,7 +121,7 @@ package final class ValueDirectory: Sendable {
         }
         guard !garbage.isEmpty else { return }
         // Sync the snapshot directory first. Otherwise a power failure could bring back a removed
-        // manifest without its files.
+        // snapshot manifest without its value files.
         try fileSystem.createDirectory(SnapshotStore.directory)
         try fileSystem.syncDirectory(SnapshotStore.directory)
         closeIdleHandles()
@@ -131,18 +134,18 @@ package final class ValueDirectory: Sendable {
 
     // MARK: Reading
 
-    /// The size of a file in bytes.
+    /// Returns the size of a value file in bytes.
     /// - Throws: `.logDamaged` if it is missing, or `.inputOutput`.
     func size(of number: UInt32) throws(RaftError) -> Int {
         try withHandle(number) { handle throws(FileError) in try fileSystem.size(of: handle) }
     }
 
-    /// Reads a value and verifies it. If that fails twice, the file becomes a suspect.
+    /// Reads a value and verifies its checksum. If that fails twice, its file is marked as suspect of damage.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func read(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
         if let bytes = try? readOnce(address) { return bytes }
         if let bytes = damage.patch(for: address) { return bytes }
-        // The process may have run out of file descriptors.
+        // Close the idle files before the second attempt, because the process may have run out of file descriptors.
         closeIdleHandles()
         do throws(RaftError) { return try readOnce(address) } catch {
             let isShort: Bool = (try? size(of: address.file)) ?? 0 < address.range.upperBound
@@ -167,13 +170,15 @@ package final class ValueDirectory: Sendable {
         return bytes
     }
 
-    /// Returns a value as it is on disk, or with one bit corrected, if it then matches its address.
+    /// Tries to recover a damaged value locally. Returns it as it is on disk, or with one bit
+    /// corrected, if it then matches the checksum in its address.
     func guess(_ address: ValueAddress) -> [UInt8]? {
         guard let bytes = try? readUnverified(address) else { return nil }
         return address.matches(bytes) ? bytes : address.correctingOneBit(of: bytes)
     }
 
-    /// Reads a value, or some of its bytes, as they are on disk. The file may end before them.
+    /// Reads a value, or some of its bytes, without verifying the checksum. The result is shorter
+    /// if the file ends early.
     func readUnverified(_ address: ValueAddress, _ part: Range<Int>? = nil) throws(RaftError)
         -> [UInt8]
     {
@@ -235,7 +240,7 @@ package final class ValueDirectory: Sendable {
         if let oldest { fileSystem.close(oldest) }
     }
 
-    /// Sets how many files stay open while no thread reads them.
+    /// Sets how many value files stay open while no thread reads them.
     func limitIdleHandles(to count: Int) {
         let isOver: Bool = state.withLock { state in
             state.maximumIdle = count
@@ -250,8 +255,8 @@ package final class ValueDirectory: Sendable {
         }
     }
 
-    /// Marks a file as suspect. The marker file makes the next start verify it, even if this
-    /// process ends first.
+    /// Marks a value file as possibly damaged. A marker file makes the next start verify it, even
+    /// if this process ends first.
     private func suspect(_ number: UInt32) {
         let isNew: Bool = state.withLock { state in
             guard !state.suspects.contains(number) else { return false }
@@ -264,7 +269,7 @@ package final class ValueDirectory: Sendable {
         fileSystem.close(marker)
     }
 
-    /// Records that no value in the suspect files is known to be damaged any more.
+    /// Removes the markers of possibly damaged value files, because no value in them is known to be damaged any more.
     func clearSuspects() {
         for number in state.withLock({ exchange(&$0.suspects, with: []) }) {
             try? fileSystem.remove(Self.path(number, ending: ".suspect"))
@@ -276,7 +281,8 @@ package final class ValueDirectory: Sendable {
     /// Asks the file system how much space is free; nil if it does not tell.
     var freeBytes: Int? { fileSystem.space()?.freeBytes }
 
-    /// Writes a repaired value over the damaged one. If the disk does not keep it, it stays a patch in memory.
+    /// Writes a repaired value over the damaged one. If it cannot be written and read back, the
+    /// repaired value stays in memory.
     func rewrite(_ bytes: [UInt8], at address: ValueAddress) {
         guard isInUse(address.file) else { return }
         let path: String = Self.path(address.file)
@@ -298,7 +304,8 @@ package final class ValueDirectory: Sendable {
         }
     }
 
-    /// Writes chunks and makes them durable. After an error, the same chunks can be written again.
+    /// Writes chunks of values to their value files and syncs them. After an error, the same chunks
+    /// can be written again.
     func write(_ chunks: [ValueChunk]) throws(FileError) {
         let createsFile: Bool = chunks.contains { $0.offset == 0 }
         if createsFile { try fileSystem.createDirectory(Self.name) }

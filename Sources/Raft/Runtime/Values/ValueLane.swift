@@ -5,10 +5,10 @@ internal import SwiftRaftPlatform
 /// The threads that read and write a member's value files.
 final class ValueLane: Sendable {
     private let writer: any BatchWorker<ValueJob>
-    /// Each item asks a reader to run one job of ``queue``.
+    /// The threads that load values. Each item submitted to one asks it to run the next job of ``queue``.
     private let readers: [any BatchWorker<Void>]
     private let queue: Locked<LoadQueue> = Locked(LoadQueue())
-    /// For each reader, the number of jobs that it has not finished.
+    /// For each reader thread, the number of value loads that it has been given and has not finished.
     private let backlogs: Locked<[Int]>
     /// True if recent reads took long enough to have come from the device, and not from the page cache.
     /// This is assumed at first, because large jobs on a slow disk could occupy every reader while
@@ -16,10 +16,10 @@ final class ValueLane: Sendable {
     private let isDiskSlow: Locked<Bool> = Locked(true)
 
     private static let readerCount: Int = 8
-    /// A read that takes longer than this is worth waking another thread for.
+    /// A read of a value that takes longer than this counts as slow, and is worth waking another reader thread for.
     private static let slowNanoseconds: UInt64 = 25_000
 
-    /// Starts the threads, unless there are `pools` to run on.
+    /// Starts the threads that read and write value files, unless there are shared thread `pools` to run on.
     /// - Parameter report: Called on any of the threads.
     init(pools: DiskPools?, report: @escaping @Sendable (ValueJob.Done) -> Void) {
         func worker<Item: Sendable>(_ name: String, _ run: @escaping @Sendable (Item) -> Void)
@@ -47,7 +47,8 @@ final class ValueLane: Sendable {
         }
     }
 
-    /// Queues a job. The state machine bounds the bytes that it loads and appends, and so the queues.
+    /// Queues a read or write of value files. The queues need no limit, because the state machine
+    /// bounds the bytes that it loads and appends.
     func submit(_ job: ValueJob) {
         guard job.loadCount > 0 else {
             _ = writer.submit(job)

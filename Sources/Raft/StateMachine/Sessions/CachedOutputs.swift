@@ -1,41 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The outputs that a group keeps for retries with a session stamp or a token.
+/// The outputs that a group keeps for retries of commands with a session stamp or an idempotency token.
 ///
 /// A state machine that moves data to other groups needs them, so that it can recognize those retries there. See
 /// ``StateMachine/wantsCachedOutputs``.
 public struct CachedOutputs: Sendable {
     /// The output of one command.
     public struct Output: Sendable {
-        /// The entry that executed the command, or zero if it was skipped and has no output.
+        /// The index of the log entry that executed the command, or zero if the command was skipped and has no output.
         public let index: LogIndex
         /// The serialized output, or `nil` if it was too long to keep.
         public let bytes: [UInt8]?
     }
 
-    /// The outputs of one open session.
+    /// The cached outputs of one open client session.
     public struct Session: Sendable {
         /// The session's id.
         public let id: SessionID
         /// The highest sequence number whose output the client no longer needs.
         public let acknowledgedThrough: UInt64
-        /// The outputs of the later commands, in order.
+        /// The outputs of the commands that the client has not acknowledged yet, by ascending sequence number.
         public let outputs: [(sequence: UInt64, output: Output)]
     }
 
-    /// The output of a command with a token.
+    /// The cached output of a command with an idempotency token.
     public struct Token: Sendable {
-        /// The token's value.
+        /// The bytes of the idempotency token.
         public let bytes: [UInt8]
-        /// The end of the token's window.
+        /// The cluster time at which the idempotency token expires, so that retries are no longer recognized.
         public let end: ClusterTime
         /// The command's output.
         public let output: Output
     }
 
-    /// The open sessions, in the same order on all members.
+    /// The open client sessions, in the same order on all members.
     public let sessions: [Session]
-    /// The tokens, in the same order on all members.
+    /// The remembered idempotency tokens with their outputs, in the same order on all members.
     public let tokens: [Token]
 
     init(_ table: SessionTable) {
@@ -53,10 +53,10 @@ public struct CachedOutputs: Sendable {
 }
 
 extension StateMachine where Self: ~Copyable {
-    /// Always `false`, because the member recognizes retries.
+    /// Always `false`, because the member recognizes retries, so the state machine needs no cached outputs.
     @inlinable
     public var wantsCachedOutputs: Bool { false }
 
-    /// Ignores the outputs.
+    /// Ignores the outputs that are cached for retries.
     public mutating func take(_ outputs: CachedOutputs) {}
 }

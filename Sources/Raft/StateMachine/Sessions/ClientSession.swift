@@ -33,7 +33,7 @@ public struct ClientSession: Sendable {
         self.window = min(max(window, 1), 1024)
     }
 
-    /// Starts a command and returns its stamp, or returns `nil` if the window is full.
+    /// Starts a command and returns its session stamp, or returns `nil` if too many commands are in flight.
     public mutating func begin() -> SessionStamp? {
         guard last - finishedThrough < window else { return nil }
         last += 1
@@ -41,7 +41,7 @@ public struct ClientSession: Sendable {
         return stamp(of: last)
     }
 
-    /// Returns the stamp for retrying an unfinished command.
+    /// Returns the session stamp for retrying an unfinished command.
     ///
     /// For a command that has finished or has not begun, members refuse the stamp without executing anything.
     public func stamp(of sequence: UInt64) -> SessionStamp {

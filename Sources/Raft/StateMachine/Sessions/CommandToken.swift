@@ -6,28 +6,28 @@
 /// that output and has no effect. Use 128 random bits per command to avoid collisions with other
 /// clients.
 public struct CommandToken: Hashable, Sendable {
-    /// The token's value, 1 to 64 bytes long.
+    /// The idempotency token's value, 1 to 64 bytes long.
     public let bytes: [UInt8]
     /// How long retries are recognized after the first execution, in milliseconds of cluster time.
     ///
     /// The range is one millisecond to one hour. The window of a retry is ignored.
     public let window: UInt32
 
-    /// The valid token lengths, in bytes.
+    /// The valid lengths of an idempotency token, in bytes.
     public static let lengths = 1...64
-    /// The valid windows, in milliseconds.
+    /// The valid lengths of the window in which retries are recognized, in milliseconds.
     public static let windows: ClosedRange<UInt32> = 1...3_600_000
-    /// The default window of two minutes, in milliseconds.
+    /// The default window in which retries are recognized: two minutes, in milliseconds.
     public static let defaultWindow: UInt32 = 120_000
-    /// The maximum number of tokens that a group remembers, for all clients together.
+    /// The maximum number of idempotency tokens that a group remembers, for all clients together.
     ///
     /// Limit each client to a share of this number per ``minimumRetention``, so that it cannot
     /// cause the other clients' tokens to be rejected.
     public static var capacity: Int { SessionLimits().tokens }
-    /// How long a token is safe from eviction by newer tokens, in milliseconds of cluster time.
+    /// How long an idempotency token is safe from eviction by newer tokens, in milliseconds of cluster time.
     public static var minimumRetention: UInt32 { UInt32(SessionLimits().tokenAge) }
 
-    /// Creates a token.
+    /// Creates an idempotency token, whose retries are recognized for `window` milliseconds.
     ///
     /// If the length is not in ``lengths`` or the window is not in ``windows``, a proposal with this token is rejected
     /// as ``ProposalError/Rejection/malformed``. To find out earlier, use ``init(validating:window:)``.
@@ -36,10 +36,10 @@ public struct CommandToken: Hashable, Sendable {
         self.window = window
     }
 
-    /// Creates a token, or returns `nil` if an argument is out of range.
+    /// Creates an idempotency token, or returns `nil` if an argument is out of range.
     /// - Parameters:
     ///   - bytes: The token's value, whose length must be in ``lengths``.
-    ///   - window: The window in milliseconds, which must be in ``windows``.
+    ///   - window: For how many milliseconds retries are recognized. It must be in ``windows``.
     public init?(validating bytes: [UInt8], window: UInt32 = defaultWindow) {
         self.init(bytes, window: window)
         guard isValid else { return nil }
@@ -49,7 +49,7 @@ public struct CommandToken: Hashable, Sendable {
 }
 
 extension CommandToken: WireCodable {
-    /// Reads a 4-byte window, a 1-byte length and the token's bytes.
+    /// Reads an idempotency token: a 4-byte retry window, a 1-byte length and the token's bytes.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         let offset = reader.position
         let window = try reader.read(UInt32.self)
@@ -61,7 +61,7 @@ extension CommandToken: WireCodable {
         self.init(try reader.read(count: length), window: window)
     }
 
-    /// Writes a 4-byte window, a 1-byte length and the token's bytes.
+    /// Writes the idempotency token: a 4-byte retry window, a 1-byte length and the token's bytes.
     public func write(to writer: inout ByteWriter) {
         writer.write(window)
         writer.write(UInt8(clamping: bytes.count))

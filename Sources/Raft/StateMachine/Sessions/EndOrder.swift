@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A binary min-heap of table slots, ordered by expiry time and then by insertion order.
+/// A binary min-heap of the idempotency token table's slots, ordered by expiry time and then by insertion order.
 struct EndOrder: Sendable {
     private struct Item: Sendable, Comparable {
         let end: ClusterTime
@@ -15,13 +15,14 @@ struct EndOrder: Sendable {
     private var items: [Item] = []
     private var nextNumber: UInt64 = 0
 
-    /// The slot that expires first.
+    /// The table slot of the idempotency token that expires first, and its expiry time.
     var first: (slot: Int, end: ClusterTime)? { items.first.map { ($0.slot, $0.end) } }
 
-    /// All slots, in order.
+    /// The table slots of all idempotency tokens, sorted by expiry time.
     /// - Complexity: O(n log n)
     var sorted: [Int] { items.sorted().map(\.slot) }
 
+    /// Adds the table slot of an idempotency token that expires at `end`.
     /// - Complexity: O(log n), or O(1) if the slot expires after all others.
     mutating func insert(_ slot: Int, at end: ClusterTime) {
         let item = Item(end: end, number: nextNumber, slot: slot)
@@ -35,6 +36,7 @@ struct EndOrder: Sendable {
         items[place] = item
     }
 
+    /// Removes and returns the table slot of the idempotency token that expires first.
     /// - Complexity: O(log n)
     mutating func popFirst() -> Int? {
         guard let first = items.first, let last = items.popLast() else { return nil }

@@ -7,7 +7,8 @@
 struct EndedSessions: Sendable {
     /// The sessions, in the order in which they ended.
     private var ids = Queue<SessionID>()
-    /// Used only for lookups, so its hash order cannot affect the replicated state.
+    /// Each ended session's highest executed sequence number. It is used only for lookups, so its
+    /// hash order cannot affect the replicated state.
     private var highest: [SessionID: UInt64] = [:]
     /// The sum of the ``SessionDigest`` hashes of all remembered sessions.
     private(set) var digest: UInt64 = 0
@@ -68,7 +69,7 @@ struct SessionDigest {
 }
 
 extension SessionTable.Session {
-    /// The bytes that a session counts toward the table's size limit, excluding its replies.
+    /// The bytes that a session counts toward the session table's size limit, excluding its cached replies.
     static let overhead = 128
 
     /// Returns the cached reply of a command that has been executed and not yet acknowledged.
@@ -94,7 +95,7 @@ extension SessionTable.Session {
 }
 
 extension SessionTable.Reply {
-    /// The bytes that this reply counts toward the table's size limit.
+    /// The bytes that this cached reply counts toward the session table's size limit.
     var byteCount: Int { 48 + (bytes?.count ?? 0) }
 
     func digest(of session: SessionID) -> UInt64 {

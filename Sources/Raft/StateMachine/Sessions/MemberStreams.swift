@@ -10,24 +10,25 @@
 /// A stream ends when a later incarnation of its member has a command in the log. It never expires.
 struct MemberStreams: Sendable {
     struct Entry: Sendable, Equatable {
-        /// The stream of the member's latest incarnation that has a command in the log.
+        /// The command stream of the member's latest incarnation that has a command in the log.
         var stream: StreamID
-        /// The stream's last sequence number in the log.
+        /// The highest sequence number of the member's command stream that is in the log.
         var last: UInt64
     }
 
-    /// One entry per member, sorted by member id. The entry that is cached in ``current`` may be
-    /// outdated.
+    /// Each member's command stream and last sequence number, sorted by member id. The element that
+    /// is cached in ``current`` may be outdated.
     private var settled: [Entry] = []
-    /// The entry of the last command's stream. It is cached, because most commands follow one of
-    /// the same stream.
+    /// The stream and last sequence number of the member that proposed the latest command. They are
+    /// cached, because most commands follow one from the same member.
     private var current = Entry(stream: StreamID(rawValue: 0), last: .max)
-    /// The index of ``current`` in ``settled``, or nil if that stream has ended.
+    /// The index in ``settled`` of the cached command stream (``current``), or nil if a later
+    /// incarnation of its member has ended that stream.
     private var place: Int?
 
-    /// Records the next command of the log.
-    /// - Returns: False if the command must be ignored, because it is a duplicate or its stream has
-    ///   ended.
+    /// Records the next command of the log as the latest of its member's command stream.
+    /// - Returns: False if the command must be ignored, because it is a duplicate or a later
+    ///   incarnation of its member has a command in the log.
     mutating func admit(_ stream: StreamID, _ sequence: UInt64) -> Bool {
         if stream != current.stream { turn(to: stream) }
         guard sequence > current.last else { return false }
@@ -35,14 +36,14 @@ struct MemberStreams: Sendable {
         return true
     }
 
-    /// The current entries, sorted by member id.
+    /// Each member's current command stream and last sequence number, sorted by member id.
     var entries: [Entry] {
         var entries = settled
         if let place { entries[place] = current }
         return entries
     }
 
-    /// Adds every member's stream to a hash, in order of members.
+    /// Adds every member's command stream and last sequence number to a hash, in order of member ids.
     func add(to hash: inout SessionDigest) {
         for index in settled.indices {
             let entry = index == place ? current : settled[index]
@@ -72,7 +73,7 @@ extension StreamID {
 }
 
 extension MemberStreams {
-    /// Reads what ``write(to:)`` wrote.
+    /// Reads every member's command stream and last sequence number, as ``write(to:)`` wrote them.
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         let count = try reader.read(UInt32.self)
         for _ in 0..<count {
@@ -86,7 +87,7 @@ extension MemberStreams {
         }
     }
 
-    /// Writes every member's stream.
+    /// Writes the number of members, and then each member's stream id and last sequence number.
     func write(to writer: inout ByteWriter) {
         let entries = entries
         writer.write(UInt32(entries.count))

@@ -6,24 +6,29 @@
 /// the same backup, or its commands would be taken for another client's. So each cluster skips a number of ids that is
 /// derived from its random cluster id, which all members know before they write their first snapshot.
 enum SessionIDRange {
-    /// Changes the bootstrap fingerprint of a backup. Members of releases that always skip ``leastSkip`` ids would
-    /// write a different first snapshot, so they must not bootstrap together with these.
+    /// Changes the fingerprint by which members check that they bootstrap from the same backup.
+    /// Members of older releases always skip ``leastSkip`` session ids and would write a different
+    /// first snapshot, so they must not bootstrap together with members of this release.
     static let fingerprintMask: UInt32 = 0x5E55_1D02
 
-    /// More than the old cluster can have issued since the backup.
+    /// The fewest session ids that a restored cluster skips. It is more than the old cluster can
+    /// have issued since the backup.
     private static let leastSkip: UInt64 = 1 << 32
-    /// Leaves ids below 2^53, which JavaScript and Lua can represent, for 127 generations of restores at least.
+    /// The random bits in the number of session ids that a restored cluster skips. This keeps ids below 2^53, which
+    /// JavaScript and Lua can represent, for at least 127 generations of restores.
     private static let randomBits: UInt64 = 46
 
-    /// Draws the id of a cluster that is bootstrapped from a backup.
+    /// Generates the random id of a cluster that is bootstrapped from a backup. A tag in its low 32
+    /// bits says that the cluster skips a random number of session ids.
     static func drawCluster(_ random: inout SplitMix64) -> ClusterID {
         let high = random.next()
         return ClusterID(high: high, low: random.next() << 32 | tag(high))
     }
 
-    /// How many ids a cluster skips after those in its backup.
+    /// Returns how many session ids a restored cluster skips after those in its backup.
     static func skip(in cluster: ClusterID) -> UInt64 {
-        // An id without the tag was drawn by an older release, whose members may have finished bootstrapping.
+        // A cluster id without the tag comes from an older release. Its members may have finished
+        // bootstrapping, so skip the same fixed number of session ids as they do.
         guard cluster.low & 0xFFFF_FFFF == tag(cluster.high) else { return leastSkip }
         return leastSkip + cluster.high >> (64 - randomBits)
     }

@@ -33,7 +33,7 @@ public struct SessionStamp: Hashable, Sendable {
     /// outstanding.
     public var acknowledgedThrough: UInt64
 
-    /// Creates a stamp.
+    /// Creates the stamp that identifies a command in a client session.
     public init(session: SessionID, sequence: UInt64, acknowledgedThrough: UInt64) {
         self.session = session
         self.sequence = sequence
@@ -49,7 +49,7 @@ extension SessionStamp: WireCodable {
         acknowledgedThrough = try reader.read()
     }
 
-    /// Writes 24 bytes.
+    /// Writes 24 bytes: the session, the sequence number and the acknowledged sequence number.
     public func write(to writer: inout ByteWriter) {
         writer.write(session.rawValue)
         writer.write(sequence)
@@ -68,12 +68,12 @@ public enum SessionOperation: Hashable, Sendable {
     /// Closes a session immediately.
     case close(SessionID)
 
-    /// The lifetime to use if the client does not specify one.
+    /// The idle time after which a session expires, if the client does not specify one.
     public static let defaultLifetime = Interval.seconds(60)
 }
 
 extension SessionOperation: WireCodable {
-    /// Reads a 1-byte case tag and an 8-byte argument.
+    /// Reads a session operation: a 1-byte case tag, and the lifetime or the session id in 8 bytes.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         let offset = reader.position
         let kind = try reader.read(UInt8.self)
@@ -86,7 +86,7 @@ extension SessionOperation: WireCodable {
         }
     }
 
-    /// Writes a 1-byte case tag and an 8-byte argument.
+    /// Writes the session operation: a 1-byte case tag, and the lifetime or the session id in 8 bytes.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .open(let lifetime):

@@ -3,12 +3,14 @@
 // Serialization. Equal tables produce equal bytes.
 extension SessionTable {
 
-    /// Writes the table of a group that has skipped no command and has never been a standby.
+    /// Writes the session table in the format for a group that has skipped no crashing command and
+    /// has never been a standby.
     package func write(to writer: inout ByteWriter) {
         ReplicatedMetadata(sessions: self).write(to: &writer)
     }
 
-    /// Writes what follows the ``SessionHeader`` and the ``StandbyState``.
+    /// Writes the ended sessions, the open sessions and the idempotency tokens. They follow the
+    /// ``SessionHeader`` and the ``StandbyState``.
     func writeBody(to writer: inout ByteWriter) {
         let ended = ended.all
         writer.write(UInt32(ended.count))
@@ -22,7 +24,7 @@ extension SessionTable {
         tokens.write(to: &writer)
     }
 
-    /// Reads what ``write(to:)`` wrote.
+    /// Reads a session table that ``write(to:)`` wrote.
     /// - Throws: If the bytes are not a valid table, or if the table exceeds `limits`.
     package init(
         from reader: inout ByteReader, _ limits: SessionLimits = SessionLimits()
@@ -30,7 +32,7 @@ extension SessionTable {
         self = try ReplicatedMetadata(from: &reader, limits).sessions
     }
 
-    /// Reads what ``writeBody(to:)`` wrote.
+    /// Reads the sessions and idempotency tokens that ``writeBody(to:)`` wrote, after their header has been read.
     init(_ header: SessionHeader, body reader: inout ByteReader, _ limits: SessionLimits)
         throws(DecodingFailure)
     {
@@ -49,13 +51,12 @@ extension SessionTable {
         tokens = try TokenTable(from: &reader, limits)
     }
 
-    /// Skips what ``write(to:)`` writes before the ended sessions.
+    /// Skips the header and any standby state of an encoded session table, up to the list of ended sessions.
     static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) {
         if try SessionHeader(from: &reader).hasStandbyState { _ = try reader.readCountedRange() }
     }
 
-    /// Rewrites the header of an encoded table for a new group that takes over this group's
-    /// clients.
+    /// Rewrites the header of an encoded session table for a new group that is restored from this group's backup.
     ///
     /// The member streams and skipped commands are dropped. The new group has different members,
     /// even if their ids are the same. It does not know the sessions that were opened after these

@@ -22,7 +22,7 @@ package struct SessionTable: Sendable {
     /// The cached result of an executed command.
     struct Reply: Sendable {
         let sequence: UInt64
-        /// Zero if the command was skipped and has no output.
+        /// The index of the log entry that executed the command; zero if the command was skipped and has no output.
         let index: LogIndex
         /// The serialized output, or nil if it was too long to cache.
         let bytes: [UInt8]?
@@ -30,7 +30,7 @@ package struct SessionTable: Sendable {
 
     struct Session: Sendable {
         let id: SessionID
-        /// In milliseconds.
+        /// The idle time after which the session expires, in milliseconds.
         let lifetime: Int64
         var lastUse: ClusterTime
         /// The client will not retry commands up to and including this sequence number.
@@ -41,7 +41,7 @@ package struct SessionTable: Sendable {
         var replies: [Reply] = []
     }
 
-    /// What to do with a command.
+    /// What to do with a command that may be a retry: execute it, answer it with its cached reply, or refuse it.
     enum Decision {
         case execute
         case answer(Reply)
@@ -57,7 +57,8 @@ package struct SessionTable: Sendable {
     /// The open sessions by slot. A free slot is nil.
     private var slots: [Session?] = []
     private var freeSlots: [Int] = []
-    /// Used only for lookups, so its hash order cannot affect the replicated state.
+    /// The index in `slots` of each open session. It is used only for lookups, so its hash order
+    /// cannot affect the replicated state.
     private var slotOfSession: [SessionID: Int] = [:]
     private var order = UseOrder()
     /// The sessions that have ended recently, oldest first.
@@ -65,9 +66,9 @@ package struct SessionTable: Sendable {
     /// No idle session expires before this time. See ``SessionLimits/grace``.
     private(set) var graceEnd = ClusterTime.zero
     private(set) var lastSweep = ClusterTime.zero
-    /// The time of the last entry.
+    /// The cluster time of the last applied log entry.
     private(set) var time = ClusterTime.zero
-    /// How many bytes the sessions take.
+    /// How many bytes the open sessions and their cached replies count toward the size limit.
     private(set) var byteCount = 0
     /// The sum of the ``SessionDigest`` hashes of all open sessions.
     private var digest: UInt64 = 0
@@ -76,7 +77,7 @@ package struct SessionTable: Sendable {
     /// The session command that is being executed, and whose reply has yet to be cached.
     private var underWay: (slot: Int, sequence: UInt64, index: LogIndex)?
 
-    /// Creates the table as it is before the first entry.
+    /// Creates an empty session table, as it is before the first log entry.
     package init(_ limits: SessionLimits = SessionLimits()) {
         self.limits = limits
         tokens = TokenTable(limits)
@@ -85,7 +86,8 @@ package struct SessionTable: Sendable {
     /// The number of open client sessions.
     package var count: Int { slotOfSession.count }
 
-    /// Whether a session or token would end if time jumped ahead. Expired sessions count until the next entry sweeps them.
+    /// Whether a client session or an idempotency token would end if cluster time jumped ahead.
+    /// Expired sessions count until the next entry removes them.
     package func hasClients(at now: ClusterTime) -> Bool {
         count > 0 || tokens.hasToken(openAt: now)
     }
@@ -93,7 +95,7 @@ package struct SessionTable: Sendable {
     /// The open sessions, sorted by id.
     var openSessions: [Session] { slots.compactMap { $0 }.sorted { $0.id < $1.id } }
 
-    /// A hash of the table. Different tables almost certainly have different hashes.
+    /// A hash of the session table. Different tables almost certainly have different hashes.
     /// - Complexity: O(members)
     @inline(__always)
     package var hash: UInt64 { digest(withReplies: true).value }
@@ -124,7 +126,7 @@ package struct SessionTable: Sendable {
 
     // MARK: Entries
 
-    /// Advances the table's time at the start of an entry.
+    /// Advances the session table's time at the start of a log entry.
     ///
     /// A session counts as ended from the first entry at which it has expired. It is removed
     /// lazily: when it is next used, when space is needed, or by a periodic sweep.
@@ -133,8 +135,8 @@ package struct SessionTable: Sendable {
         time = now
         tokens.expire(at: now, atMost: limits.tokenPurge)
         if kind == .termStart {
-            // The grace period is only for sessions that had not expired by the previous leader's
-            // last entry.
+            // A new leader's grace period is only for sessions that had not expired by the previous
+            // leader's last entry, so end the others first.
             sweep(at: before)
             graceEnd = ClusterTime(milliseconds: now.milliseconds + limits.grace)
         }
@@ -158,7 +160,7 @@ package struct SessionTable: Sendable {
 
     // MARK: Operations
 
-    /// Carries out an operation on a session.
+    /// Opens, renews or closes a client session.
     mutating func perform(
         _ operation: SessionOperation, at now: ClusterTime
     ) -> Result<SessionID, ProposalError> {
@@ -193,7 +195,8 @@ package struct SessionTable: Sendable {
 
     // MARK: Commands
 
-    /// Decides whether to execute, answer or refuse a command. After `.execute`, call ``keep(_:)``.
+    /// Decides whether to execute a session's command, answer it with its cached reply, or refuse
+    /// it. After `.execute`, call ``keep(_:)``.
     mutating func use(
         _ stamp: SessionStamp, at index: LogIndex, _ now: ClusterTime
     ) -> Decision {
@@ -231,7 +234,8 @@ package struct SessionTable: Sendable {
         makeRoom()
     }
 
-    /// Remembers that the command which was to be executed is skipped, so that a retry does not run it.
+    /// Records that the command which was about to be executed is skipped after crashes, so that a
+    /// retry does not run it.
     mutating func keepSkipped() {
         guard underWay != nil else { return tokens.keepSkipped() }
         underWay?.index = .zero
@@ -320,7 +324,7 @@ package struct SessionTable: Sendable {
 
     // MARK: Restoring
 
-    /// Moves the table's time forward without counting the difference against sessions and tokens.
+    /// Moves the session table's time forward without bringing client sessions and idempotency tokens closer to expiry.
     mutating func skipTime(to now: ClusterTime) {
         let skipped: Int64 = now.milliseconds - time.milliseconds
         guard skipped > 0 else { return }
@@ -333,8 +337,8 @@ package struct SessionTable: Sendable {
         (time, graceEnd) = (now, ClusterTime(milliseconds: graceEnd.milliseconds + skipped))
     }
 
-    /// Skips the session ids that a lost source cluster may have issued after its last shipped
-    /// entry.
+    /// When a standby is promoted, skips the session ids that its lost source cluster may have
+    /// issued after its last shipped entry.
     /// - Parameter salt: Differs between clusters that are promoted from the same state.
     mutating func skipSessionIDs(salt: UInt32) { nextSession &+= 1 << 32 + UInt64(salt) << 10 }
 

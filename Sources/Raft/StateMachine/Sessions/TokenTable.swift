@@ -8,7 +8,7 @@
 /// provided that it is too old to be retried (``SessionLimits/tokenAge``). Until then, new tokens
 /// are rejected, because rejecting a command does less harm than executing one twice.
 struct TokenTable: Sendable {
-    /// The record of an executed command with a token.
+    /// The record of an executed command with an idempotency token.
     struct Use: Sendable {
         let token: [UInt8]
         /// The ``SessionDigest`` of the command's bytes, which detects a token that is reused for
@@ -16,41 +16,43 @@ struct TokenTable: Sendable {
         let command: UInt64
         var index: LogIndex
         var begin: ClusterTime
-        /// The token is forgotten at this time.
+        /// The cluster time at which the idempotency token expires and is forgotten.
         var end: ClusterTime
         /// The serialized output, or nil if it was too long to cache.
         var reply: [UInt8]?
     }
 
     let limits: SessionLimits
-    /// The records by slot. A free slot is nil.
+    /// The records of executed commands with idempotency tokens. A free slot is nil.
     private var slots: [Use?] = []
     private var freeSlots: [Int] = []
-    /// Used only for lookups, so its hash order cannot affect the replicated state.
+    /// The index in `slots` of each idempotency token. It is used only for lookups, so its hash
+    /// order cannot affect the replicated state.
     private var slotOfToken: [Name: Int] = [:]
     private var ends = EndOrder()
 
-    /// Returns whether the window of any token is still open.
+    /// Returns whether any idempotency token has not expired at `now`.
     func hasToken(openAt now: ClusterTime) -> Bool {
         slots.contains { $0.map { $0.end > now } ?? false }
     }
 
-    /// How many bytes the tokens and replies take.
+    /// How many bytes the idempotency tokens and their cached replies count toward the size limit.
     private(set) var byteCount = 0
-    /// The sum of the ``SessionDigest`` hashes of all records.
+    /// The sum of the ``SessionDigest`` hashes of all idempotency token records, for the state checksum.
     private(set) var digest: UInt64 = 0
     /// The command that is being executed, and whose reply has yet to be cached.
     private var underWay: Use?
 
     init(_ limits: SessionLimits) { self.limits = limits }
 
-    /// The number of remembered tokens, including expired ones that have not been purged yet.
+    /// The number of remembered idempotency tokens, including expired ones that have not been purged yet.
     var count: Int { slotOfToken.count }
 
-    /// All records, sorted by expiry time.
+    /// The records of all idempotency tokens, sorted by expiry time.
     var uses: [Use] { ends.sorted.compactMap { slots[$0] } }
 
-    /// Decides whether to execute, answer or refuse a command. After `.execute`, call ``keep(_:)``.
+    /// Decides whether to execute a command with an idempotency token, answer it with its cached
+    /// reply, or refuse it. After `.execute`, call ``keep(_:)``.
     /// - Complexity: O(log n)
     mutating func use(
         _ token: CommandToken, for command: UInt64, at index: LogIndex, _ now: ClusterTime
@@ -81,13 +83,14 @@ struct TokenTable: Sendable {
         add(use)
     }
 
-    /// See ``SessionTable/keepSkipped()``.
+    /// Records that the command which was about to be executed is skipped after crashes, so that a
+    /// retry with its idempotency token does not run it.
     mutating func keepSkipped() {
         underWay?.index = .zero
         keep([])
     }
 
-    /// Purges at most `limit` expired tokens.
+    /// Purges at most `limit` expired idempotency tokens.
     /// - Complexity: O(log n) for each of them.
     mutating func expire(at now: ClusterTime, atMost limit: Int) {
         var left = limit
@@ -97,7 +100,7 @@ struct TokenTable: Sendable {
         }
     }
 
-    /// Moves the start and the end of every token's window forward by `milliseconds`.
+    /// Moves the start and the end of every idempotency token's retry window forward by `milliseconds`.
     /// - Complexity: O(n log n)
     mutating func postpone(by milliseconds: Int64) {
         let old: [Use] = uses
@@ -109,7 +112,7 @@ struct TokenTable: Sendable {
         }
     }
 
-    /// Evicts old tokens as needed, and returns whether another token now fits.
+    /// Evicts old idempotency tokens as needed, and returns whether another token now fits into the table.
     private mutating func makeRoom(at now: ClusterTime) -> Bool {
         // The size of the reply is not known yet, so reserve the maximum.
         let bytes = Use.overhead + CommandToken.lengths.upperBound + limits.replyBytes
@@ -143,7 +146,7 @@ struct TokenTable: Sendable {
 }
 
 extension TokenTable.Use {
-    /// The bytes that a record counts toward the size limit, excluding its token and reply.
+    /// The bytes that an idempotency token's record counts toward the size limit, excluding the token and its reply.
     static let overhead = 160
 
     var byteCount: Int { Self.overhead + token.count + (reply?.count ?? 0) }
@@ -174,7 +177,7 @@ extension TokenTable {
         }
     }
 
-    /// Skips one of the tokens that ``write(to:)`` writes.
+    /// Skips the record of one idempotency token in the format of ``write(to:)``.
     static func skipToken(in reader: inout ByteReader) throws(DecodingFailure) {
         _ = try reader.readCountedRange()
         _ = try reader.skip(4 * 8)
@@ -204,7 +207,7 @@ extension TokenTable {
     }
 }
 
-/// A dictionary key that hashes a token's bytes in one call. An array would hash them one by one.
+/// A dictionary key that hashes an idempotency token's bytes in one call. An array would hash them one by one.
 private struct Name: Hashable {
     private let bytes: [UInt8]
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Slots in the order in which they were last used: a doubly linked list in two arrays.
+/// The session table's slots from least to most recently used, for eviction. It is a doubly linked list in two arrays.
 struct UseOrder: Sendable {
     /// The links of the list, indexed by slot. ``none`` marks either end.
     private var next: [Int] = []
@@ -9,10 +9,10 @@ struct UseOrder: Sendable {
     private(set) var last: Int?
     private static let none = -1
 
-    /// The slot used after this one; nil if it is the last.
+    /// Returns the next slot in order of last use; nil if `slot` is the most recently used.
     func slot(after slot: Int) -> Int? { next[slot] == Self.none ? nil : next[slot] }
 
-    /// Puts a slot that is not in the list at its end.
+    /// Adds a slot that is not in the list as the most recently used one.
     mutating func append(_ slot: Int) {
         while next.count <= slot {
             next.append(Self.none)
@@ -24,7 +24,7 @@ struct UseOrder: Sendable {
         last = slot
     }
 
-    /// Takes a slot out of the list.
+    /// Removes a slot from the least-recently-used list.
     mutating func remove(_ slot: Int) {
         let before = previous[slot]
         let after = next[slot]
@@ -40,7 +40,7 @@ struct UseOrder: Sendable {
         }
     }
 
-    /// Moves a slot to the end.
+    /// Makes a slot the most recently used one.
     mutating func touch(_ slot: Int) {
         guard slot != last else { return }
         remove(slot)
