@@ -5,7 +5,7 @@
 /// It is reset whenever a leadership begins or ends. During one leadership, it admits the messages of each stream at
 /// most once, in order and without gaps.
 struct Admissions: Sendable {
-    /// The admission state of one forwarding member.
+    /// How far the leader has admitted the commands that one member forwards.
     private struct Entry: Sendable {
         let member: MemberID
         var stream: StreamID
@@ -14,30 +14,30 @@ struct Admissions: Sendable {
         var awaited: LogIndex?
     }
 
-    /// The commands of one admitted message.
+    /// The commands of one forwarded message that the leader has admitted.
     struct Forwarded: Sendable {
         let member: MemberID
         let count: Int
         let bytes: [UInt8]
     }
 
-    /// Sorted by member id.
+    /// One record for each member that forwards commands, sorted by member id.
     private var entries: [Entry] = []
     private var queue: Queue<Forwarded> = Queue()
     private let isCommand: CommandCheck
 
     init(isCommand: @escaping CommandCheck) { self.isCommand = isCommand }
 
-    /// Forgets everything when a leadership begins or ends.
+    /// Forgets all stream positions and queued commands when a leadership begins or ends.
     mutating func reset() {
         entries = []
         queue.removeAll()
     }
 
-    /// Queues a message's commands, if it is the next of its stream.
+    /// Queues the commands of a forwarded message, if the message is the next in its sender's sequence.
     /// - Returns: Whether commands were replaced by rejections, because this program cannot decode them.
     mutating func receive(_ forward: Forward, from peer: MemberID) throws(DecodingFailure) -> Bool {
-        // A command in the log that cannot be applied would stop every member, at every start.
+        // Check the commands first: one in the log that cannot be applied would stop every member, at every start.
         let isDecodable: Bool = try forward.check(isCommand)
         guard admit(forward, from: peer) else { return false }
         var bytes: [UInt8] = forward.bytes
@@ -50,16 +50,16 @@ struct Admissions: Sendable {
 
     var hasNext: Bool { !queue.isEmpty }
 
-    /// Removes the oldest queued commands, to be appended.
+    /// Removes and returns the oldest queued forwarded commands, for the leader to append.
     mutating func takeNext() -> Forwarded? { queue.popFirst() }
 
-    /// The message that tells a member how much of its stream was admitted; nil if it has sent nothing.
+    /// The acknowledgment that tells a member how many of its forwarded messages were admitted; nil if it sent none.
     func receipt(for peer: MemberID, in term: Term) -> ForwardAdmitted? {
         guard let entry = entries.first(where: { $0.member == peer }) else { return nil }
         return ForwardAdmitted(term: term, stream: entry.stream, position: entry.position)
     }
 
-    /// Returns whether a message is the next of its stream, and if so, advances the stream's position.
+    /// Returns whether a forwarded message is the next in its sender's sequence, and if so, counts it as admitted.
     private mutating func admit(_ forward: Forward, from member: MemberID) -> Bool {
         guard forward.stream.member == member else { return false }
         let index = position(of: member)
@@ -75,7 +75,7 @@ struct Admissions: Sendable {
         return true
     }
 
-    /// Records the index of the entry that holds a member's latest commands.
+    /// Records the index of the log entry that holds the latest commands that a member has forwarded.
     mutating func placed(_ member: MemberID, at index: LogIndex) {
         entries[position(of: member)].awaited = index
     }
@@ -85,7 +85,7 @@ struct Admissions: Sendable {
         entries.compactMap { entry in entry.awaited.map { (entry.member, $0) } }
     }
 
-    /// Returns the members whose latest commands are now committed, and stops tracking those commands.
+    /// Returns the members whose latest forwarded commands are now committed, and stops tracking those commands.
     mutating func committed(through index: LogIndex) -> [(MemberID, LogIndex)] {
         var members: [(MemberID, LogIndex)] = []
         for position in entries.indices {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Blocking use of a state machine outside a member.
+// Applies entries and writes backups synchronously, for tools that use a state machine without a running member.
 extension Applier where Machine: ~Copyable {
     mutating func applyAtOnce(_ entry: LogEntry, _ precautions: Precautions?) throws(RaftError) {
-        // No member has stream 0, so no outputs are kept.
+        // Await the commands of stream 0, which no member has, so that no command's output is kept.
         var applied: Applied? = try apply(entry, awaiting: StreamID(rawValue: 0), precautions)
         while applied == nil {
             try settleValues()

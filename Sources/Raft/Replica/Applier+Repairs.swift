@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Passes repairs between a member and its state machine.
+// Repairs damaged values on disk with copies from other members, and serves such copies to them.
 extension Applier where Machine: ~Copyable {
-    /// True if the active machine version guarantees that all members answer value requests and understand a logged
-    /// skip.
+    /// True if the active machine version guarantees that all members answer requests for copies of damaged values, and
+    /// understand a log entry that skips a command.
     private var isRepairVersionActive: Bool {
         tiering?.repairs.map { versions.machine >= $0.version } ?? false
     }
 
-    /// Enables the repair of single values, if the state machine supports it and a running member uses the directory.
+    /// Enables the repair of single damaged values, if the state machine supports that and a
+    /// running member uses the value directory.
     static func enableRepairs(in directory: ValueDirectory) {
         directory.damage.isEnabled =
             Machine._tiering?.repairs != nil && directory.options?.writesManifests == true
     }
 
-    /// Processes other members' value requests and replies, and answers the requests.
+    /// Answers other members' requests for copies of their damaged values, and processes the replies to this member's.
     /// - Returns: Whether more work can be done without waiting.
     @inline(never)
     mutating func exchangeValues(with member: inout Member, at now: Moment) -> Bool {
-        // Without value files, the donor answers immediately, so the number of messages per call is limited.
+        // Without value files, every request is answered immediately, so limit the number of messages per call.
         let messages = member.damage.inbox.prefix(values == nil ? ValueDonor.maximumAnswers : .max)
         member.damage.inbox.removeFirst(messages.count)
         for (peer, message) in messages {
@@ -43,7 +44,7 @@ extension Applier where Machine: ~Copyable {
         return donor.hasMore || member.hasValueMessages
     }
 
-    /// Advances the repairs of this member's values.
+    /// Advances the repairs of the damaged values in this member's value files.
     mutating func repairValues(of member: inout Member, at now: Moment) -> ValueWork {
         guard let values, let service = values.repairs, let hooks = tiering?.repairs,
             !values.files.hasFailed
@@ -98,7 +99,8 @@ extension Applier where Machine: ~Copyable {
         return false
     }
 
-    /// Fails the paused command. If it has changed the state already, the member replays its log without it.
+    /// Fails the paused command, which needs a lost value.
+    /// If the command has already changed the state, the member replays its log without the command.
     private mutating func skip(_ command: CommandPosition, _ member: inout Member) {
         guard tiering?.repairs?.abandon(&machine) == true else {
             return member.take(

@@ -9,24 +9,24 @@ package struct CapturedPart: Sendable {
     package let progress: CaptureProgress
     /// The number of metadata bytes before the state machine's bytes; nil unless the machine reads its state from disk.
     var preamble: Int?
-    /// If the snapshot is a manifest, the ``ManifestMark`` values of the bytes.
+    /// If the snapshot refers to value files, the encoded ``ManifestMark``s that locate addresses and notes in the bytes.
     var marks: [UInt8]?
 }
 
 /// The state of a snapshot capture that is in progress.
 struct Capturing {
-    /// The bytes that have been written but not yet returned in a part.
+    /// The snapshot bytes that have been encoded but not yet handed out for writing.
     var written = ByteWriter()
-    /// Encodes the state machine's bytes; nil if the capture is incremental.
+    /// Encodes the state machine's frozen state all at once; nil if the machine writes its snapshot incrementally.
     var rest: (@Sendable () throws(EncodingFailure) -> [UInt8])?
     var isFirst = true
-    /// The size of the previous part, which is used to reserve capacity for the next.
+    /// The size of the previous snapshot part, which is used to reserve capacity for the next part.
     var lastPartBytes = 0
-    /// The number of metadata bytes before the state machine's bytes.
+    /// The number of metadata bytes that precede the state machine's bytes in the snapshot.
     var preamble = 0
     /// True if the capture must be abandoned, because too much has changed since it began or the disk is full.
     var isOverrun = false
-    /// True once the machine has written all of a manifest, whose values may not be durable yet.
+    /// True once the machine has written a whole snapshot manifest, although the values in it may not be durable yet.
     var awaitsValues = false
 }
 
@@ -44,8 +44,8 @@ extension Applier where Machine: ~Copyable {
             return nil
         case .room: guard capturing?.isOverrun == true else { return nil }
         case .begin:
-            // End a capture that is left from a failed snapshot. Its cleanup is deferred work, which can delay the new
-            // one.
+            // End a capture that is left from a failed snapshot.
+            // Its cleanup is deferred work, which can delay the new snapshot.
             if capturing != nil { endCapture() }
             guard !isHalfway, machine.canBeginCapture else { return nil }
             guard values?.canBeginSnapshot ?? true else { return nil }
@@ -93,7 +93,7 @@ extension Applier where Machine: ~Copyable {
         return part
     }
 
-    /// Abandons the capture if the state machine reports an overrun.
+    /// Abandons the snapshot in progress if the state machine reports that too much has changed since it began.
     ///
     /// This is checked after every entry, so that a slow disk cannot make the capture retain unbounded memory.
     @inline(never)
@@ -159,7 +159,7 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
 }
 
 extension Applier where Machine: ~Copyable {
-    /// Returns a restoration that builds a state machine of this type from a snapshot.
+    /// Returns the closures with which recovery builds a state machine of this type from a snapshot.
     package static func restoration(
         _ environment: Machine.Environment, sessions: SessionLimits = SessionLimits(),
         abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256,
@@ -244,7 +244,7 @@ extension Applier where Machine: ~Copyable {
                     "the snapshot at index \(origin.last.index) cannot be read: \(error); run "
                         + "the version of this program that wrote it, or a newer one")
         }
-        // Not every read can throw, so the machine may have been built from bytes that could not be read.
+        // Check for a disk error: not every read can throw, so the machine may have been built from unreadable bytes.
         values?.endRestoring()
         if let failure = saved.failure ?? values?.files.failure ?? applier.durable?.failure {
             throw failure

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// What a driver calls for a machine with value files. Without them, each call does nothing.
+// The calls with which the event loop serves a state machine that keeps values in files.
+// For any other machine, each call does nothing.
 extension Applier where Machine: ~Copyable {
-    /// How far ahead of the applied index entries are preloaded. Values for later ones would be evicted before their use.
+    /// How many entries past the applied index get their values preloaded from disk.
+    /// Values for later entries would be evicted before their use.
     private static var preloadedEntries: UInt64 { 256 }
 
     package var hasValueFiles: Bool { values != nil }
@@ -10,7 +12,7 @@ extension Applier where Machine: ~Copyable {
     /// Whether large value files can be deleted as soon as snapshots no longer name them.
     var hasFilesToFree: Bool { values?.awaitsSnapshot ?? false }
 
-    /// Starts to load the values for entries that are being appended to the log.
+    /// Starts to load from disk the values that will be needed by entries that are being appended to the log.
     package func preload(_ entries: [LogEntry]) {
         guard let values, let tiering else { return }
         for entry in entries where entry.index.rawValue <= index.rawValue + Self.preloadedEntries {
@@ -21,15 +23,16 @@ extension Applier where Machine: ~Copyable {
         }
     }
 
-    /// Whether the next entry, or the rest of the current one, has to wait until a ``ValueJob`` finishes.
+    /// Whether applying the next entry, or the rest of the current one, must wait for disk work on the value files.
     package var waitsForValues: Bool { values?.holds(index.next) ?? false }
 
-    /// Records the result of a job. The job may belong to a state that has since been replaced.
+    /// Records the result of disk work on the value files. The job may belong to a state that has since been replaced.
     package func finish(_ done: ValueJob.Done, at now: Moment) {
         values?.finish(done, at: now.monotonic)
     }
 
-    /// Does the value file work of one event-loop iteration. Call it last, and then take the member's actions.
+    /// Does one event-loop iteration's loading, writing and repair of values on disk.
+    /// Call it last in the iteration, and then take the member's actions.
     /// - Parameter isBeingRead: Whether a read is paused. Such a read may hold pointers into cached values.
     package mutating func serveValues(
         of member: inout Member, isBeingRead: Bool, at now: Moment

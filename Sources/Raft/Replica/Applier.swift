@@ -7,12 +7,12 @@
 package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// The table of client sessions, which records the commands that have been executed.
     package var sessions: SessionTable { holder.table }
-    /// See ``ReplicatedMetadata/skipped``.
+    /// The commands that were skipped, until the log entries that decide to skip them are applied.
     package var skipped: [CommandPosition] { holder.skipped }
     let holder: ApplierState
-    /// The active versions.
+    /// The versions of the state machine's and the framework's behavior under which entries are applied now.
     package internal(set) var versions = Versions()
-    /// The versions that this program can run.
+    /// The state machine and framework versions that this program can run.
     package let abilities: Abilities
     /// The last entry applied.
     package internal(set) var index: LogIndex = .zero
@@ -20,11 +20,11 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     package internal(set) var now: ClusterTime = .zero
     /// A shared empty array. Generic code would need a type metadata lookup to create one for each entry.
     private let noOutputs: [AppliedCommand<Machine.Output>] = []
-    /// The number of steps after which applying an entry pauses. See ``ApplyContext/steps``.
+    /// The units of work, of about a microsecond each, after which applying an entry pauses. See ``ApplyContext/steps``.
     let steps: Int
     /// The entry that is partly applied, if any.
     var begun: Begun?
-    /// The standby step that is partly applied, if any.
+    /// The progress within a partly applied log shipping entry, by which a standby follows another cluster; nil if none.
     var standbyWork: StandbyApplier<Machine>?
     /// True while the entry after ``index`` is partly applied, so that the state corresponds to no log index.
     ///
@@ -36,21 +36,21 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     let disk = Machine._disk
     /// The snapshot from which a disk-backed state machine reads; nil if there is none.
     var stored: StoredState?
-    /// The snapshot that replaces `stored` when the partly applied entry is finished.
+    /// A newer snapshot for a disk-backed state machine to read from, once the partly applied entry is finished.
     var awaited: StoredState?
 
     /// The hooks of a state machine that supports value files; nil for other state machines.
     let tiering = Machine._tiering
-    /// nil unless the machine has value files.
+    /// Loads and writes the values that the state machine keeps on disk; nil unless the machine has value files.
     var values: ValueService?
-    /// nil unless the state machine is ``Durable``.
+    /// Controls a state machine that persists its own state; nil unless the machine is ``Durable``.
     let durable: (any DurableControl)?
-    /// nil unless another member waits for a value.
+    /// Answers other members' requests for copies of their damaged values; nil while no request waits.
     var donor: ValueDonor?
 
-    /// Whether entries that begin from now on report their commands in ``Applied/recorded``.
+    /// Whether entries that begin to be applied from now on report their executed commands in ``Applied/recorded``.
     var recordsCommands = false
-    /// nil if the member records no crashes.
+    /// Notes which command is running, so that a crash can be attributed to it; nil if the member records no crashes.
     var cursor: CommandCursor?
 
     /// The state machine. It is declared last, so that the other properties have fixed offsets in generic code.
@@ -65,7 +65,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     package struct Applied: Sendable {
         /// The outcomes of the awaited commands, normally those of this incarnation, in log order.
         package let outputs: [AppliedCommand<Machine.Output>]
-        /// The sequence of the last of the outputs, if any.
+        /// The sequence number of the last command in `outputs`, if any.
         let lastSequence: UInt64?
         /// Whether any of the entry's commands involved client sessions.
         package let hasSessions: Bool
@@ -75,7 +75,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         package let version: MachineVersion
         /// Whether the state machine holds much data in memory that it could read from a snapshot instead.
         package let wantsSnapshot: Bool
-        /// The executed commands of all members, if the entry was recorded.
+        /// The entry's executed commands, whichever member proposed them; nil unless commands are being recorded.
         let recorded: RecordedEntry?
     }
 
@@ -113,7 +113,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         self.steps = steps
     }
 
-    /// Whether bytes can be applied as a command.
+    /// A check of whether encoded bytes are a command that this state machine can apply.
     package static var commandCheck: CommandCheck {
         { Machine.canApply($0, keepsOutput: $1) }
     }
@@ -143,7 +143,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// - Parameters:
     ///   - entry: The committed entry after ``index``.
     ///   - stream: The stream whose commands' outputs are returned; nil for all streams.
-    ///   - precautions: From ``Replica/precautions(for:)``.
+    ///   - precautions: The commands of the entry to skip after a crash, from ``Replica/precautions(for:)``.
     /// - Returns: nil if the entry is only partly applied. Continue it with ``proceed()``.
     /// - Throws: `undecodableEntry` if this version of the state machine cannot decode the entry, or
     ///   `unsupportedMachineVersion` if the entry raises the machine version to one that this program cannot run. The
@@ -159,9 +159,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return try execute(entry, awaiting: stream, precautions)
     }
 
-    /// Begins or continues an entry.
+    /// Begins to apply an entry, or continues the partly applied one.
     ///
-    /// These steps are combined, because generic code looks up this type's metadata for each call.
+    /// One function does both, because generic code looks up this type's metadata for each call.
     @inline(never)
     mutating func applyOrProceed(
         _ entry: LogEntry, awaiting stream: StreamID, _ precautions: Precautions?,
@@ -248,10 +248,10 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         return CommandPosition(index: begun.entry.index, offset: offset)
     }
 
-    /// Adds a command of the entry in progress to ``ReplicatedMetadata/skipped``.
+    /// Records that a command of the entry in progress was skipped, in ``ReplicatedMetadata/skipped``.
     mutating func noteSkip(of command: CommandPosition) { holder.skipped.append(command) }
 
-    /// Removes a command from ``ReplicatedMetadata/skipped``.
+    /// Forgets that a command was skipped, once the log entry that decides to skip it is applied.
     package mutating func forgetSkip(of command: CommandPosition) {
         holder.skipped.removeAll { $0 == command }
     }
@@ -269,7 +269,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     private mutating func carryOut(
         _ batch: inout ApplyBatch<Machine>, of entry: LogEntry
     ) throws(RaftError) -> Bool {
-        // Swap the streams instead of copying them. A second reference would cause a copy on the first write.
+        // Move the members' command streams into the batch by a swap.
+        // A second reference would cause a copy on the first write.
         swap(&batch.streams, &holder.table.streams)
         machine.applyBatch(&batch)
         if batch.skipped != nil { skipCommands(of: &batch) }

@@ -2,17 +2,17 @@
 
 /// Hands out committed entries in order, and tracks how far the state machine has applied them.
 struct ApplyQueue: Sendable {
-    /// Why the next committed entry cannot be handed out.
+    /// Why the next committed entry cannot be passed to the state machine.
     enum Obstacle {
         /// The entry is only on disk. The caller must start a read, and report it with ``finishRead(from:_:commit:)``.
         case evicted(LogIndex)
-        /// The entry is at the limit of the ``ApplyGate``.
+        /// The ``ApplyGate`` holds the entry back, because a command in it crashes members or may have to be skipped.
         case held(LogEntry)
     }
 
-    /// The last entry that was reported as applied. It is never after `dispatched`.
+    /// The last entry that the state machine has applied. It is never after `dispatched`.
     private(set) var applied: LogIndex
-    /// The time of the entry at ``applied``.
+    /// The cluster timestamp of the last applied entry.
     private(set) var appliedTime: ClusterTime
     /// The state machine's next timer, as of ``applied``.
     private(set) var machineDeadline: ClusterTime?
@@ -20,11 +20,12 @@ struct ApplyQueue: Sendable {
     var holdsReads: Bool = false
     /// True while a blocking state machine is so far behind that the leader accepts no commands.
     var isBackedUp: Bool = false
-    /// True once an entry that installs a standby's copy has been handed out. The later entries are for the new state.
+    /// True once the entry has been handed out that replaces a standby's state with a snapshot of its source cluster.
+    /// Later entries wait for the new state.
     var awaitsCopy: Bool = false
-    /// The last entry that was handed out.
+    /// The last entry that was handed to the state machine to be applied.
     private(set) var dispatched: LogIndex
-    /// The entries after `dispatched` that were read from disk.
+    /// The committed entries that were read back from disk and are the next to be applied.
     private(set) var readBack: Queue<LogEntry> = Queue()
     private var isReadingBack: Bool = false
     /// The index that must be applied for the member to count as caught up; nil until it follows a leader.
@@ -38,7 +39,7 @@ struct ApplyQueue: Sendable {
         machineDeadline = recovered.state?.restored.deadline
     }
 
-    /// True while an entry is handed out and not yet applied.
+    /// True while an entry has been handed to the state machine and is not applied yet.
     var hasDispatched: Bool { applied < dispatched }
 
     /// The latest cluster time at which no timer of the state machine is due.
@@ -52,13 +53,13 @@ struct ApplyQueue: Sendable {
         return ClusterTime(milliseconds: deadline.milliseconds - 1)
     }
 
-    /// Whether an entry up to `limit` can be handed out, or needs a read that has not started.
+    /// Whether an entry up to `limit` is ready to be applied, or needs a disk read that has not started.
     @inline(__always)
     func hasEntries(through limit: LogIndex) -> Bool {
         dispatched < limit && !awaitsCopy && (!readBack.isEmpty || !isReadingBack)
     }
 
-    /// Hands out about `maximumBytes` of committed entries, all of them before `gate`.
+    /// Takes about `maximumBytes` of committed entries to be applied, all of them before the index `gate`.
     @inline(__always)
     mutating func take(
         from window: LogWindow, commit: LogIndex, gate: LogIndex, maximumBytes: Int
@@ -81,7 +82,7 @@ struct ApplyQueue: Sendable {
         return (taken, nil)
     }
 
-    /// Queues the committed entries of a read from disk, if they are still the next ones.
+    /// Queues the committed entries that were read back from disk, if they are still the next ones to apply.
     mutating func finishRead(from first: LogIndex, _ entries: [LogEntry], commit: LogIndex) {
         isReadingBack = false
         guard first == dispatched.next + readBack.count else { return }
@@ -97,7 +98,8 @@ struct ApplyQueue: Sendable {
         self.machineDeadline = machineDeadline
     }
 
-    /// Whether the commit index that was passed to the first call has been applied.
+    /// Whether the member has caught up: it has applied the commit index that was passed to the
+    /// first call of this method.
     mutating func catchesUp(with commit: LogIndex) -> Bool {
         let goal: LogIndex = goal ?? commit
         self.goal = goal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Tracks which commands of each proposed batch still lack an outcome. It is the part of ``ProposalCallers`` that is not generic.
+/// Tracks which commands of each proposed batch still lack an outcome. It is the non-generic part of ``ProposalCallers``.
 struct AwaitedBatches {
     enum Caller {
         /// The boxed completion of a batch of commands.
@@ -12,7 +12,7 @@ struct AwaitedBatches {
         let first: UInt64
         let count: Int
         fileprivate var unfinished: Int
-        /// The commands that failed while others of the batch still waited.
+        /// The sequence numbers of the commands that failed while other commands of the batch still waited.
         fileprivate var givenUp: [Range<UInt64>] = []
         let caller: Caller
 
@@ -27,14 +27,14 @@ struct AwaitedBatches {
         }
     }
 
-    /// In order of sequences; finished batches are dropped from the front.
+    /// The proposed batches, ordered by sequence number. Finished batches are dropped from the front.
     private var batches: Queue<Batch> = Queue()
 
     var isEmpty: Bool { batches.isEmpty }
 
     subscript(slot: Int) -> Batch { batches[slot] }
 
-    /// Adds a batch whose commands follow those of the last one.
+    /// Adds a proposed batch, whose sequence numbers must follow those of the previous batch.
     mutating func append(_ sequences: Range<UInt64>, _ caller: Caller) {
         batches.append(
             Batch(
@@ -42,19 +42,20 @@ struct AwaitedBatches {
                 caller: caller))
     }
 
-    /// Records that commands have outcomes. This invalidates all slots.
+    /// Records that `count` commands of the batch at position `slot` have outcomes.
+    /// The positions of all batches may change.
     mutating func finish(_ count: Int, in slot: Int) {
         batches[slot].unfinished -= count
         while !batches.isEmpty, batches[0].unfinished == 0 { batches.removeFirst(1) }
     }
 
-    /// Records that commands have failed. This invalidates all slots.
+    /// Records that commands of the batch at position `slot` have failed. The positions of all batches may change.
     mutating func giveUp(_ sequences: Range<UInt64>, in slot: Int) {
         batches[slot].givenUp.append(sequences)
         finish(sequences.count, in: slot)
     }
 
-    /// Returns the slot of the unfinished batch that holds a sequence number, if any.
+    /// Returns the queue position of the unfinished batch that holds a command's sequence number, if any.
     ///
     /// Outcomes arrive nearly in order, so the first batch is checked before the binary search.
     func slot(of sequence: UInt64) -> Int? {

@@ -5,9 +5,11 @@
 /// Followers normally learn of a commit with the next entry. If none comes, their watchers must not wait for a heartbeat.
 struct CommitAnnouncer: Sendable {
     private var urgentEntry: LogIndex?
-    /// When to announce that the last entry is committed; nil if the followers know, or will with a newer entry.
+    /// When to tell the followers that the last entry is committed; nil if they know, or will learn
+    /// it with a newer entry.
     private(set) var deadline: MonotonicTime?
 
+    /// How long a leader delays announcing a commit.
     /// A client that writes sequentially sends its next command within this time, so it causes no extra message.
     private static var delay: Interval { .milliseconds(2) }
 
@@ -16,7 +18,7 @@ struct CommitAnnouncer: Sendable {
     /// This is for entries that followers wait for: reads wait for a tick, and commands for the first entry of a term.
     mutating func expedite(_ index: LogIndex) { urgentEntry = index }
 
-    /// Cancels the delayed announcement, because a new entry carries the commit index.
+    /// Cancels the delayed announcement of the commit index, because the new entry carries that index to the followers.
     mutating func entryAppended() { deadline = nil }
 
     /// Returns whether to announce a new commit index now.
@@ -30,7 +32,7 @@ struct CommitAnnouncer: Sendable {
         return true
     }
 
-    /// Returns true once when the delayed announcement is due.
+    /// Returns true once, when it is time for the delayed announcement of the commit index.
     mutating func takeDue(at now: MonotonicTime) -> Bool {
         guard let due = deadline, now >= due else { return false }
         deadline = nil

@@ -15,7 +15,7 @@ struct DeadlineQueue: Sendable {
     /// The earliest deadline; nil if the queue is empty.
     var next: MonotonicTime? { heap.first?.time }
 
-    /// Adds a number.
+    /// Adds a request's number with its deadline.
     /// - Complexity: O(log n)
     mutating func insert(_ number: UInt64, at time: MonotonicTime) {
         heap.append(Item(time: time, number: number))
@@ -26,7 +26,7 @@ struct DeadlineQueue: Sendable {
         }
     }
 
-    /// Removes and returns the number with the earliest deadline, if that deadline has passed.
+    /// Removes and returns the request number with the earliest deadline, if that deadline has passed.
     /// - Complexity: O(log n)
     mutating func popDue(at now: MonotonicTime) -> UInt64? {
         guard let first = heap.first, first.time <= now else { return nil }

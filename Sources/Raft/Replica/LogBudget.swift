@@ -16,11 +16,11 @@ public enum LogSpace: UInt8, Sendable {
 struct LogBudget: Sendable {
     /// The disk space that the log has taken while the disk was full, and that no snapshot has freed.
     var usedBytes: Int = 0
-    /// The space for each of the first two levels of ``LogSpace``.
+    /// How many bytes the log may grow on a full disk at each of the first two ``LogSpace`` levels, sufficient and low.
     private var levelBytes: Int = 0
     var segmentBytes: Int = 0
 
-    /// An upper bound for the disk space of some entries, each of which may be a batch of its own.
+    /// An upper bound for the disk space of some log entries, each of which may be written as a padded batch of its own.
     static func cost(ofEntries count: Int, byteCount: Int) -> Int {
         byteCount + count * (BatchHeader.length + SegmentHeader.blockLength)
     }
@@ -31,7 +31,7 @@ struct LogBudget: Sendable {
 
     var needsSnapshot: Bool { usedBytes > levelBytes / 2 }
 
-    /// The free space to keep in addition to the space for a snapshot.
+    /// The free disk space to keep for the log, in addition to the space for a snapshot.
     ///
     /// It includes two segments, because data can grow by that much before the disk counts as full.
     var reserve: Int { 2 * levelBytes + 2 * segmentBytes }

@@ -6,17 +6,17 @@
 /// new leader would be just as busy. So missing heartbeats do not cause an election during that time, and reads keep
 /// waiting.
 struct LongEntry: Sendable {
-    /// The time spent on the current entry.
+    /// The time spent applying the current entry.
     private var nanoseconds: UInt64 = 0
-    /// The index of the entry before the current one.
+    /// The index of the entry before the one that is being applied.
     private var applied: LogIndex = .zero
 
-    /// The longest that another member is assumed to lag behind this one.
+    /// The longest that another member is assumed to lag behind this one in applying a slow entry.
     private static var maximumLag: Interval { .seconds(5) }
 
     func isUnderWay(after applied: LogIndex) -> Bool { nanoseconds > 0 && applied == self.applied }
 
-    /// Adds the duration of a slice of applying that has just ended.
+    /// Adds the duration of the latest slice of work on the entry that is being applied.
     /// - Parameter silentSince: When the leader's next heartbeat was due; nil if this member follows no leader.
     /// - Returns: The time until which other members may be busy with the entry; nil if the entry has taken less than
     ///   `threshold`.

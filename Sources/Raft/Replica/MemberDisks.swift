@@ -13,12 +13,13 @@ struct MemberDisks: Sendable {
     /// The peers whose last frame reported a full disk. A leader's frame reports the state of the whole group.
     private var fullMembers: [MemberID] = []
 
-    /// The full peers whose ``LogSpace`` is not sufficient, and since when. Never iterated, so hash order does not
-    /// matter.
+    /// The peers with full disks that are running out of space for their logs, and since when.
+    /// Never iterated, so hash order does not matter.
     private var shortMembers: [MemberID: (space: LogSpace, since: MonotonicTime)] = [:]
     var logBudget: LogBudget = LogBudget()
 
-    /// How long a full group waits for the snapshot of a member that it does not need for a majority.
+    /// How long a group with full disks restricts writes for the snapshot of a member that it does
+    /// not need for a majority.
     static var snapshotWait: Interval { .seconds(30) }
 
     var isAnyFull: Bool { isFull || !fullMembers.isEmpty }
@@ -37,7 +38,7 @@ struct MemberDisks: Sendable {
         return true
     }
 
-    /// Records what a frame says about its sender's disk.
+    /// Records whether a frame's sender has a full disk, and how much more log it can store.
     /// - Returns: Whether the sender was full and has free space again.
     mutating func heard(from peer: MemberID, isFull: Bool, _ space: LogSpace, at now: MonotonicTime)
         -> Bool
@@ -53,7 +54,7 @@ struct MemberDisks: Sendable {
         return !isFull
     }
 
-    /// See ``Replica/refusesGrowth(at:)``.
+    /// Whether commands that add data are refused for lack of disk space. See ``Replica/refusesGrowth(at:)``.
     func refusesGrowth(_ core: RaftCore, at now: MonotonicTime) -> Bool {
         guard core.leadership != nil else {
             return core.leader.map { fullMembers.contains($0) } ?? false
@@ -62,7 +63,7 @@ struct MemberDisks: Sendable {
         return !core.configuration.quorumSatisfies { $0 == core.id || hasSpace($0, core, at: now) }
     }
 
-    /// Returns the group's log space: the best level that both the leader and a majority have.
+    /// Returns how much more log the group can store: the best level that both the leader and a majority have.
     ///
     /// While the group refuses growth, the other responsive members count too, because a member whose log has used the
     /// space for its next snapshot cannot recover by itself. Each counts only for `snapshotWait`, so the group waits

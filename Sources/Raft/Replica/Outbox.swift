@@ -7,7 +7,7 @@ struct OutboxChunk: Sendable {
     let count: Int
     let bytes: [UInt8]
 
-    /// The sequences of all its commands.
+    /// The sequence numbers of all commands in the chunk.
     var sequences: Range<UInt64> { first..<first + UInt64(count) }
 }
 
@@ -30,7 +30,8 @@ struct Outbox: Sendable {
         let chunk: OutboxChunk
         let accepted: MonotonicTime
         var state: State
-        /// True if the caller has stopped waiting. For a sent chunk, it is told that the outcome is unknown.
+        /// True if the caller has stopped waiting.
+        /// If the commands were sent, the caller is told that their outcome is unknown.
         var isAbandoned = false
     }
 
@@ -43,31 +44,31 @@ struct Outbox: Sendable {
     private var waiting = Queue<Waiting>()
     private var sentCount = 0
     private var lastPosition: UInt64 = 0
-    /// The term in which the sent chunks were sent.
+    /// The term of the leader to which the unresolved commands were sent.
     private(set) var sentTerm = Term.zero
     /// The total size of all queued and sent commands, in bytes.
     private(set) var byteCount = 0
     /// The size of the sent commands whose outcome is not known yet, in bytes.
     private(set) var sentBytes = 0
-    /// The callers' deadlines, keyed by the first sequence number of each chunk.
+    /// The callers' deadlines, keyed by the first sequence number of each chunk of commands.
     private var deadlines = DeadlineQueue()
-    /// The first sequence numbers of the chunks that callers have withdrawn in this event-loop iteration.
+    /// The first sequence numbers of the chunks of commands that callers have cancelled in this event-loop iteration.
     private var withdrawn: [UInt64] = []
-    /// The sequence of the next command in this incarnation's stream.
+    /// The sequence number of the next command that this member proposes. It starts at 1 after every restart.
     private(set) var nextSequence: UInt64 = 1
 
     var isEmpty: Bool { waiting.isEmpty }
     var hasQueued: Bool { sentCount < waiting.count }
     var hasSent: Bool { sentCount > 0 }
 
-    /// Assigns the next sequences to `count` commands.
+    /// Assigns the next sequence numbers to `count` commands.
     mutating func takeSequences(_ count: Int) -> Range<UInt64> {
         let first: UInt64 = nextSequence
         nextSequence += UInt64(count)
         return first..<nextSequence
     }
 
-    /// Queues a chunk.
+    /// Queues a chunk of proposed commands until it can be sent to a leader.
     /// - Parameter deadline: The caller's own deadline, if any. The member's timeouts apply as well.
     mutating func accept(
         _ chunk: OutboxChunk, at now: MonotonicTime, deadline: MonotonicTime? = nil
@@ -80,10 +81,11 @@ struct Outbox: Sendable {
         deadlines.forget(allBut: waiting.count) { Self.position(of: $0, in: waiting) != nil }
     }
 
-    /// Whether queued chunks may be sent in a term. They may not while chunks sent in another term are unresolved.
+    /// Whether queued commands may go to the leader of a term.
+    /// They may not while commands sent in another term are unresolved.
     func maySend(in term: Term) -> Bool { sentCount == 0 || sentTerm == term }
 
-    /// Takes the next queued chunk to send it in a term.
+    /// Takes the next queued chunk of commands, and marks it as sent to the leader of a term.
     mutating func send(
         in term: Term, at now: MonotonicTime
     ) -> (chunk: OutboxChunk, position: UInt64)? {
@@ -100,7 +102,8 @@ struct Outbox: Sendable {
         return (waiting[sentCount - 1].chunk, lastPosition)
     }
 
-    /// Returns the sent chunks after a position, up to about `byteCount` bytes, and marks them as sent again now.
+    /// Returns about `byteCount` bytes of the commands that were sent after a message position, and
+    /// marks them as resent now.
     mutating func sentAgain(
         after position: UInt64, byteCount: Int, at now: MonotonicTime
     ) -> [(chunk: OutboxChunk, position: UInt64)] {
@@ -118,7 +121,7 @@ struct Outbox: Sendable {
         return again
     }
 
-    /// When the first sent chunk after a position was last sent; nil if there is none.
+    /// When the first unresolved chunk of commands after a message position was last sent; nil if there is none.
     ///
     /// Only the first chunk counts. Newer chunks may be sent continuously after a lost one, and would hide the loss.
     func lastSent(after position: UInt64) -> MonotonicTime? {
@@ -141,9 +144,9 @@ struct Outbox: Sendable {
         }
     }
 
-    /// Records that an entry of a term was applied, and queues the chunks that were sent in an earlier term again.
+    /// Records that an entry of a term was applied, and queues the commands that were sent in an earlier term again.
     ///
-    /// Those chunks were not applied before this entry, so they can no longer appear in the log.
+    /// Those commands were not applied before this entry, so they can no longer appear in the log.
     mutating func applied(term: Term) {
         guard sentCount > 0, term > sentTerm else { return }
         var requeued: [Waiting] = []
@@ -164,7 +167,7 @@ struct Outbox: Sendable {
         sentBytes = 0
     }
 
-    /// Fails the chunks that have waited too long.
+    /// Fails the chunks of commands that have waited too long for a leader or for their outcome.
     /// - Parameters:
     ///   - queuedBefore: Queued chunks accepted by this time are rejected. They are certainly not executed.
     ///   - sentBefore: Sent chunks accepted by this time are reported as unknown; nil to keep waiting for all of them.
@@ -187,12 +190,13 @@ struct Outbox: Sendable {
         return (rejected, unknown)
     }
 
-    /// Records that a caller has withdrawn the chunk that begins with a sequence number.
+    /// Records that a caller has cancelled the chunk of commands that begins with a sequence number.
     mutating func withdraw(_ first: UInt64) {
         withdrawn.append(first)
     }
 
-    /// Fails the chunks withdrawn since the last call. Queued ones are rejected, and sent ones have an unknown outcome.
+    /// Fails the commands that callers have cancelled since the last call.
+    /// Queued commands are rejected, and sent ones have an unknown outcome.
     mutating func giveUpWithdrawn() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         guard !withdrawn.isEmpty else { return ([], []) }
         defer { withdrawn.removeAll() }
@@ -211,7 +215,7 @@ struct Outbox: Sendable {
         return (takesBack ? takeBack { $0.isAbandoned } : [], unknown)
     }
 
-    /// Fails the chunks whose caller's deadline has passed.
+    /// Fails the commands whose caller's deadline has passed.
     mutating func giveUpOverdue(
         at now: MonotonicTime
     ) -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
@@ -219,13 +223,13 @@ struct Outbox: Sendable {
         return giveUpWithdrawn()
     }
 
-    /// Whether ``giveUpWithdrawn()`` or ``giveUpOverdue(at:)`` has anything to do.
+    /// Whether a caller has cancelled commands or a caller's deadline has passed, so that commands may have to be failed.
     @inline(__always)
     func hasWithdrawals(at now: MonotonicTime) -> Bool {
         !withdrawn.isEmpty || deadlines.next.map { $0 <= now } == true
     }
 
-    /// The earliest time at which ``expire(queuedBefore:sentBefore:)`` or a caller's deadline may fail a chunk, if any.
+    /// The earliest time at which a timeout or a caller's deadline may fail a pending command, if any.
     func nextExpiry(queuedFor: Interval, sentFor: Interval?) -> MonotonicTime? {
         var next: MonotonicTime?
         if hasQueued { next = waiting[sentCount].accepted + queuedFor }
@@ -238,7 +242,7 @@ struct Outbox: Sendable {
         return next
     }
 
-    /// Fails all chunks, because the member is stopping.
+    /// Fails all pending commands, because the member is stopping.
     mutating func close() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         let sent = waiting.elements.prefix(sentCount)
         let queued = waiting.elements.dropFirst(sentCount)
@@ -251,7 +255,8 @@ struct Outbox: Sendable {
         )
     }
 
-    /// Removes the queued chunks that match a condition, and returns their sequences. They are certainly not executed.
+    /// Removes the unsent chunks of commands that match a condition, and returns their sequence numbers.
+    /// Those commands are certainly not executed.
     private mutating func takeBack(where condition: (Waiting) -> Bool) -> [Range<UInt64>] {
         var taken: [Range<UInt64>] = []
         var kept: [Waiting] = []

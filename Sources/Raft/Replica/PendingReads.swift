@@ -9,12 +9,13 @@ struct PendingReads: Sendable {
         let accepted: MonotonicTime
         var tokens: [UInt64]
         var state: State
-        /// A read index that was not committed when the leader sent it. The round keeps asking, in case disks are stalled.
+        /// A read index that was not committed when the leader sent it.
+        /// The reads keep asking for a confirmed one, in case disks are stalled.
         var offer: (index: LogIndex, clock: ClusterTime)?
     }
 
     private enum State: Sendable {
-        /// The round needs a request: none has been sent, or the last one was refused or lost.
+        /// These reads need a read index request: none has been sent, or the last one was refused or lost.
         case unasked
         case asked(Term, at: MonotonicTime)
         /// The leader has confirmed this read index, at this cluster time on its clock.
@@ -26,10 +27,11 @@ struct PendingReads: Sendable {
     private(set) var count = 0
     /// When the latest confirmed and answered read was accepted. The state was current at that time or later.
     var lastFresh: MonotonicTime?
-    /// The callers' deadlines. `limited` holds the tokens of the waiting reads that have one.
+    /// The deadlines that callers have set for their reads.
+    /// `limited` holds the tokens of the waiting reads that have one.
     private var deadlines = DeadlineQueue()
     private var limited: Set<UInt64> = []
-    /// The tokens of cancelled reads that are still in their rounds. They must not be reported.
+    /// The tokens of cancelled reads that have not been removed from `rounds` yet. They must not be reported.
     private var withdrawn: Set<UInt64> = []
 
     /// Creates an empty set of reads.
@@ -39,7 +41,7 @@ struct PendingReads: Sendable {
 
     var isEmpty: Bool { rounds.isEmpty }
 
-    /// Adds a read to the round of this event-loop iteration.
+    /// Adds a read. The reads of one event-loop iteration share one read index request.
     /// - Parameter deadline: The caller's own deadline, if any. The member's read timeout applies as well.
     mutating func accept(
         _ token: UInt64, _ consistency: ReadConsistency = .linearizable, at now: MonotonicTime,
@@ -68,13 +70,13 @@ struct PendingReads: Sendable {
         nextID += 1
     }
 
-    /// Returns an id for a request that belongs to no round.
+    /// Returns an id for a read index request that no client's read waits for.
     mutating func reserveID() -> UInt64 {
         defer { nextID += 1 }
         return nextID
     }
 
-    /// Returns the rounds that must request a read index now, and marks them as asked.
+    /// Returns the ids of the batches of reads that must request a read index now, and marks them as asked.
     /// - Parameter retry: How long to wait for a reply before asking again. It is nil on a leader, whose requests to
     ///   itself cannot be lost.
     mutating func toAsk(in term: Term, at now: MonotonicTime, retry: Interval?) -> [(
@@ -94,16 +96,16 @@ struct PendingReads: Sendable {
         return ids
     }
 
-    /// Records a round's read index.
+    /// Records the read index that the leader has confirmed for a batch of reads.
     ///
-    /// The round may be answered once `index` is applied and all timers that are due by `clock` have fired.
+    /// The reads may be answered once `index` is applied and all timers that are due by `clock` have fired.
     mutating func confirmed(_ id: UInt64, at index: LogIndex, clock: ClusterTime) {
         for position in 0..<rounds.count where rounds[position].id == id {
             rounds[position].state = .confirmed(index, clock)
         }
     }
 
-    /// Records a tentative read index from a ``SyncNotice``. Only a round's first offer is kept.
+    /// Records a tentative, not yet committed read index from a ``SyncNotice``. Each batch of reads keeps only its first.
     mutating func offer(_ index: LogIndex, to id: UInt64, clock: ClusterTime) {
         for position in 0..<rounds.count
         where rounds[position].id == id && rounds[position].offer == nil {
@@ -111,14 +113,14 @@ struct PendingReads: Sendable {
         }
     }
 
-    /// Records that a round's request was refused, so that it is sent again.
+    /// Records that a read index request was refused, so that it is sent again.
     mutating func refused(_ id: UInt64) {
         for position in 0..<rounds.count where rounds[position].id == id {
             rounds[position].state = .unasked
         }
     }
 
-    /// Marks all outstanding requests to be sent again, because this member has lost leadership.
+    /// Marks all outstanding read index requests to be sent again, because this member has lost leadership.
     mutating func lost() {
         for position in 0..<rounds.count {
             if case .asked = rounds[position].state { rounds[position].state = .unasked }
@@ -128,7 +130,7 @@ struct PendingReads: Sendable {
     /// Takes the reads that may be answered.
     /// - Parameters:
     ///   - applied: The last entry applied.
-    ///   - settled: See ``ApplyQueue/settledTime``.
+    ///   - settled: The latest cluster time at which no timer is due. See ``ApplyQueue/settledTime``.
     mutating func take(appliedThrough applied: LogIndex, settled: ClusterTime) -> [UInt64] {
         var fresh = lastFresh ?? .zero
         defer { if fresh > .zero { lastFresh = fresh } }
@@ -180,7 +182,7 @@ struct PendingReads: Sendable {
         withdrawn.insert(token)
         limited.remove(token)
         count -= 1
-        // Tokens are normally removed when their round is taken. Purge them now only if they outnumber the live reads.
+        // Cancelled reads normally leave with their batch. Purge them now only if they outnumber the waiting reads.
         guard withdrawn.count > count + 64 else { return }
         var gone: Set<UInt64> = []
         swap(&gone, &withdrawn)
@@ -215,7 +217,7 @@ struct PendingReads: Sendable {
         return taken
     }
 
-    /// The next time at which a round must ask again or times out; nil if no read waits.
+    /// The next time at which a read index must be requested again or a read times out; nil if no read waits.
     /// - Parameter extended: A time before which the read timeout does not expire.
     func deadline(timeout: Interval, retry: Interval?, extended: MonotonicTime = .zero)
         -> MonotonicTime?

@@ -16,7 +16,7 @@ public struct ProposalBatch: Sendable {
     public let chunkBytes: Int
 
     private(set) var chunks: [Chunk] = []
-    /// The commands of the next chunk.
+    /// The encoded commands that have been added since the last chunk was closed.
     private var writer = ByteWriter()
     private var openCount = 0
 
@@ -26,7 +26,7 @@ public struct ProposalBatch: Sendable {
     /// encode.
     public private(set) var longestCommand = 0
 
-    /// True if ``examine(by:)`` has found a record that is not a valid command, or a token was invalid.
+    /// True if ``examine(by:)`` has found a record that is not a valid command, or an idempotency token was invalid.
     private(set) var isMalformed = false
 
     /// Creates an empty batch.
@@ -113,7 +113,8 @@ public struct ProposalBatch: Sendable {
         }
     }
 
-    /// Creates a batch that holds one session operation. It needs its own batch, because its result is not an output.
+    /// Creates a batch that opens, renews or closes a client session.
+    /// That needs its own batch, because its result is not a state machine output.
     package init(_ operation: SessionOperation) {
         self.init()
         append(.operation) { operation.write(to: &$0) }
@@ -132,14 +133,15 @@ public struct ProposalBatch: Sendable {
         _ form: CommandHead.Form, _ body: (inout ByteWriter) -> Void
     ) -> Int {
         let start = writer.bytes.count
-        // Stream and sequence are filled in when the batch is submitted.
+        // Leave space for the stream id and the sequence number, which are filled in when the batch is proposed.
         unsafe writer.write(upTo: CommandHead.overhead) { free in
             unsafe free.storeBytes(of: InlineArray(repeating: 0), as: InlineArray<20, UInt8>.self)
             return CommandHead.overhead
         }
         body(&writer)
         let length = writer.bytes.count - start - CommandHead.overhead
-        // A longer command is refused when the batch is proposed, whatever its header says.
+        // Clamping the length is harmless: a longer command is refused when the batch is proposed,
+        // whatever its header says.
         let header = CommandHead.header(length: min(length, LogEntry.maximumLength), form)
         writer.overwrite(header, at: start + 16)
         openCount += 1
@@ -150,7 +152,7 @@ public struct ProposalBatch: Sendable {
         return count - 1
     }
 
-    /// The bytes of each record after its header, indexed by ordinal.
+    /// The encoded commands without their record headers, indexed by their position in the batch.
     package var commands: [ArraySlice<UInt8>] {
         var commands: [ArraySlice<UInt8>] = []
         for chunk in chunks + [Chunk(count: openCount, writer: writer)] {

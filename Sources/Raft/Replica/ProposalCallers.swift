@@ -5,7 +5,7 @@ package struct ProposalCallers<Output: Sendable> {
     package typealias Completion = @Sendable (Outcomes<Output>) -> Void
     package typealias SessionCompletion = @Sendable (Result<SessionID, ProposalError>) -> Void
 
-    /// A completion, boxed so that the bookkeeping need not be generic.
+    /// A completion handler, boxed so that the tracking of awaited batches need not be generic.
     private final class Caller {
         let completion: Completion
 
@@ -21,12 +21,14 @@ package struct ProposalCallers<Output: Sendable> {
     @inline(__always)
     package var isEmpty: Bool { batches.isEmpty }
 
-    /// Registers the completion of a batch. Its sequence numbers must follow those of the previous batch.
+    /// Registers the completion handler of a proposed batch.
+    /// Its sequence numbers must follow those of the previous batch.
     package mutating func add(_ sequences: Range<UInt64>, _ completion: @escaping Completion) {
         batches.append(sequences, .commands(Caller(completion)))
     }
 
-    /// Registers the completion of a session operation. Its sequence number must follow those of the previous batch.
+    /// Registers the completion handler of a session operation.
+    /// Its sequence number must follow those of the previous batch.
     mutating func add(_ sequence: UInt64, _ completion: @escaping SessionCompletion) {
         batches.append(sequence..<sequence + 1, .operation(completion))
     }
@@ -51,8 +53,8 @@ package struct ProposalCallers<Output: Sendable> {
                 completion(result)
             case .commands(let caller):
                 let run = batch.run(from: sequence)
-                // Sequence numbers increase, nearly always by one. So compute the end of the run, and step back for
-                // gaps.
+                // Find the last output that belongs to this run of commands.
+                // Sequence numbers increase, nearly always by one, so compute its position and step back for gaps.
                 var end = min(count, position + Int(run.end - sequence))
                 while end > position + 1, outputs[end - 1].sequence >= run.end { end -= 1 }
                 let told = position..<end
@@ -124,7 +126,7 @@ extension CommandOutcome {
         }
     }
 
-    /// The result to report to the caller of a session operation.
+    /// The result to report to the caller that opened, renewed or closed a client session.
     package var session: Result<SessionID, ProposalError> {
         switch self {
         case .session(let id): .success(id)

@@ -4,7 +4,7 @@
 extension Replica {
     // MARK: The log
 
-    /// Records that log jobs have become durable.
+    /// Records that writes to the log have become durable.
     package mutating func logJobsDone(_ done: LogJobsDone, at now: Moment) {
         log.finish(done)
         disks.synced()
@@ -45,7 +45,7 @@ extension Replica {
     // MARK: Applying
 
     /// Hands out the next committed entries to be applied, in order.
-    /// - Parameter maximumBytes: An approximate limit. It returns at least one entry, if one is in memory.
+    /// - Parameter maximumBytes: An approximate limit. At least one entry is returned, if one is in memory.
     package mutating func takeCommitted(maximumBytes: Int) -> [LogEntry] {
         let (entries, obstacle): ([LogEntry], ApplyQueue.Obstacle?) = applyQueue.take(
             from: log.window, commit: core.commitIndex, gate: containment.summary.limit,
@@ -60,7 +60,8 @@ extension Replica {
         return entries
     }
 
-    /// How to apply the next entry; nil if it is an ordinary one. Call it once, just before applying.
+    /// Which commands of the next entry to skip after a crash, and whether to hide it from watchers; nil for an
+    /// ordinary entry. Call it once, just before applying the entry.
     @inline(never)
     package mutating func precautions(for entry: LogIndex) -> Precautions? {
         containment.precautions(for: entry, commit: core.commitIndex, into: &output)
@@ -84,7 +85,7 @@ extension Replica {
         return versions.active.machine
     }
 
-    /// Call it after ``applied(_:own:deadline:at:)`` for an entry that holds a standby's step.
+    /// Records the standby state after a log shipping entry was applied. Call it after ``applied(_:own:deadline:at:)``.
     package mutating func applied(
         _ action: StandbyStep.Action, _ state: StandbyState, _ copy: CompletedCopy?, at now: Moment
     ) {
@@ -92,7 +93,7 @@ extension Replica {
         if action == .install, copy == nil { applyQueue.awaitsCopy = false }
     }
 
-    /// Compares the state with those of the other members, if that is due after an entry.
+    /// Takes a state checksum and compares it with those of the other members, if one is due after an entry.
     mutating func compareState(
         after entry: LogEntry, _ digest: (_ mayTakeLong: Bool) -> StateDigest?, at now: Moment
     ) {
@@ -111,7 +112,8 @@ extension Replica {
         performActions(at: now)
     }
 
-    /// Reports a slice of applying that began at `now`.
+    /// Records the duration of a slice of applying entries that began at `now`, and postpones
+    /// elections if one entry is slow.
     package mutating func hasApplied(for slice: Interval, isHalfway: Bool, at now: Moment) {
         hasApplied(for: slice)
         measureApplying(slice, at: now)
@@ -130,16 +132,17 @@ extension Replica {
         core.busyUntil = max(core.busyUntil, until)
     }
 
-    /// Counts time spent applying towards the next snapshot.
+    /// Adds to the time spent applying entries since the last snapshot. Enough of that time triggers the next snapshot.
     package mutating func hasApplied(for time: Interval) { snapshots.local.noteApplied(for: time) }
 
-    /// Reports a slice of applying that began at `now`, for the comparison with other members.
+    /// Records the duration of a slice of applying entries that began at `now`, to detect a member
+    /// that is slower than others.
     package mutating func measureApplying(_ slice: Interval, at now: Moment) {
         health.applying.add(
             slice, isTakingSnapshot: snapshots.local.isInProgress, at: now.monotonic)
     }
 
-    /// Reports that applying waits for the disk, until the next slice.
+    /// Tells the health monitor that applying entries waits for values on disk, until the next slice is reported.
     package mutating func awaitValues(at now: Moment) {
         if isApplying { health.applying.beginWait(at: now.monotonic) }
     }
@@ -176,6 +179,7 @@ extension Replica {
         performActions(at: now)
     }
 
+    /// Handles a completed write of a part of the incoming snapshot.
     /// - Parameter byteCount: How much of the incoming snapshot is in the file.
     mutating func snapshotReceived(_ byteCount: Int, at now: Moment) {
         snapshotReceiving.written(byteCount, &snapshots.receiver, into: &output)

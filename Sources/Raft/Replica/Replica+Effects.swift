@@ -2,7 +2,7 @@
 
 // Performs the effects of the core and the actions of the handlers.
 extension Replica {
-    /// Data that comes with an event. The core does not need it, but the event's effects do.
+    /// Data that comes with an event for the consensus core. The core does not need it, but the event's effects do.
     enum Attachment {
         case none
         /// The cluster time in the header of the leader's message.
@@ -10,7 +10,7 @@ extension Replica {
         /// Entries that have just arrived, or were read back for a follower.
         case entries([LogEntry])
 
-        /// Extracts the attachment from a received message.
+        /// Extracts the leader's clock or the entries from a received message.
         init(_ message: WireMessage, _ header: FrameHeader) {
             switch message {
             case .message: self = .clock(header.clock)
@@ -36,7 +36,7 @@ extension Replica {
     mutating func step(_ event: Event, with attachment: Attachment = .none, at now: Moment) {
         core.step(event, at: now.monotonic, into: &effects)
         guard !effects.list.isEmpty else { return }
-        // Performing an effect may step the core again.
+        // Move the effects out of the list first, because performing one may pass another event to the core.
         var taken: [Effect] = effects.drain()
         for effect in taken { perform(effect, with: attachment, at: now) }
         taken.removeAll(keepingCapacity: true)
@@ -106,7 +106,8 @@ extension Replica {
         }
     }
 
-    /// Performs what a handler has requested. Call it before any other input reaches the replica.
+    /// Sends the messages and appends the entries that a handler has requested.
+    /// Call it before any other input reaches the replica.
     @inline(__always)
     mutating func performActions(at now: Moment) {
         if !output.actions.isEmpty { drainActions(at: now) }
@@ -115,7 +116,7 @@ extension Replica {
     @inline(never)
     private mutating func drainActions(at now: Moment) {
         var taken: [ReplicaAction] = exchange(&output.actions, with: [])
-        // Taking them from the end moves each action instead of copying it.
+        // Reverse the actions and pop them from the end, which moves each action instead of copying it.
         taken.reverse()
         while let action = taken.popLast() { perform(action, at: now) }
         assert(output.actions.isEmpty, "an action has requested more actions")
@@ -151,7 +152,7 @@ extension Replica {
         output.frames.append(frame(of: message, to: peer, at: now))
     }
 
-    /// It is mutating so that a replica in an optional is not copied.
+    /// Encodes a message as a frame for a peer. It is mutating only so that a replica in an optional is not copied.
     mutating func frame(of message: WireMessage, to peer: MemberID, at now: Moment) -> Frame {
         Frame(peer: peer, channel: message.channel, bytes: message.encoded(frameHeader(at: now)))
     }
@@ -223,7 +224,7 @@ extension Replica {
             membership.peers.invalidate()
         }
         if !request.appended.isEmpty, log.window.last < request.appended.lowerBound {
-            // A follower's entries come with the message; a leader's are in the window already.
+            // A follower's entries come with the message; a leader's are in the in-memory log already.
             for entry in entries where request.appended.contains(entry.index) {
                 appendToWindow(entry)
             }
@@ -242,7 +243,7 @@ extension Replica {
         output.readerJobs.append(.read(ReplicaLogRead(purpose: purpose, job: job)))
     }
 
-    /// Deletes the log segments through an index, after all reads that were requested before.
+    /// Deletes the log segments through an index, after all log reads that were requested before.
     mutating func compactLog(through index: LogIndex, at now: Moment) {
         guard let cut = log.map.firstNeeded(after: index),
             case .term(let term) = core.log.term(at: cut.last)

@@ -41,7 +41,7 @@ extension Replica {
         /// The member has executed a command that the group decided to skip.
         case violation(CommandPosition)
         case health(GroupHealth)
-        /// Cluster time is behind, and may be corrected if that ends no session or token.
+        /// Cluster time is behind the wall clocks. It may be corrected if that expires no session or idempotency token.
         case clockIsBehind
         case values([(peer: MemberID, message: ValueMessage)])
     }
@@ -74,12 +74,12 @@ extension Replica {
         disks.isAnyFull && disks.refusesGrowth(core, at: now.monotonic)
     }
 
-    /// Whether it knows a leader and has applied an entry of that leader's term.
+    /// Whether this member knows a leader and has applied an entry of that leader's term.
     var followsLeader: Bool {
         core.leader != nil && core.log.term(at: applyQueue.applied) == .term(core.term)
     }
 
-    /// Whether ``takeCommitted(maximumBytes:)`` would return entries, or start to read them back.
+    /// Whether committed entries are ready to be applied, or need a read from disk that has not started.
     @inline(__always)
     package var hasCommitted: Bool {
         applyQueue.hasEntries(through: min(core.commitIndex, containment.summary.limit))
@@ -100,7 +100,8 @@ extension Replica {
         snapshots.local.isInProgress || snapshots.local.isRequested
     }
 
-    /// True if a finished snapshot holds a standby's copy, so that the member has to load it.
+    /// True if a finished snapshot holds the state that a standby has copied from its source, so
+    /// that the member has to load it.
     func isCopy(_ snapshot: Snapshot) -> Bool {
         standby.copy != nil && snapshot.last.index == applyQueue.applied
     }
@@ -110,7 +111,7 @@ extension Replica {
     /// False if the state has executed a command that the log says to skip.
     var mayShareState: Bool { containment.mayShareState(applied: applyQueue.applied) }
 
-    /// Whether the member follows a leader and has applied everything that was committed when it first did so.
+    /// Whether the member follows a leader and has applied everything that was committed when it first followed one.
     mutating func catchesUp() -> Bool {
         followsLeader && applyQueue.catchesUp(with: max(core.commitIndex, core.leaderCommit))
     }
@@ -171,11 +172,11 @@ extension Replica {
     @inline(never)
     mutating func glanceAtFullDisks() -> Bool { disks.isAnyFull }
 
-    /// Whether ``takeOutput()`` has anything.
+    /// Whether the replica has frames, disk jobs or results that wait for ``takeOutput()``.
     @inline(never)
     mutating func glanceAtOutput() -> Bool { !output.isEmpty }
 
-    /// Whether commands that add data are refused. See ``refusesGrowth(at:)``.
+    /// Whether commands that add data are refused for lack of disk space. See ``refusesGrowth(at:)``.
     @inline(never)
     package mutating func glanceAtRoom(at now: Moment) -> Bool {
         guard disks.isAnyFull else { return false }
@@ -190,7 +191,7 @@ extension Replica {
     @inline(never)
     package mutating func glanceAtHealth() -> GroupHealth { health.summary }
 
-    /// See ``invariantViolation``.
+    /// A description of the first invariant that the replica violates; nil if all hold.
     @inline(never)
     package mutating func glanceAtInvariants() -> String? { invariantViolation }
 
@@ -212,11 +213,12 @@ extension Replica {
         proposals.outbox.isEmpty && reads.pending.isEmpty && transfers.calls.isEmpty
     }
 
-    /// Whether committed entries wait to be handed out. See ``hasCommitted``.
+    /// Whether committed entries wait to be passed to the state machine. See ``hasCommitted``.
     @inline(never)
     package mutating func glanceAtBacklog() -> Bool { hasCommitted }
 
-    /// Takes the next entries to apply, as ``takeCommitted(maximumBytes:)`` does, and the pending reader jobs.
+    /// Takes the next entries to apply, as ``takeCommitted(maximumBytes:)`` does, and the pending
+    /// jobs for the reader thread.
     @inline(never)
     package mutating func takeNext(
         maximumBytes: Int
@@ -228,7 +230,8 @@ extension Replica {
         return (entries, reads)
     }
 
-    /// See ``RaftNode/visitUncommittedCommands(after:_:)``.
+    /// Visits the uncommitted commands that other members have proposed, and returns the index to pass to the next
+    /// call. See ``RaftNode/visitUncommittedCommands(after:_:)``.
     @inline(never)
     package mutating func visitUncommittedCommands(
         after index: LogIndex, _ body: (ByteReader) -> Void
@@ -237,7 +240,7 @@ extension Replica {
         return log.window.last
     }
 
-    /// The number of reads for other members' log repairs that count as in progress.
+    /// The number of disk reads in progress that fetch entries for the repair of other members' logs.
     package mutating func glanceAtLentReads() -> Int { snapshots.lending.count }
 
     /// Returns a view of the member's current state.

@@ -27,8 +27,8 @@ extension Replica {
         if health.ignored?.leader == peer, HealthHandler.ignores(message, health, in: core.term) {
             return
         }
-        // A pre-vote request from a removed member gets two replies, but the send queue may have space for only one. If
-        // a leader is known, the pre-vote reply would be a refusal, so the dismissal is sent first.
+        // A pre-vote request from a removed member gets two replies, but the send queue may have space for only one.
+        // If a leader is known, the pre-vote reply would be a refusal, so the notice of removal is sent first.
         let isDismissedFirst: Bool = core.leader != nil
         if isDismissedFirst, case .message(.preVoteRequest) = message {
             MembershipHandler.dismissIfRemoved(peer, core, into: &output)

@@ -6,7 +6,7 @@ extension Replica {
 
     /// Accepts commands from this member's clients.
     /// - Parameter deadline: When the caller gives up. The commands may fail earlier, without a leader or a reply.
-    /// - Returns: Their sequences in ``stream``, or why they are rejected.
+    /// - Returns: The commands' sequence numbers in ``stream``, or why the commands are rejected.
     package mutating func propose(
         _ batch: consuming ProposalBatch, deadline: MonotonicTime? = nil, at now: Moment
     ) -> Result<Range<UInt64>, RejectedProposal> {
@@ -15,17 +15,19 @@ extension Replica {
             into: &output)
     }
 
-    /// Cancels a single-command batch at the end of the iteration. If it has already been sent, its outcome is unknown.
+    /// Cancels a proposed single-command batch at the end of the event-loop iteration.
+    /// If the command has already been sent to the leader, its outcome is unknown.
     package mutating func withdraw(_ sequence: UInt64) { proposals.outbox.withdraw(sequence) }
 
-    /// Whether commands of this size would go to the leader in this iteration, so that no caller could withdraw one.
+    /// Whether proposed commands of this size would go to the leader in this event-loop iteration,
+    /// so that no caller could cancel one.
     @inline(never)
     mutating func sendsAtOnce(byteCount: Int) -> Bool {
         !containment.summary.isHalted
             && proposals.sendsAtOnce(byteCount: byteCount, core, applyQueue, options)
     }
 
-    /// Accepts a read.
+    /// Accepts a client's read, and decides whether it may be answered now or must wait.
     /// - Parameter deadline: When the caller gives up. The read may fail earlier, without a reply from the leader.
     package mutating func read(
         _ token: UInt64, _ consistency: ReadConsistency = .linearizable,
@@ -36,7 +38,7 @@ extension Replica {
             limit: options.core.waitingReads, at: now)
     }
 
-    /// Cancels a waiting read. Its token is not reported.
+    /// Cancels a waiting read, so that it is reported neither as readable nor as failed.
     package mutating func withdrawRead(_ token: UInt64) { reads.pending.withdraw(token) }
 
     /// Makes all reads wait, because an entry is partly applied or the state machine is being read in parts.
@@ -92,12 +94,14 @@ extension Replica {
 
     // MARK: Time and standbys
 
+    /// Sets the offset that the service subtracts from cluster time, so that the clock alarm allows for it.
     /// See ``RaftNode/setClockLead(milliseconds:)``.
     package mutating func setClockLead(milliseconds: Int64) {
         let limit: Int64 = FrameHeader.clockRange.upperBound
         timekeeper.lead = min(max(-limit, milliseconds), limit)
     }
 
+    /// Sets the latest cluster time at which the group may resume after all members restart, and allows campaigns.
     /// See ``RaftNode/limitClockStart(to:)``.
     package mutating func limitClockStart(to time: ClusterTime?, at now: Moment) {
         timekeeper.limitStart(to: time, at: now.monotonic)
@@ -109,7 +113,7 @@ extension Replica {
         performActions(at: now)
     }
 
-    /// See ``RaftNode/advanceClock(to:)``.
+    /// Moves a leader's cluster time forward towards `time`. See ``RaftNode/advanceClock(to:)``.
     package mutating func advanceClock(to time: ClusterTime, at now: Moment) {
         ClockHandler.advance(&timekeeper, to: time, core, at: now, into: &output)
         performActions(at: now)
@@ -124,7 +128,7 @@ extension Replica {
         performActions(at: now)
     }
 
-    /// Appends a standby step, if this member leads and the step would be applied to `state`.
+    /// Appends a change of the standby state to the log, if this member leads and the change would be applied to `state`.
     /// - Parameter count: The ``StandbyState/stepCount`` from which the caller has derived the step.
     package mutating func append(
         _ step: StandbyStep, after count: UInt64, to state: StandbyState, at now: Moment
@@ -158,7 +162,7 @@ extension Replica {
             isSending: snapshots.sender.holdsLog, rank: SnapshotHandler.rank(core))
     }
 
-    /// Adds the next captured part to the snapshot. Call it in the iteration in which the part was captured.
+    /// Adds the next captured part to the snapshot. Call it in the event-loop iteration in which the part was captured.
     package mutating func addToSnapshot(_ part: CapturedPart) {
         SnapshotHandler.add(
             part, to: &snapshots.local, core, applyQueue, versions.active, into: &output)
@@ -178,7 +182,8 @@ extension Replica {
 
     // MARK: Crashing commands and damage
 
-    /// Asks the leader to skip a command. The result is a ``ContainmentOutput/skipEnded(_:)``.
+    /// Asks the leader to skip the command at which this member is halted.
+    /// The result is reported as a ``ContainmentOutput/skipEnded(_:)``.
     package mutating func skipCommand(at position: CommandPosition, at now: Moment)
         throws(SkipError)
     {

@@ -44,7 +44,7 @@ package struct Replica: Sendable {
 
     var output = ReplicaOutput()
     var effects = Effects()
-    /// Value requests and replies from other members, held until the member collects them with `takeNews()`.
+    /// Other members' requests and replies for the repair of damaged values, held until `takeNews()` collects them.
     var valueMessages: [(peer: MemberID, message: ValueMessage)] = []
 
     /// Creates a replica from the state that was recovered from storage.
@@ -109,7 +109,7 @@ package struct Replica: Sendable {
     package var group: GroupID { identity.group }
     /// The id of the member's cluster.
     package var cluster: ClusterID { identity.cluster }
-    /// The stream of this incarnation's commands.
+    /// The id under which this member numbers the commands that it proposes until it restarts.
     package var stream: StreamID { proposals.stream }
 
     var snapshotSending: SnapshotSendHandler {
@@ -128,13 +128,14 @@ package struct Replica: Sendable {
         assert(output.actions.isEmpty, "a handler's actions were not performed")
         var taken = ReplicaOutput()
         swap(&taken, &output)
-        // The replica keeps the buffer, so that an iteration allocates none.
+        // Keep the empty array of actions, so that the next event-loop iteration need not allocate one.
         swap(&taken.actions, &output.actions)
         replication.reset()
         return taken
     }
 
-    /// Ends an iteration: runs the handlers that have work or a due timer, and closes the log job.
+    /// Ends an event-loop iteration: runs the handlers that have work or a due timer, and submits
+    /// the collected log writes.
     package mutating func endTurn(at now: Moment) {
         let time: MonotonicTime = now.monotonic
         if time >= core.deadline { step(.deadlinePassed, at: now) }
@@ -175,7 +176,7 @@ package struct Replica: Sendable {
         }
     }
 
-    /// When ``endTurn(at:)`` has to be called at the latest.
+    /// The earliest timer of the replica, by which ``endTurn(at:)`` has to be called.
     @inline(__always)
     package func deadline(at now: Moment) -> MonotonicTime {
         var deadline = core.deadline
@@ -210,7 +211,8 @@ package struct Replica: Sendable {
         if proposals.outbox.hasWithdrawals(at: time) {
             proposals.cancelWithdrawn(at: time, into: &output)
         }
-        // A halted member could not learn the outcomes. During a leadership transfer commands wait, as in an election.
+        // A halted member submits no commands, because it could not learn their outcomes.
+        // During a leadership transfer, commands wait as in an election.
         if !containment.summary.isHalted, proposals.hasCommands(in: core.term) {
             if core.mayAppend {
                 appendCommands(at: now)

@@ -10,9 +10,9 @@ enum ReplicaAction: Sendable {
     case append(LogEntry.Kind, payload: [UInt8]? = nil)
     /// Appends an entry, and announces its commit to the followers without delay.
     case appendUrgent(LogEntry)
-    /// Like ``appendUrgent(_:)``, for a tick.
+    /// Appends an empty entry that advances cluster time, and announces its commit to the followers without delay.
     case appendUrgentTick
-    /// Like ``appendUrgent(_:)``, for the decision to skip a command.
+    /// Appends the decision to skip a command, and announces its commit to the followers without delay.
     case appendSkip(CommandPosition)
     case readLog(from: LogIndex, through: LogIndex, ReplicaLogRead.Purpose)
     /// Transfers leadership to the follower that can take it soonest.

@@ -2,7 +2,7 @@
 
 /// Tracks where a replica's entries are: in memory, on their way to disk, or at a position on disk.
 package struct ReplicaLog: Sendable {
-    /// A log job that still collects writes.
+    /// A batch of log writes that has not been submitted to the disk yet, and still collects further writes.
     private struct OpenJob: Sendable {
         var token: UInt64
         var hardState: HardState
@@ -13,7 +13,7 @@ package struct ReplicaLog: Sendable {
     package private(set) var window: LogWindow
     private(set) var map: LogMap
     private var openJob: OpenJob?
-    /// The tokens of the jobs that are closed and not yet durable.
+    /// The sequence numbers of the batches of log writes that are submitted and not yet durable.
     private var jobsInFlight: Queue<UInt64> = Queue()
 
     init(_ recovered: RecoveredLog) {
@@ -25,7 +25,8 @@ package struct ReplicaLog: Sendable {
 
     mutating func append(_ entry: LogEntry) { window.append(entry) }
 
-    /// Removes entries from memory. A job truncates before it appends, so an open job that has entries is closed.
+    /// Removes the entries from `index` on from memory.
+    /// A log job truncates before it appends, so an open job that has entries is closed.
     /// - Parameter commit: The commit index. It may already cover entries that replace those of the job.
     /// - Returns: The job that was closed.
     mutating func truncate(from index: LogIndex, commit: LogIndex) -> LogJob? {
@@ -34,7 +35,7 @@ package struct ReplicaLog: Sendable {
         return closeJob(commit: min(commit, index.previous))
     }
 
-    /// Adds a write to the open job. Its entries must be in memory.
+    /// Adds a write to the next batch of log writes. The entries to write must be in memory.
     mutating func write(_ request: PersistRequest) {
         var job: OpenJob = openJob ?? OpenJob(token: request.token, hardState: request.hardState)
         job.token = request.token
@@ -46,7 +47,7 @@ package struct ReplicaLog: Sendable {
         openJob = job
     }
 
-    /// Closes and returns the open job, unless `limit` jobs are in flight.
+    /// Closes and returns the open batch of log writes, unless `limit` such jobs are in flight.
     ///
     /// While the job stays open, it collects further writes. So even a long disk stall queues only a few jobs.
     mutating func closeJob(commit: LogIndex, limit: Int = .max) -> LogJob? {
@@ -58,7 +59,7 @@ package struct ReplicaLog: Sendable {
             entries: job.entries, commit: commit)
     }
 
-    /// Records that jobs are durable, and where their entries are.
+    /// Records that log writes are durable, and where on disk their entries are.
     mutating func finish(_ done: LogJobsDone) {
         while let oldest = jobsInFlight.first, oldest <= done.through {
             jobsInFlight.removeFirst(1)
@@ -66,12 +67,12 @@ package struct ReplicaLog: Sendable {
         for placement in done.placements { map.note(placement) }
     }
 
-    /// Drops the oldest entries from memory while it holds more than `byteCount`, and returns the last one dropped.
+    /// Drops the oldest entries from memory while they exceed `byteCount` bytes, and returns the last index dropped.
     mutating func evict(through index: LogIndex, keeping byteCount: Int) -> LogIndex? {
         window.evict(through: index, keeping: byteCount)
     }
 
-    /// Forgets the oldest segments, and returns the job that deletes their files.
+    /// Forgets the oldest log segments, and returns the job that deletes their files.
     mutating func removeSegments(before segment: UInt64) -> LogReader.Job {
         map.remove(before: segment)
         return .removeSegments(before: segment)

@@ -25,7 +25,7 @@ public struct ReplicaOptions: Sendable, Hashable {
     public var entryBytes = 256 << 10
     /// The maximum bytes of entries that a leader may have appended but not yet applied.
     public var unappliedBytes = 64 << 20
-    /// The maximum number of log jobs in flight. Further writes are combined until one completes.
+    /// The maximum number of batches of log writes in flight. Further writes are combined until one completes.
     public var logJobsUnderWay = 64
     /// The log growth, in bytes, that triggers a snapshot.
     ///
@@ -45,11 +45,11 @@ public struct ReplicaOptions: Sendable, Hashable {
     public var stateCheckInterval: Interval = .seconds(10)
     /// The size of each part of a snapshot transfer, in bytes. Up to four parts are in flight.
     public var snapshotPartBytes = 256 << 10
-    /// The maximum size of a command in bytes, including its token or session stamp.
+    /// The maximum size of a command in bytes, including its idempotency token or session stamp.
     ///
     /// An entry holds at most 64 MiB, including all headers.
     public var commandBytes = 63 << 20 + 1 << 10
-    /// The minimum interval between the ticks that a leader appends for state machine timers.
+    /// The minimum interval between the empty entries (ticks) that a leader appends to fire state machine timers.
     public var tickInterval: Interval = .milliseconds(10)
     /// How far wall clocks may move cluster time ahead of the log when the whole cluster starts.
     ///
@@ -63,13 +63,14 @@ public struct ReplicaOptions: Sendable, Hashable {
     package var isClockJumpLimitExplicit = false
     /// Whether the leader moves cluster time forward when it is behind the wall clocks of a majority.
     ///
-    /// The leader does so only while the state has no timer, session or token, because the jump would end those early.
+    /// The leader does so only while the state has no timer, session or idempotency token, because
+    /// the jump would end those early.
     ///
     /// Turn it off if several groups must keep the same time, and call ``RaftNode/correctClock()`` on all of them.
     public var correctsClock: Bool = true
     /// How long a restarted member waits for ``RaftNode/limitClockStart(to:)`` before it campaigns, unless it hears from a leader.
     ///
-    /// If this is not zero, the limit is the last log timestamp until you call that method.
+    /// If this is not zero, cluster time resumes no later than the last log timestamp until you call that method.
     public var clockStartTimeout: Interval = .seconds(0)
     /// How far this machine's wall clock may be from cluster time before an alarm is raised.
     public var clockAlarmOffset: Interval = .seconds(10)

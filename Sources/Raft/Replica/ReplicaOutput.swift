@@ -4,15 +4,15 @@
 package struct ReplicaOutput: Sendable {
     /// Frames for the transport.
     package var frames: [Frame] = []
-    /// Jobs for the log thread, in order.
+    /// The log writes for the log thread, in order.
     package var logJobs: [LogJob] = []
-    /// Jobs for the reader thread.
+    /// The jobs for the reader thread, which reads old entries, writes snapshots and prepares log segments.
     package var readerJobs: [LogReader.Job] = []
     /// This member's commands that were rejected, and so are certainly not executed.
     package var rejected: [(sequences: Range<UInt64>, reason: ProposalError.Rejection)] = []
     /// This member's commands whose outcome is unknown.
     package var unknown: [Range<UInt64>] = []
-    /// The tokens of the reads that may be answered from the current state.
+    /// The callers' tokens for the reads that may be answered from the current state.
     package var readable: [UInt64] = []
     /// The reads that have failed.
     package var unreadable: [(token: UInt64, reason: ReadError)] = []
@@ -34,7 +34,7 @@ package struct ReplicaOutput: Sendable {
 
     package init() {}
 
-    /// Whether there is nothing to do. Every property but `actions` must count here.
+    /// Whether there is no I/O to perform and no result to report. Every property but `actions` must count here.
     @inline(__always)
     var isEmpty: Bool {
         frames.isEmpty && logJobs.isEmpty && readerJobs.isEmpty && rejected.isEmpty
@@ -46,13 +46,13 @@ package struct ReplicaOutput: Sendable {
 
 /// A request to read entries back from disk, and its purpose.
 package struct ReplicaLogRead: Sendable {
-    /// The consumer of the entries.
+    /// The consumer of the entries that are read back from disk.
     package enum Purpose: Sendable, Hashable {
         /// This member's own state machine.
         case apply
         /// A follower that needs entries which are no longer in memory.
         case follower(MemberID)
-        /// The observer of the commands that a halt holds back.
+        /// The observer of the commands that a member does not apply while it is halted at a crashing command.
         case halt
     }
 

@@ -3,7 +3,7 @@
 /// A checksum of the replicated state, or a closure that computes it.
 package enum StateDigest: Sendable {
     case hash(UInt64)
-    /// Computes the checksum from a capture of the state. This is slow, so it runs on the reader thread.
+    /// Computes the checksum from a frozen copy of the state. This is slow, so it runs on the reader thread.
     case frozen(@Sendable () -> UInt64)
 }
 
@@ -22,7 +22,8 @@ extension Applier where Machine: ~Copyable {
         ).value
     }
 
-    /// Returns the digest of the state; nil if none is available, for example while an entry is partly applied.
+    /// Returns the state's checksum, or a closure that computes it; nil if none is available, for
+    /// example while an entry is partly applied.
     /// - Parameter mayTakeLong: Whether a state machine that maintains no hash may be captured and encoded to compute
     ///   one.
     package mutating func digest(mayTakeLong: Bool) -> StateDigest? {

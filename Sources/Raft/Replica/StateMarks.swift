@@ -12,21 +12,23 @@ public struct Divergence: Sendable, Hashable {
     public let isOutvoted: Bool
     /// True if the checksums are those of encoded states, which differ if the members' types do.
     var comparesEncodings: Bool = false
-    /// True if the member has agreed with a majority since it loaded its state.
+    /// True if the member's state checksum has matched a majority's since it loaded its state.
     var hasAgreedWithMajority: Bool = false
-    /// True if the member keeps its state although it is outvoted, because rebuilding has not helped.
+    /// True if the member keeps its state although a majority has another, because rebuilding the state has not helped.
     var isPersistent: Bool = false
 }
 
 /// Stops a member from rebuilding its state for ever when its program encodes that state differently.
 struct RebuildLimit: Sendable {
-    /// The number of rebuilds since the member last agreed with a majority.
+    /// The number of times that the state was rebuilt since its checksum last matched a majority's.
     private var rebuilds: Int = 0
 
+    /// How often a state that differs from the majority's is rebuilt.
     /// The first rebuild may start from one of the member's own snapshots, so it proves nothing.
     private static let maximum: Int = 2
 
-    /// Counts the rebuild that a divergence calls for, or marks the divergence as persistent.
+    /// Counts the rebuild of a state that differs from the majority's, or marks the divergence as
+    /// persistent at the limit.
     mutating func review(_ divergence: Divergence) -> Divergence {
         guard divergence.isOutvoted, divergence.comparesEncodings else { return divergence }
         if divergence.hasAgreedWithMajority { rebuilds = 0 }
@@ -53,15 +55,16 @@ struct StateMarks: Sendable {
     private var heard: [Heard] = []
     private var lastAgreed = LogIndex.zero
     private var hasAgreedWithMajority: Bool = false
-    /// True once a checksum was computed from the encoded state.
+    /// True once a state checksum was computed by encoding the state, because the machine maintains no hash.
     var comparesEncodings: Bool = false
     private var told: [MemberID] = []
-    /// The divergence that the member has yet to report and act on.
+    /// The mismatch of state checksums that the member has yet to report and act on.
     private var found: Divergence?
 
-    /// The number of checksums kept for each member. Members can be compared while they are at most this many apart.
+    /// The number of state checksums kept for each member.
+    /// Members can be compared while at most this many checksums apart.
     private static let kept = 64
-    /// A state machine that maintains no hash is compared only once in this many periods.
+    /// A state machine that maintains no hash is compared only once in this many checksum intervals.
     private static let longPeriods: Int64 = 30
 
     /// - Parameter time: The timestamp of the last entry that the state already includes.
@@ -71,7 +74,7 @@ struct StateMarks: Sendable {
         period = time.milliseconds / self.interval
     }
 
-    /// Decides whether a checksum is due after an entry with this timestamp.
+    /// Decides whether a state checksum is due after an entry with this timestamp.
     /// - Returns: nil if none is due. Otherwise, whether computing it may take as long as writing a snapshot.
     mutating func isDue(at time: ClusterTime) -> Bool? {
         let last = period
@@ -80,14 +83,14 @@ struct StateMarks: Sendable {
         return period / Self.longPeriods > last / Self.longPeriods
     }
 
-    /// Records one of this member's checksums, and compares it with those already received for the same index.
+    /// Records one of this member's state checksums, and compares it with those already received for the same index.
     mutating func note(_ mark: StateMark, among configuration: Configuration) {
         own.append(mark)
         if own.count > Self.kept { own.removeFirst() }
         compare(mark, among: configuration)
     }
 
-    /// Records another member's checksum, and compares it with this member's for the same index, if that is known.
+    /// Records another member's state checksum, and compares it with this member's for the same index, if that is known.
     mutating func heard(
         _ mark: StateMark, from member: MemberID, among configuration: Configuration
     ) {
@@ -129,7 +132,7 @@ struct StateMarks: Sendable {
         found?.hasAgreedWithMajority = hasAgreedWithMajority
     }
 
-    /// Takes the divergence that has not been reported yet, if any.
+    /// Takes the mismatch of state checksums that has not been reported yet, if any.
     mutating func takeDivergence() -> Divergence? { found.take() }
 }
 

@@ -8,21 +8,21 @@ package struct Timekeeper: Sendable {
     /// The source of the clock's initial time when this member last became leader.
     package private(set) var beginning: ClusterClock.Beginning?
     private(set) var alarm: ClockAlarm?
-    /// When ``checkClocks(_:_:at:events:)`` is due.
+    /// When cluster time is next compared with the wall clocks, in ``checkClocks(_:_:at:events:)``.
     private(set) var nextCheck: MonotonicTime = .zero
     private var lastTick: MonotonicTime = .zero
-    /// See ``RaftNode/setClockLead(milliseconds:)``.
+    /// The milliseconds that the service subtracts from cluster time. See ``RaftNode/setClockLead(milliseconds:)``.
     var lead: Int64 = 0
-    /// True if cluster time should jump forward, provided that this ends no timer, session or token early.
+    /// True if cluster time should jump forward, provided that this ends no timer, session or idempotency token early.
     var wantsCorrection: Bool = false
     var mayCorrect: Bool = true
-    /// The number of consecutive checks that have found cluster time behind a majority.
+    /// The number of consecutive clock checks that have found cluster time behind the wall clocks of a majority.
     private var behindCount: Int = 0
     private var hasCommandsSinceStart: Bool = false
 
     init(lastStamp: ClusterTime) { self.lastStamp = lastStamp }
 
-    /// Whether this incarnation has heard from a leader, or has led.
+    /// Whether cluster time is known, because this member has heard from a leader or has led since it started.
     var isKnown: Bool { clock.isKnown }
 
     /// This member's best estimate of cluster time.
@@ -68,7 +68,8 @@ package struct Timekeeper: Sendable {
         throw DecodingFailure("a time near \(known), not \(latest)", at: 12)
     }
 
-    /// Records the clocks in a peer's frame. A new peer may complete the majority that the clock waits for.
+    /// Records the clock readings in a peer's frame.
+    /// A new peer may complete the majority of wall clocks that a leader awaits after a restart of the whole cluster.
     mutating func heard(
         _ header: FrameHeader, from peer: MemberID, at now: MonotonicTime, keeping recent: Interval
     ) {
@@ -85,7 +86,7 @@ package struct Timekeeper: Sendable {
         clock.startLimit = time.map { SteeredClock(showing: min(max(.zero, $0), latest), at: now) }
     }
 
-    /// Moves a leader's clock forward if it has started under an earlier limit.
+    /// Moves a leader's clock forward if the upper bound on its starting time has been raised since the clock started.
     ///
     /// It does so only until the first command is logged, so the jump expires nothing early.
     /// - Returns: Whether the clock moved.
@@ -115,13 +116,13 @@ package struct Timekeeper: Sendable {
         }
     }
 
-    /// Steers a leader's clock by the wall clocks, and raises or clears the alarm. It is due once a second.
+    /// Steers a leader's clock by the wall clocks, and raises or clears the clock alarm. Call it once a second.
     mutating func checkClocks(
         _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
     ) {
         nextCheck = now.monotonic + .seconds(1)
-        // Groups that share their time (`correctsClock` is off) skip the catch-up once wall clocks have set their
-        // clock. It stops at a group's first command, so it would move only some of them, and they would drift apart.
+        // Groups that share their time (`correctsClock` is off) do not catch up once wall clocks have set their clock.
+        // Catching up stops at a group's first command, so it would move only some groups, and they would drift apart.
         if options.correctsClock || beginning != .wallClocks {
             _ = catchUp(core, options, at: now, &events)
         }
@@ -148,7 +149,8 @@ package struct Timekeeper: Sendable {
         }
     }
 
-    /// Returns whether to append a tick for a timer now. Ticks are at least `interval` apart.
+    /// Returns whether to append an empty entry now to fire a state machine timer.
+    /// Such ticks are at least `interval` apart.
     mutating func takeTick(for timer: ClusterTime, interval: Interval, at now: Moment) -> Bool {
         guard clusterTime(at: now) >= timer, now.monotonic >= lastTick + interval else {
             return false
@@ -157,7 +159,7 @@ package struct Timekeeper: Sendable {
         return true
     }
 
-    /// When the tick for a timer is due; nil if this member does not lead.
+    /// When to append the empty entry that fires a state machine timer; nil if this member does not lead.
     func nextTick(for timer: ClusterTime, interval: Interval, at now: Moment) -> MonotonicTime? {
         clock.moment(showing: timer).map { max($0, now.monotonic, lastTick + interval) }
     }
@@ -177,10 +179,12 @@ package struct Timekeeper: Sendable {
         guard clock.awaitsMajority, !hasCommandsSinceStart else { return false }
         var time: ClusterTime? = agreedTime(core, options, at: now)
         if time != nil {
-            // A start limit may still rise.
+            // Keep comparing with the wall clocks while the starting time has an upper bound,
+            // because that bound may still rise.
             clock.awaitsMajority = clock.startLimit != nil
         } else if case .log = beginning {
-            // After a stop of weeks, the clocks may have drifted apart.
+            // Accept wall clocks that agree only to within an hour, because they may have drifted
+            // apart in a stop of weeks.
             time = clock.agreedTime(
                 as: core.id, in: core.configuration, within: .seconds(3600), at: now,
                 recent: Self.recent(core))
@@ -205,7 +209,8 @@ package struct Timekeeper: Sendable {
             recent: Self.recent(core) * 2)
     }
 
-    /// See ``NodeStatus/agreedClockOffset``.
+    /// By how many milliseconds the wall clocks of a majority are ahead of cluster time; nil if no majority agrees, or
+    /// cluster time is not known.
     func agreedOffset(_ core: RaftCore, _ options: ReplicaOptions, at now: Moment) -> Int64? {
         guard let time = reading(at: now), let agreed = agreedTime(core, options, at: now) else {
             return nil
@@ -213,7 +218,8 @@ package struct Timekeeper: Sendable {
         return agreed.milliseconds - time.milliseconds
     }
 
-    /// The latest time that followers accept in one step, if their wall clocks do not confirm it.
+    /// The latest cluster time to which followers accept a single jump from `time`, if their wall
+    /// clocks do not confirm it.
     static func jumpLimit(from time: ClusterTime) -> ClusterTime {
         ClusterTime(milliseconds: time.milliseconds + 25 * 86_400_000)
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Collects the members' answers to a leader's question about which versions they can run.
+/// Collects the members' answers to a leader's question about which machine and framework versions they can run.
 ///
 /// If the leader's program supports newer versions than the active ones, the leader asks all other voters and learners.
 /// It raises the version when all have answered that they support it too.
@@ -25,25 +25,26 @@ struct VersionSurvey: Sendable {
         let abilities: Abilities
     }
 
-    /// The latest question number of this leadership. Asking a single member again also increments it.
+    /// The number of this leader's latest query for supported versions. Asking a single member again also increments it.
     private(set) var number: UInt64 = 0
-    /// The lowest question number whose answers count. `firstOfMember` overrides it for members that were asked again.
+    /// The lowest number of a version query whose answers count.
+    /// `firstOfMember` overrides it for members that were asked again.
     private var first: UInt64 = 1
     private var firstOfMember: [(member: MemberID, number: UInt64)] = []
-    /// When the question was first asked; nil if a new one is due.
+    /// When the members were first sent the current version query; nil if a new query is due.
     private var begun: MonotonicTime?
     private var answers: [Answer] = []
-    /// When the question was last sent.
+    /// When the members were last asked which versions they support.
     var lastAsked = MonotonicTime.zero
     /// The index of this leader's entry that raises the version, until this member has applied it.
     var rise: LogIndex?
 
-    /// Whether there is a current question that was first asked less than `limit` ago.
+    /// Whether the current query for the members' supported versions began less than `limit` ago.
     func isOpen(at now: MonotonicTime, limit: Interval) -> Bool {
         begun.map { now - $0 < limit } ?? false
     }
 
-    /// Starts a new question, and discards all earlier answers.
+    /// Starts a new query for the versions that the members support, and discards all earlier answers.
     mutating func begin(at now: MonotonicTime) {
         number += 1
         first = number
@@ -52,7 +53,7 @@ struct VersionSurvey: Sendable {
         answers.removeAll(keepingCapacity: true)
     }
 
-    /// Discards a member's answer. From now on, only its answer to a newer question counts.
+    /// Forgets which versions a member supports. From now on, only its answer to a newer query counts.
     mutating func askAnew(_ member: MemberID) {
         number += 1
         answers.removeAll { $0.member == member }
@@ -60,7 +61,7 @@ struct VersionSurvey: Sendable {
         firstOfMember.append((member, number))
     }
 
-    /// Records an answer, unless it is outdated or the member has already answered.
+    /// Records which versions a member supports, unless its answer is outdated or it has already answered.
     mutating func take(_ answer: VersionAnswer, from member: MemberID) {
         let oldest = firstOfMember.first { $0.member == member }?.number ?? first
         guard begun != nil, answer.number >= oldest, !hasAnswered(member) else { return }
@@ -80,16 +81,16 @@ struct VersionSurvey: Sendable {
     }
 }
 
-/// A leader's request that a member report the versions that it can run.
+/// A leader's request that a member report the machine and framework versions that it can run.
 package struct VersionQuestion: Sendable, Hashable {
     package var term: Term
-    /// The question's number within the leader's term. The answer repeats it.
+    /// The number of this version query within the leader's term. The answer repeats it.
     package var number: UInt64
 }
 
 package struct VersionAnswer: Sendable, Hashable {
     package var term: Term
     package var number: UInt64
-    /// The versions that the sender's program can run.
+    /// The machine and framework versions that the sender's program can run.
     package var abilities: Abilities
 }

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Tracks the active versions, and decides when a leader raises them. ``VersionSurvey`` explains why that is safe.
+/// Tracks the active machine and framework versions, and decides when a leader raises them.
+/// ``VersionSurvey`` explains why that is safe.
 struct VersionTracker: Sendable {
-    /// What a leader does next to raise the versions.
+    /// What a leader does next to activate newer machine or framework versions.
     enum Step {
         case ask([MemberID], VersionQuestion)
         /// The leader must append these versions, and report the entry with ``appended(at:)``.
         case raise(Versions)
     }
 
-    /// The versions that this program can run.
+    /// The machine and framework versions that this program can run.
     let abilities: Abilities
-    /// The versions as of the last applied entry.
+    /// The machine and framework versions that are active as of the last applied entry.
     private(set) var active: Versions
     private(set) var survey: VersionSurvey = VersionSurvey()
 
-    /// See ``Member/versionLimit``.
+    /// Returns the highest machine version that this member may activate as a leader. See ``Member/versionLimit``.
     var limit: (@Sendable () -> MachineVersion)?
 
     init(abilities: Abilities, active: Versions) {
@@ -42,17 +43,17 @@ struct VersionTracker: Sendable {
             framework: abilities.framework)
     }
 
-    /// Discards the survey when a leadership begins or ends.
+    /// Forgets which versions the members support, when a leadership begins or ends.
     mutating func resetSurvey() { survey = VersionSurvey() }
 
-    /// Discards a peer's answer, because the peer may have restarted with another program.
+    /// Forgets which versions a peer supports, because it may have restarted with another release.
     mutating func connectionChanged(_ peer: MemberID) { survey.askAnew(peer) }
 
     mutating func receive(_ answer: VersionAnswer, from peer: MemberID) {
         survey.take(answer, from: peer)
     }
 
-    /// Continues the survey of a leader that may raise the versions.
+    /// Decides whether a leader asks members which versions they support, or activates newer ones that all support.
     mutating func nextStep(_ core: RaftCore, at now: MonotonicTime) -> Step? {
         if !survey.isOpen(at: now, limit: core.options.electionTimeoutMaximum) {
             survey.begin(at: now)
@@ -69,7 +70,7 @@ struct VersionTracker: Sendable {
         return .ask(peers.filter { !survey.hasAnswered($0) }, question)
     }
 
-    /// When to ask again; nil if all peers have answered.
+    /// When to ask the peers again which versions they support; nil if all have answered.
     @inline(__always)
     func nextQuestion(_ core: RaftCore) -> MonotonicTime? {
         guard !Self.peers(core).allSatisfy(survey.hasAnswered) else { return nil }
@@ -78,7 +79,7 @@ struct VersionTracker: Sendable {
 
     mutating func appended(at index: LogIndex) { survey.rise = index }
 
-    /// Activates the versions of an applied entry.
+    /// Activates the machine and framework versions that an applied entry names.
     mutating func applied(_ entry: LogEntry) {
         survey.rise = nil
         // An entry that was applied can be decoded.
@@ -90,9 +91,10 @@ struct VersionTracker: Sendable {
         core.configuration.members.map(\.id).filter { $0 != core.id }
     }
 
-    /// The interval between questions, which deliberately differs from the heartbeat interval.
+    /// The interval between queries for the members' supported versions.
+    /// It deliberately differs from the heartbeat interval.
     ///
-    /// If each question were sent with a heartbeat, a control queue with space for one frame would drop every question.
+    /// If each query were sent with a heartbeat, a control queue with space for one frame would drop every query.
     private static func questionInterval(_ core: RaftCore) -> Interval {
         Interval(nanoseconds: core.options.heartbeatInterval.nanoseconds / 4 * 3)
     }

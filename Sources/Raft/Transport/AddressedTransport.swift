@@ -6,13 +6,14 @@ package protocol AddressedTransport: Transport {
     var advertisedAddress: String? { get }
     /// The longest time from the transport's start until a running peer has connected to it.
     var redialInterval: Interval { get }
-    /// See ``NodeStatus/foreignCaller``.
+    /// A member of another cluster that has recently connected to this member as one of its own, if any.
     var foreignCaller: Introduction? { get }
 
     /// Sets the address to advertise, unless the transport has one. It is called before the transport starts.
     func advertise(_ address: String)
 
-    /// Does the same as `connect(to:)` for the members in the log, with their ``Member/addressVersion``.
+    /// Sets the peers as `connect(to:)` does, with a version that says how current their addresses in the log are.
+    /// See ``Member/addressVersion``.
     func connect(to peers: [Peer], version: LogEnd)
 }
 
@@ -23,7 +24,7 @@ extension Transport {
 }
 
 extension Member {
-    /// Orders members by how current their addresses are: the last entry's term, and the newest configuration's index.
+    /// How current the addresses in this member's log are: the last entry's term, and the newest configuration's index.
     ///
     /// Of two members, the one with the higher version has every committed configuration that the other has.
     package var addressVersion: LogEnd {

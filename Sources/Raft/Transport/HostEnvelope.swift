@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The frames that hosts exchange on behalf of their groups and their applications.
+/// The frames that host processes exchange on behalf of their applications and of the Raft groups that they run.
 ///
 /// An envelope starts with a byte that is no `WireMessage` format, so both can share a connection.
 /// Little endian:
@@ -28,7 +28,7 @@ enum HostEnvelope {
     case records([Record])
     case packet([UInt8])
 
-    /// One message between two members of a hosted group.
+    /// One message between two members of one of the additional Raft groups that share the hosts' processes.
     struct Record {
         let group: GroupID
         let sender: Introduction
@@ -42,13 +42,14 @@ enum HostEnvelope {
     private static let packetKind: UInt8 = 0x81
     private static let recordHeaderLength = 33
 
-    /// Returns whether a frame of the hosts' transport is an envelope.
+    /// Returns whether a frame between hosts carries hosted groups' messages or an application
+    /// packet, not a `WireMessage`.
     static func isEnvelope(_ frame: Frame) -> Bool { frame.head.first == format }
 
-    /// Returns the bytes of an envelope that holds a packet.
+    /// Returns the bytes of a frame that carries an application's packet to another host.
     static func encode(packet: [UInt8]) -> [UInt8] { [format, packetKind] + packet }
 
-    /// Appends a record, and begins the envelope if `writer` is empty.
+    /// Appends one group's message to a frame for another host, after the frame's header if `writer` is empty.
     /// - Parameters:
     ///   - frame: The message and its receiver. Its tail is not written, and must follow the record.
     ///   - sender: The sending member.
@@ -71,7 +72,7 @@ enum HostEnvelope {
         writer.bytes.append(contentsOf: frame.head)
     }
 
-    /// Decodes a frame for which ``isEnvelope(_:)`` is true.
+    /// Decodes a frame between hosts into the groups' messages or an application packet. ``isEnvelope(_:)`` must be true.
     /// - Throws: If the kind is unknown or any record is malformed.
     init(_ frame: Frame) throws(DecodingFailure) {
         let bytes = frame.bytes

@@ -43,14 +43,14 @@ public protocol Transport: Sendable {
     /// Stops the transport. Called on the delivery thread, it guarantees no further deliveries.
     func stop()
 
-    /// Sets the start that this member reports to its peers when it connects to them.
+    /// Sets the id of this member's current start, which it reports to its peers when it connects to them.
     ///
     /// Implement this method and ``inquire(at:about:)`` so that a node can refuse to start on a copy
     /// of its data directory. The node calls it at most once, before it starts the transport. The
     /// default implementation does nothing.
     func announce(_ start: StartID)
 
-    /// Asks the member at an address what it remembers about another member.
+    /// Asks the member at an address for the start id and the address with which it last saw another member.
     ///
     /// The node calls this method before it starts the transport, on a thread that may block. The
     /// default implementation returns `nil`.
@@ -83,12 +83,12 @@ extension Transport {
 public struct InquiryAnswer: Hashable, Sendable {
     /// The member that answered.
     public let responder: Introduction
-    /// The start that the other member last announced to the responder, if any.
+    /// The start id that the starting member last announced to the responder, if any.
     public let start: StartID?
-    /// The address at which the other member last ran, if the responder knows it.
+    /// The address at which the starting member last ran, if the responder knows it.
     public let address: String?
 
-    /// Creates an answer.
+    /// Creates an answer to an inquiry about a member that is about to start.
     public init(responder: Introduction, start: StartID? = nil, address: String? = nil) {
         self.responder = responder
         self.start = start
@@ -112,7 +112,7 @@ public struct Frame: Sendable {
     public let peer: MemberID
     /// The channel on which the frame travels.
     public let channel: Channel
-    /// The bytes of the message before its ``tail``.
+    /// The encoded message, except for a long log entry at its end, which is in ``tail``.
     package let head: [UInt8]
     /// The long entry at the end of the message, if any. It shares the log's buffer, so it is not copied for each
     /// receiver.
@@ -168,7 +168,7 @@ public struct Introduction: Hashable, Sendable {
     /// The member's id.
     public let member: MemberID
 
-    /// Creates an introduction.
+    /// Creates the identity that a member announces in handshakes.
     public init(cluster: ClusterID?, member: MemberID) {
         self.cluster = cluster
         self.member = member
@@ -191,7 +191,7 @@ public enum TransportEvent: Sendable {
 
 /// The reason why two members cannot connect until one of them is reconfigured.
 public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
-    /// The causes that a member can act on.
+    /// The causes of a refused connection that a member can act on.
     public enum Cause: Hashable, Sendable {
         /// The peer has the expected member id, but belongs to the given cluster instead of this
         /// one.
@@ -200,7 +200,7 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
         case other
     }
 
-    /// The cause of the refusal.
+    /// Why the connection was refused.
     public let cause: Cause
     /// A sentence that names the peer and the problem, without a final period.
     public let text: String
@@ -208,15 +208,16 @@ public struct TransportRefusal: Hashable, Sendable, CustomStringConvertible {
     package var isMisplaced: Bool = false
     /// This member's address in the log of a peer that is not behind it, if that differs from the advertised address.
     package var loggedAddress: String?
-    /// True if the addresses have differed for seconds, and the peer does not reach this process at ``loggedAddress``.
+    /// True if this member's advertised and logged addresses have differed for seconds, and the peer does not reach
+    /// this process at ``loggedAddress``.
     package var isLasting: Bool = false
 
-    /// Creates a refusal.
+    /// Creates the reason for a refused connection.
     public init(_ cause: Cause, _ text: String) {
         self.cause = cause
         self.text = text
     }
 
-    /// The text of the refusal.
+    /// The sentence that explains why the connection was refused.
     public var description: String { text }
 }

@@ -13,7 +13,7 @@ extension WireMessage {
         return (header, message)
     }
 
-    /// Decodes a frame without a tuple, which the runtime would copy and destroy field by field.
+    /// Decodes a frame, and returns its header in `header`. The runtime would copy and destroy a tuple field by field.
     static func decode(
         _ bytes: [UInt8], _ tail: [UInt8], header: inout FrameHeader
     ) throws(DecodingFailure) -> WireMessage {
@@ -230,7 +230,7 @@ extension WireMessage {
 }
 
 extension FrameHeader {
-    /// A value for a variable that decoding overwrites.
+    /// A dummy frame header, to initialize a variable that decoding overwrites.
     static var placeholder: FrameHeader {
         FrameHeader(group: GroupID(0), clock: nil, wall: .zero, isFull: false)
     }

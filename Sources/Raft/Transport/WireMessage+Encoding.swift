@@ -32,14 +32,16 @@ extension WireMessage {
         case transferVoteRequest = 25
         case membership = 26
         case haltReport = 27
-        /// Sent only from ``TieredStateMachine/valueRepairVersion`` on.
+        /// A message that repairs a damaged value. It is sent only from ``TieredStateMachine/valueRepairVersion`` on.
         case value = 28
-        /// Sent only in answer to a part that ``SnapshotPart/takesSignatures``, or to a signature.
+        /// Block checksums or a delta for a snapshot transfer.
+        /// It is sent only in answer to a part that ``SnapshotPart/takesSignatures``, or to block checksums.
         case difference = 29
-        /// These two are sent only to a member that ``FrameHeader/takesHealthReports``.
+        /// Health and log repair messages are sent only to a member that ``FrameHeader/takesHealthReports``.
         case health = 30
         case logRepair = 31
-        /// Sent only to a member that ``FrameHeader/takesSyncNotices``.
+        /// Tells how far the leader has synced its log.
+        /// It is sent only to a member that ``FrameHeader/takesSyncNotices``.
         case syncNotice = 32
     }
 
@@ -133,7 +135,7 @@ extension WireMessage {
         return (writer.bytes, [])
     }
 
-    /// Returns the offset at which a message's long entry begins; nil if it has none.
+    /// Returns the offset of the entry in an append message that holds a single long entry; nil for any other message.
     static func startOfLongEntry(in bytes: RawSpan) -> Int? {
         guard bytes.byteCount > startOfEntries + LogEntry.longLength else { return nil }
         let kind: UInt8 = unsafe bytes.unsafeLoad(fromByteOffset: 1, as: UInt8.self)

@@ -35,12 +35,12 @@ extension LogEnd: WireCodable {
 }
 
 extension ClusterID: WireCodable {
-    /// Reads 16 bytes.
+    /// Reads a cluster id from 16 bytes.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(high: try reader.read(), low: try reader.read())
     }
 
-    /// Writes 16 bytes.
+    /// Writes the cluster id as 16 bytes.
     public func write(to writer: inout ByteWriter) {
         writer.write(high)
         writer.write(low)

@@ -55,9 +55,9 @@ extension WireMessage {
 package struct Forward: Sendable, Equatable {
     /// Only the leader of this term may append the commands.
     package var term: Term
-    /// The stream of the member that accepted the commands.
+    /// Identifies the member that accepted the commands from its clients, and that member's incarnation.
     package var stream: StreamID
-    /// The position of this message among those that the stream has sent in this term, starting at 1.
+    /// The position of this message among the sender's messages of forwarded commands in this term, starting at 1.
     package var position: UInt64
     /// The number of commands.
     package var count: UInt32
@@ -65,7 +65,7 @@ package struct Forward: Sendable, Equatable {
     package var bytes: [UInt8]
 }
 
-/// The leader's acknowledgment that it has admitted a stream's forwarded commands through a position.
+/// The leader's acknowledgment that it has accepted a member's forwarded commands through a message position.
 package struct ForwardAdmitted: Sendable, Equatable {
     package var term: Term
     package var stream: StreamID
@@ -79,7 +79,8 @@ package struct SnapshotPart: Sendable, Equatable {
     /// The offset of the bytes in the snapshot file.
     package var offset: Int
     package var bytes: [UInt8]
-    /// False if the sender runs a release that would close the connection on a ``SignaturePage``. It is a flag of the frame.
+    /// False if the sender runs a release that would close the connection on a ``SignaturePage``, which offers a delta
+    /// transfer. It is encoded as a flag in the frame header.
     package var takesSignatures: Bool = false
 
     static var signaturesFlag: UInt16 { 4 }
@@ -112,9 +113,9 @@ package enum BootstrapMessage: Sendable, Equatable {
     case hello(fingerprint: UInt64, abilities: Abilities)
     /// The sender proposes a cluster id and the initial versions, which the receiver must persist.
     case offer(ClusterID, fingerprint: UInt64, versions: Versions)
-    /// The sender has persisted the offer.
+    /// The sender has persisted the proposed cluster id and versions.
     case accepted(ClusterID)
-    /// All initial members have persisted the offer, so the receiver may start.
+    /// All initial members have persisted the proposed cluster id and versions, so the receiver may start.
     case begin(ClusterID)
     /// The sender's cluster already exists, so a member without data cannot join it by bootstrapping.
     case established(ClusterID)
@@ -148,7 +149,7 @@ package struct FrameHeader: Sendable, Equatable {
         self.wall = Self.sane(wall)
     }
 
-    /// Clamps a reading to `clockRange`, so that receivers accept the frame even if the sender's clock is broken.
+    /// Clamps a clock reading to `clockRange`, so that receivers accept the frame even if the sender's clock is broken.
     private static func sane(_ time: ClusterTime) -> ClusterTime {
         let range = clockRange
         return ClusterTime(
@@ -158,7 +159,7 @@ package struct FrameHeader: Sendable, Equatable {
     static let format: UInt8 = 3
     /// The size of the encoded header in bytes.
     package static let length = 28
-    /// The encoding of a `clock` that is nil.
+    /// The value that is encoded in a frame header if the sender does not know cluster time.
     static let unknownClock: Int64 = -1
     /// The valid clock readings in milliseconds: from the start of 1970 to the end of 9999.
     static let clockRange: ClosedRange<Int64> = 0...253_402_300_799_999

@@ -7,7 +7,7 @@
 public struct ByteReader: Sendable {
     // A reader has four words, so that it is passed in registers. Every command is decoded with one.
 
-    /// The whole array, or the buffered part of a stream.
+    /// The whole array that is being read, or the buffered part of a stream.
     @usableFromInline var bytes: [UInt8]
     /// The index in ``bytes`` of the next value. A streaming reader may have moved outside its buffer.
     @usableFromInline var next: Int
@@ -16,9 +16,9 @@ public struct ByteReader: Sendable {
     /// The position of ``bytes`` in the stream; nil unless the reader streams.
     @usableFromInline var window: StreamWindow?
 
-    /// The offset of the first element of ``bytes``.
+    /// The stream offset of the buffer's first byte; 0 for a reader over an array.
     @inlinable var base: Int { window?.base ?? 0 }
-    /// The offset of the next value.
+    /// The byte offset of the next value to read.
     @inlinable public var position: Int { base &+ next }
     /// The offset at which the readable range ends.
     @inlinable public var end: Int { window?.end ?? limit }
@@ -195,7 +195,7 @@ public struct DecodingFailure: Error, Hashable, Sendable, CustomStringConvertibl
     /// The offset in the array that was read.
     public let offset: Int
 
-    /// Creates a failure.
+    /// Creates a decoding error from a description of what was expected at an offset.
     public init(_ expected: String, at offset: Int) {
         self.expected = expected
         self.offset = offset

@@ -3,7 +3,7 @@
 /// The source from which a streaming ``ByteReader`` fills its buffer.
 @usableFromInline
 final class ByteStream: Sendable {
-    /// The total number of bytes.
+    /// The total number of bytes in the stream.
     let count: Int
     /// The maximum number of bytes that a reader buffers. It is large enough for any integer.
     let bufferSize: Int

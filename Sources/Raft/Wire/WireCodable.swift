@@ -32,7 +32,7 @@ extension UInt16: WireCodable {}
 extension UInt8: WireCodable {}
 
 extension Bool: WireCodable {
-    /// Reads one byte, 0 or 1.
+    /// Reads a Boolean from one byte, 0 or 1.
     public init(from reader: inout ByteReader) throws(DecodingFailure) {
         let offset = reader.position
         switch try reader.read(UInt8.self) {
@@ -42,7 +42,7 @@ extension Bool: WireCodable {
         }
     }
 
-    /// Writes one byte, 0 or 1.
+    /// Writes the Boolean as one byte, 0 or 1.
     public func write(to writer: inout ByteWriter) { writer.write(UInt8(self ? 1 : 0)) }
 }
 

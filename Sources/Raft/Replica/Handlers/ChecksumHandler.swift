@@ -3,7 +3,7 @@
 /// Exchanges state checksums with the other members. ``StateMarks`` compares them.
 enum ChecksumHandler {
     /// Takes a checksum of the state if one is due after an entry.
-    /// - Parameter digest: Returns the state's digest; nil if the machine maintains no hash and must not be encoded.
+    /// - Parameter digest: Returns the state's checksum; nil if the machine maintains no hash and must not be encoded.
     /// - Returns: The checksum, unless none is due or a job has to compute it.
     @inline(__always)
     static func take(
@@ -19,7 +19,8 @@ enum ChecksumHandler {
         switch digest {
         case .hash(let hash): return StateMark(index: entry.index, hash: hash)
         case .frozen(let hash):
-            // Until this program's newest version is active, other members may run a program with other types.
+            // Do not compare encoded states until this program's newest version is active.
+            // Before that, other members may run a program whose types encode differently.
             guard !versions.hasNewerMachine else { return nil }
             marks.comparesEncodings = true
             output.readerJobs.append(.digest(entry.index, hash))
@@ -35,7 +36,7 @@ enum ChecksumHandler {
         }
     }
 
-    /// Converts a checksum to or from its form in a message.
+    /// Converts a state checksum to or from its form in a message.
     ///
     /// A checksum that omits cached replies is sent with a high bit set in its index. So it is never compared with a
     /// checksum from release 0.3.0, which includes those replies.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Appends the ticks that fire the state machine's timers or move cluster time. ``Timekeeper`` has the clock.
+/// Appends ticks: entries without commands that fire the state machine's timers or move cluster time.
+/// ``Timekeeper`` has the clock.
 enum ClockHandler {
-    /// Whether only a tick would advance the state machine's timers, because no other entry is in progress.
+    /// Whether this leader has applied its whole log, so that only an empty entry (a tick) would fire the next timer.
     @inline(__always)
     static func needsTick(_ core: RaftCore, _ queue: ApplyQueue) -> Bool {
         core.mayAppend && core.hasCommittedInTerm && queue.applied == core.log.lastIndex
@@ -34,7 +35,7 @@ enum ClockHandler {
         _ leaderClock: ClusterTime?, _ timekeeper: Timekeeper, _ core: RaftCore, at now: Moment
     ) -> ClusterTime {
         let own: ClusterTime = timekeeper.clusterTime(at: now)
-        // On a leader, the message is a follower's reply, whose clock does not count.
+        // A leader uses its own clock, because the confirming message is a follower's reply, whose clock does not count.
         return core.role == .leader ? own : leaderClock ?? own
     }
 

@@ -5,9 +5,10 @@
 /// `docs/internals/containment.md` has the protocol.
 struct ContainmentHandler: Sendable {
     private let state: ContainmentState
-    /// The parts of `state` that every event-loop iteration checks, cached here.
+    /// Whether the member is halted and how far it may apply, cached because every event-loop iteration checks that.
     private(set) var summary: ContainmentSummary = ContainmentSummary()
-    /// nil if the member's driver records no crashes.
+    /// Tracks an upper bound for the entries that earlier runs or removed members have applied; nil
+    /// if the member records no crashes.
     private var horizon: HorizonTracker?
 
     init(
@@ -25,7 +26,7 @@ struct ContainmentHandler: Sendable {
 
     var gate: ApplyGate { state.gate }
     var halt: Halt? { summary.isHalted ? state.resolver?.halt : nil }
-    /// nil unless the member is halted.
+    /// Decides how to get past the command that keeps crashing this member; nil unless the member is halted at one.
     var resolver: HaltResolver? { state.resolver }
     var hasBan: Bool { state.filter.hasBan }
     var comparesReplies: Bool { state.inspector.comparesReplies }
@@ -42,7 +43,8 @@ struct ContainmentHandler: Sendable {
 
     // MARK: Proposals
 
-    /// Replaces the commands that are banned or too new for the active version, and returns their number.
+    /// Replaces proposed commands by rejections if they are banned for crashing members, or too new for the active
+    /// machine version. Returns the number replaced.
     func filter(
         _ chunks: inout [OutboxChunk], active: MachineVersion, at now: MonotonicTime,
         into output: inout ReplicaOutput
@@ -61,7 +63,7 @@ struct ContainmentHandler: Sendable {
         output.report(kind)
     }
 
-    // MARK: The gate before the state machine
+    // MARK: Holding entries back from the state machine
 
     mutating func appended(_ tick: LogEntry) {
         state.gate.decisions.note(tick)
@@ -91,7 +93,7 @@ struct ContainmentHandler: Sendable {
         return precautions
     }
 
-    /// Moves the gate, and begins or ends a halt.
+    /// Updates how far the log may be applied, and begins or ends a halt at a command that keeps crashing this member.
     @inline(never)
     mutating func updateGate(
         _ core: RaftCore, applied: LogIndex, _ window: LogWindow, at now: MonotonicTime,
@@ -124,7 +126,7 @@ struct ContainmentHandler: Sendable {
         state.nextReport = .zero
     }
 
-    /// Reports the entries that a halt holds back, and returns whether all of them have been reported.
+    /// Reports to observers the entries that a halted member cannot apply, and returns whether all have been reported.
     private func scanHeldLog(
         from culprit: CommandPosition, _ window: LogWindow, into output: inout ReplicaOutput
     ) -> Bool {
@@ -152,7 +154,7 @@ struct ContainmentHandler: Sendable {
         state.scan?.next = scan.next + entries.count
     }
 
-    // MARK: The horizon
+    // MARK: Bounding what earlier runs have applied
 
     @inline(__always)
     func needsHorizon(leadsDeparted: Bool) -> Bool {
@@ -184,7 +186,8 @@ struct ContainmentHandler: Sendable {
 
     // MARK: Resolving a halt
 
-    /// Asks the leader to skip a command. The result is a ``ContainmentOutput/skipEnded(_:)``.
+    /// Asks the leader to skip the command at which this member is halted.
+    /// The result is reported as a ``ContainmentOutput/skipEnded(_:)``.
     func requestSkip(at position: CommandPosition, timeout: Interval, at now: MonotonicTime)
         throws(SkipError)
     {
@@ -201,7 +204,8 @@ struct ContainmentHandler: Sendable {
         output.containment.append(.skipEnded(error))
     }
 
-    /// Notes a heartbeat, or a reply to one, while the member is halted.
+    /// Records, from a heartbeat or its reply, that a peer is reachable while this member is halted
+    /// at a crashing command.
     @inline(never)
     func noteContact(
         _ message: Message, _ header: FrameHeader, from peer: MemberID, in term: Term,
@@ -215,7 +219,8 @@ struct ContainmentHandler: Sendable {
         state.survey.heard(peer, takesReports: header.takesHaltReports, at: now)
     }
 
-    /// - Returns: Whether the sender needs this member's report in return.
+    /// Records a peer's status report about a command that crashes members.
+    /// - Returns: Whether the sender needs this member's status report in return.
     @inline(never)
     func receive(
         _ report: HaltReport, from peer: MemberID, _ core: RaftCore, _ options: ReplicaOptions,
@@ -229,9 +234,9 @@ struct ContainmentHandler: Sendable {
         return report.evidence != nil && halt == nil
     }
 
-    /// Takes the next step towards the end of the halt.
+    /// Takes the next step to get past the command at which this member is halted: retry it, skip it or fetch a snapshot.
     /// - Parameter isInstalling: True if the member has all parts of a snapshot.
-    /// - Returns: The members that need a report after the actions have been performed.
+    /// - Returns: The members that need a halt report after the requested actions have been performed.
     @inline(never)
     mutating func resolveHalt(
         _ core: RaftCore, applied: LogIndex, _ window: LogWindow, as stream: StreamID,
@@ -260,7 +265,8 @@ struct ContainmentHandler: Sendable {
             guard !isInstalling else { break }
             let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: position.index)
             output.send(.snapshotRequest(request), to: source)
-            // The source can serve clients while this member waits for the snapshot.
+            // Transfer leadership to the snapshot's sender, which can serve clients while this
+            // member waits for the snapshot.
             if core.role == .leader, core.configuration.hasVote(source) {
                 output.request(.yieldLeadership(to: source))
             }
@@ -268,7 +274,8 @@ struct ContainmentHandler: Sendable {
         case nil: break
         }
         guard isNews || now >= state.nextReport else { return [] }
-        // Out of step with heartbeats, or a control queue with space for one frame would drop every report.
+        // Send halt reports out of step with heartbeats.
+        // Otherwise a control queue with space for one frame would drop every report.
         let interval: UInt64 = options.core.heartbeatInterval.nanoseconds / 4 * 3
         state.nextReport = now + Interval(nanoseconds: max(1, interval))
         return state.survey.contacts.filter(\.takesReports).map(\.member)
@@ -278,8 +285,8 @@ struct ContainmentHandler: Sendable {
         to peer: MemberID, _ core: RaftCore, applied: LogIndex, as stream: StreamID,
         isInstalling: Bool, into output: inout ReplicaOutput
     ) {
-        // The term must be durable first. Otherwise, after a restart, this member could follow an older leader than one
-        // that already has its evidence.
+        // Send no halt report until the term is durable. Otherwise, after a restart, this member could follow an older
+        // leader than one that already has its crash evidence.
         guard core.durability.isTermDurable, mayShareState(applied: applied) else { return }
         var report: HaltReport = HaltReport(
             term: core.term, stream: stream, applied: applied, commit: core.commitIndex,

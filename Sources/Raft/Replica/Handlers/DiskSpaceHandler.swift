@@ -2,7 +2,7 @@
 
 /// Keeps a member with a full disk working: it bounds the log, and frees space with snapshots.
 enum DiskSpaceHandler {
-    /// Notes what a frame says about its sender's disk.
+    /// Records whether a frame's sender has a full disk, and may request a snapshot when the sender has freed space.
     @inline(__always)
     static func heard(
         _ header: FrameHeader, from peer: MemberID, _ disks: inout MemberDisks,
@@ -16,7 +16,7 @@ enum DiskSpaceHandler {
         if disks.isFull, applied > local.pendingIndex { local.request() }
     }
 
-    /// Preallocates part of a segment, if the whole segment would leave enough space for the next snapshot.
+    /// Preallocates part of a log segment, if the whole segment would leave enough disk space for the next snapshot.
     ///
     /// That space must stay free, because only a snapshot can shorten the log.
     static func prepareSegment(
@@ -42,7 +42,7 @@ enum DiskSpaceHandler {
         return true
     }
 
-    /// Requests a snapshot before the log of a full disk has used up its budget.
+    /// On a full disk, requests a snapshot before the log has used up the space that it may still take.
     @inline(never)
     static func limitLog(
         _ budget: inout LogBudget, _ local: inout LocalSnapshots, applied: LogIndex
@@ -53,7 +53,8 @@ enum DiskSpaceHandler {
         local.requestIfConvenient(isSending: false, rank: 0)
     }
 
-    /// Lowers the used budget to the cost of the remaining log. Call it after compacting through the newest snapshot.
+    /// Lowers the disk space that is charged to the log to that of the remaining entries.
+    /// Call it after compacting through the newest snapshot.
     static func renew(_ budget: inout LogBudget, _ local: LocalSnapshots, lastIndex: LogIndex) {
         let rest: Int = LogBudget.cost(
             ofEntries: lastIndex - local.index, byteCount: local.logBytes)

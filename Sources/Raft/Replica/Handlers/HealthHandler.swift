@@ -22,7 +22,8 @@ enum HealthHandler {
         // A leader with a slow disk can still commit with the followers' disks. `MemberDisks` decides when it transfers
         // leadership.
         if cause == .disk { return }
-        // A transfer is quicker than an election, but the successor needs the whole log.
+        // Prefer a leadership transfer to resigning: it is quicker than an election, but the
+        // successor needs the whole log.
         if cause != .network, now - since < options.core.electionTimeoutMinimum {
             output.request(.handOver)
         } else {
@@ -30,7 +31,8 @@ enum HealthHandler {
         }
     }
 
-    /// Whether to drop a message from the ``HealthMonitor/ignored`` leader.
+    /// Whether to drop a message from the leader that this follower ignores, so that it can elect another.
+    /// See ``HealthMonitor/ignored``.
     ///
     /// Only messages of that leader's term that would restart the election timer are dropped.
     @inline(never)

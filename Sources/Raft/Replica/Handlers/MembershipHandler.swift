@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Changes the membership. Any member accepts a call and forwards it, and the leader carries it out.
+/// Changes the membership. Any member accepts a requested change and forwards it, and the leader carries it out.
 struct MembershipHandler: Sendable {
     var calls: MembershipCalls
     var coordinator: MembershipCoordinator = MembershipCoordinator()
@@ -8,12 +8,12 @@ struct MembershipHandler: Sendable {
     var removal: RemovalNotice = RemovalNotice()
     /// This member's new address after the log has changed it, until `Replica.takeNews()` reports it.
     var newAddress: String?
-    /// True while this member, as the leader, waits for a move to be committed.
+    /// True while this member, as the leader, waits for the change of a member's address to be committed.
     var awaitsMove: Bool = false
-    /// How long a call or a request may wait.
+    /// How long a requested membership change may wait, on the caller's member or in the leader's queue.
     let timeout: Interval
 
-    /// False if there is no call, request or change in progress, and the peers are current.
+    /// False if no membership change is requested or in progress, and the transport's list of peers is current.
     @inline(__always)
     func hasWork(_ core: RaftCore) -> Bool {
         !calls.isEmpty || peers.needsUpdate(departedCount: core.departedCount)
@@ -77,7 +77,7 @@ struct MembershipHandler: Sendable {
         }
     }
 
-    // MARK: On the member that was called
+    // MARK: On the member that accepted the request
 
     mutating func sendRequests(
         _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
@@ -92,7 +92,8 @@ struct MembershipHandler: Sendable {
         }
     }
 
-    /// Reports the calls that have ended. The identity, the time and the versions go into the invitations of new members.
+    /// Reports the results of the membership changes that local callers have requested.
+    /// The identity, the time and the versions go into the invitations of new members.
     mutating func finishCalls(
         _ core: RaftCore, _ identity: Identity, lastStamp: ClusterTime, versions: Versions,
         at now: MonotonicTime, into output: inout ReplicaOutput
@@ -115,7 +116,7 @@ struct MembershipHandler: Sendable {
 
     // MARK: On the leader
 
-    /// Starts or refuses the next queued change.
+    /// Starts or refuses the next queued membership change.
     /// - Returns: False if no request is due.
     @inline(__always)
     mutating func beginChange(
@@ -134,12 +135,12 @@ struct MembershipHandler: Sendable {
         return true
     }
 
-    /// Takes the next step of a change in progress.
+    /// Takes the next step of the membership change in progress.
     mutating func continueChange(
         _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
-        // Append a tick once a move is committed. Members store the commit index only with their next log write, and
-        // without it they would suspend the moved member again after a restart.
+        // Append an empty entry once an address change is committed. Members store the commit index only with their
+        // next log write, and without it they would exclude the moved member from majorities again after a restart.
         if exchange(&awaitsMove, with: PendingMove.exists(core)), !awaitsMove, core.mayAppend {
             return output.request(.append(.tick))
         }

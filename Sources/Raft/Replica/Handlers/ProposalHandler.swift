@@ -11,16 +11,16 @@ struct ProposalHandler: Sendable {
     struct Batch {
         var parts: [ArraySlice<UInt8>] = []
         var count: Int = 0
-        /// The followers that have forwarded some of them.
+        /// The followers that have forwarded some of the entry's commands.
         var origins: [MemberID] = []
     }
 
-    /// The stream of this incarnation's commands.
+    /// The id under which this member numbers the commands that it proposes until it restarts.
     let stream: StreamID
     var outbox: Outbox = Outbox()
     var admissions: Admissions
 
-    /// Queues commands of this member's clients, and returns their sequences in ``stream``.
+    /// Queues commands of this member's clients, and returns their sequence numbers in ``stream``.
     mutating func accept(
         _ batch: consuming ProposalBatch, deadline: MonotonicTime?, _ versions: VersionTracker,
         _ containment: ContainmentHandler, _ options: ReplicaOptions, at now: MonotonicTime,
@@ -45,7 +45,8 @@ struct ProposalHandler: Sendable {
         return .success(outbox.takeSequences(count))
     }
 
-    /// Whether commands of this size would go to the leader in this iteration, so that no caller could withdraw one.
+    /// Whether proposed commands of this size would go to the leader in this event-loop iteration,
+    /// so that no caller could cancel one.
     func sendsAtOnce(
         byteCount: Int, _ core: RaftCore, _ queue: ApplyQueue, _ options: ReplicaOptions
     ) -> Bool {
@@ -74,7 +75,7 @@ struct ProposalHandler: Sendable {
     @inline(__always)
     func hasCommands(in term: Term) -> Bool { admissions.hasNext || outbox.maySend(in: term) }
 
-    /// Takes the commands of the next entry, the forwarded ones first; nil if none wait.
+    /// Takes the waiting commands for the leader's next entry, those forwarded by followers first; nil if none wait.
     @inline(__always)
     mutating func takeBatch(in term: Term, entryBytes: Int, at now: MonotonicTime) -> Batch? {
         var batch: Batch = Batch()
@@ -95,7 +96,7 @@ struct ProposalHandler: Sendable {
         return batch.count > 0 ? batch : nil
     }
 
-    /// Admits a follower's commands.
+    /// Queues the commands that a follower has forwarded, for this leader to append.
     /// - Returns: True if one of them cannot be decoded.
     mutating func receive(
         _ forward: Forward, from peer: MemberID, _ core: RaftCore, _ queue: ApplyQueue,
@@ -120,7 +121,7 @@ struct ProposalHandler: Sendable {
         }
     }
 
-    /// Sends the commands after a position again. The leader ignores duplicates.
+    /// Forwards the unresolved messages after a position to the leader again. The leader ignores duplicates.
     mutating func resend(
         after position: UInt64, _ core: RaftCore, _ options: ReplicaOptions, isApplying: Bool,
         _ health: inout HealthMonitor, at now: MonotonicTime, into output: inout ReplicaOutput
@@ -134,7 +135,7 @@ struct ProposalHandler: Sendable {
         }
     }
 
-    /// Whether the leader's receipt shows that forwarded commands were lost.
+    /// Whether the leader's acknowledgment shows that forwarded commands were lost.
     func showsLoss(
         _ receipt: ForwardAdmitted, from peer: MemberID, _ core: RaftCore,
         _ options: ReplicaOptions, at now: MonotonicTime
@@ -145,7 +146,7 @@ struct ProposalHandler: Sendable {
         return now - sent > options.core.heartbeatInterval * 2
     }
 
-    /// Whether commands have waited so long that both they and the leader's receipts may have been lost.
+    /// Whether forwarded commands have waited so long that both they and the leader's acknowledgments may have been lost.
     @inline(__always)
     func suspectsLoss(in term: Term, _ options: ReplicaOptions, at now: MonotonicTime) -> Bool {
         guard outbox.hasSent, outbox.sentTerm == term, let sent = outbox.lastSent(after: 0) else {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The decision about a new read.
+/// The decision whether a new read is answered now, waits or is refused.
 package enum ReadAdmission: Sendable {
-    /// It may be answered at once.
+    /// The read may be answered at once.
     case readable
-    /// Its token will be reported as readable or unreadable.
+    /// The read waits. Its token is reported later, in ``ReplicaOutput/readable`` or ``ReplicaOutput/unreadable``.
     case waits
-    /// Too many reads wait.
+    /// The read is refused, because too many reads wait.
     case overloaded
 }
 
@@ -28,8 +28,8 @@ struct ReadHandler: Sendable {
                 }
             case .stale: return .readable
             case .recent(let age):
-                // This read may overtake waiting reads. Otherwise it would be blocked while no majority is reachable,
-                // because some reads are then always waiting.
+                // A read with bounded staleness may overtake waiting reads. Otherwise it would be blocked while no
+                // majority is reachable, because some reads are then always waiting.
                 if let known = stateAge(at: now.monotonic), known <= age { return .readable }
             }
         }
@@ -59,8 +59,8 @@ struct ReadHandler: Sendable {
         _ id: UInt64, to leader: MemberID, _ core: RaftCore, takesSyncNotice: Bool = false
     ) -> ReplicaAction {
         if core.role == .leader { return .step(.read(id)) }
-        // The term need not be durable. The request attests that this member had not voted in a later term when it
-        // asked, which stays true after a crash.
+        // A read index request need not wait for the term to be durable.
+        // It attests that this member had not voted in a later term when it asked, which stays true after a crash.
         let request: ReadIndexRequest = ReadIndexRequest(
             term: core.term, id: id, takesSyncNotice: takesSyncNotice)
         return .send(.message(.readIndexRequest(request)), to: leader)
@@ -109,7 +109,7 @@ struct ReadHandler: Sendable {
             extended: Self.extendedUntil(core))
     }
 
-    /// Whether the lease proves that the state machine has everything that a read must see now.
+    /// Whether the leader lease proves that the state machine has everything that a read must see now.
     private static func isCurrentByLease(
         _ core: RaftCore, _ queue: ApplyQueue, _ timekeeper: Timekeeper, at now: Moment
     ) -> Bool {
@@ -123,7 +123,7 @@ struct ReadHandler: Sendable {
         core.role == .leader ? nil : options.core.heartbeatInterval * 2
     }
 
-    /// The time until which reads wait beyond their timeout, because a ``LongEntry`` is being applied. Writes wait too.
+    /// The time until which reads wait beyond their timeout, because an entry is taking long to apply. Writes wait too.
     @inline(__always)
     private static func extendedUntil(_ core: RaftCore) -> MonotonicTime {
         core.leader == nil ? .zero : core.busyUntil

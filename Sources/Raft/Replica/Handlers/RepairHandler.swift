@@ -3,18 +3,18 @@
 /// An entry that a member cannot apply, because it needs a value that the member has lost.
 struct Stall: Sendable {
     let index: LogIndex
-    /// The member that has been asked for a snapshot.
+    /// The member that has been asked for a snapshot that covers the entry.
     let source: MemberID?
     let nextRequest: MonotonicTime
-    /// How much of a snapshot had been received at the request.
+    /// How many bytes of a snapshot had been received when the last snapshot request was sent.
     let receivedBytes: Int
-    /// The time until which the same source is asked again. It is extended whenever the transfer makes progress.
+    /// Until when snapshot requests keep going to the same member. It is extended whenever the transfer makes progress.
     let keptUntil: MonotonicTime
 }
 
 /// Requests help from other members to repair damaged data, and answers their requests.
 enum RepairHandler {
-    /// The members that can be asked for a value, voters first.
+    /// The members that can be asked for a copy of a damaged value, voters first.
     static func otherMembers(_ core: RaftCore) -> [MemberID] {
         let others: [MemberID] = core.configuration.members.map(\.id).filter { $0 != core.id }
         return others.filter(core.configuration.hasVote)
@@ -31,7 +31,7 @@ enum RepairHandler {
         return leadership.progress.allSatisfy { $0.match == .zero || $0.mode == .snapshot }
     }
 
-    /// Answers a member whose log is damaged.
+    /// Answers a member that asks for entries to repair its damaged log.
     static func receive(
         _ message: LogRepairMessage, from peer: MemberID, _ core: RaftCore, _ map: LogMap,
         snapshotIndex: LogIndex, _ lending: inout LendingLimit, into output: inout ReplicaOutput
@@ -80,7 +80,8 @@ enum RepairHandler {
         let keptUntil: MonotonicTime = isReceiving ? now + .seconds(5) : stall?.keptUntil ?? .zero
         var source: MemberID? = core.leader
         if isLeader {
-            // A stalled leader asks its followers in turn, except those that answer no heartbeats.
+            // A leader that cannot apply an entry asks its followers for a snapshot in turn, except
+            // those that answer no heartbeats.
             let reachable: [MemberID] = ahead.filter { peer in
                 core.leadership?.progress.contains {
                     $0.member == peer && now - $0.lastContact < timeout
@@ -97,15 +98,15 @@ enum RepairHandler {
             let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: index)
             output.send(.snapshotRequest(request), to: source)
         }
-        // Another leader can serve clients meanwhile.
+        // Transfer leadership, because another leader can serve clients while this member waits for the snapshot.
         guard isLeader, source.map(core.configuration.hasVote) ?? true,
             core.configuration.voters.count > 1
         else { return }
         output.request(.yieldLeadership(to: source))
     }
 
-    /// Appends the decision to skip a command, if this member has had the only copy of the state since before it.
-    /// - Returns: Whether that condition holds, so that this member may decide alone.
+    /// Appends the decision to skip a command, if no other member has had the state since before that command.
+    /// - Returns: Whether no other member has had the state, so that this member may decide alone.
     static func skipAlone(
         _ command: CommandPosition, _ core: RaftCore, _ gate: ApplyGate,
         into output: inout ReplicaOutput

@@ -34,6 +34,6 @@ struct ReplicationHandler: Sendable {
         output.frames.append(Frame(peer: peer, channel: .bulk, head: head, tail: tail))
     }
 
-    /// Frees the last message at the end of an iteration.
+    /// Frees the cached append message at the end of an event-loop iteration.
     mutating func reset() { lastAppend = nil }
 }

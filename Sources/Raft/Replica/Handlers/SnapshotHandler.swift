@@ -5,9 +5,9 @@ package enum SnapshotNeed: Sendable {
     case nothing
     /// A snapshot is due: freeze the state machine.
     case begin
-    /// The next part can be written.
+    /// The next part of the snapshot can be written.
     case part
-    /// There is more to write, but earlier parts still wait for the disk.
+    /// The snapshot has more to write, but its earlier parts still wait for the disk.
     case room
 }
 
@@ -26,7 +26,7 @@ enum SnapshotHandler {
         guard !isCopying else { return .nothing }
         if snapshots.local.isRequested { return .begin }
         guard queue.applied > snapshots.local.index else { return .nothing }
-        // A follower or the receiver of a shipment may need entries that the next snapshot would delete.
+        // A follower, or a receiver of log shipping, may need entries that the next snapshot would delete.
         let isLogInUse: Bool =
             snapshots.sender.holdsLog
             || shipper.needsLog(before: snapshots.local.index, base: core.log.base.index)
@@ -35,7 +35,7 @@ enum SnapshotHandler {
             ? .begin : .nothing
     }
 
-    /// This member's position in the configuration.
+    /// This member's position in the configuration, which staggers the members' snapshots.
     static func rank(_ core: RaftCore) -> Int {
         core.configuration.members.firstIndex { $0.id == core.id } ?? 0
     }
@@ -52,7 +52,8 @@ enum SnapshotHandler {
             configuredAt: step.index, versions: versions)
     }
 
-    /// Writes the next part of the state, in the iteration in which it was captured.
+    /// Queues the next part of a snapshot for writing.
+    /// Call it in the event-loop iteration in which the part was captured.
     static func add(
         _ part: CapturedPart, to local: inout LocalSnapshots, _ core: RaftCore, _ queue: ApplyQueue,
         _ versions: Versions, into output: inout ReplicaOutput

@@ -12,7 +12,7 @@ struct SnapshotReceiveHandler {
     private let reachable: LogIndex
     /// The member that this one has asked for a snapshot in place of committed entries.
     private let askedSource: MemberID?
-    /// The member that may send this one a snapshot.
+    /// The member from which this member accepts a snapshot: its leader or, on a leader, the member that it has asked.
     private let source: MemberID?
     private let hasLostEntry: Bool
     private let partBytes: Int
@@ -38,7 +38,7 @@ struct SnapshotReceiveHandler {
     ) {
         guard admits(part.snapshot, in: part.term, from: peer, receiver, at: now, into: &output)
         else { return }
-        // A sender that starts over has forgotten the signature.
+        // A sender that restarts the transfer has forgotten the block checksums of this member's snapshot.
         let isStartingOver: Bool =
             part.offset == 0
             && receiver.writtenBytes > SnapshotSender.windowParts * part.bytes.count
@@ -69,6 +69,7 @@ struct SnapshotReceiveHandler {
         acknowledgeWrittenParts(receiver, into: &output)
     }
 
+    /// Acknowledges the written parts of the incoming snapshot, or starts to verify it once it is complete.
     /// - Parameter byteCount: How much of the incoming snapshot is in the file.
     func written(
         _ byteCount: Int, _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
@@ -105,7 +106,7 @@ struct SnapshotReceiveHandler {
         acknowledge(snapshot, byteCount: snapshot.byteCount, into: &output)
     }
 
-    /// Sends one page of the signature of this member's own snapshot.
+    /// Sends one page of the block checksums of this member's own snapshot, so that the sender can omit those blocks.
     func signed(
         _ basis: SnapshotBasis, from first: Int, _ blocks: [BlockSignature],
         _ receiver: inout SnapshotReceiver, into output: inout ReplicaOutput
@@ -116,7 +117,8 @@ struct SnapshotReceiveHandler {
         let page: SignaturePage = SignaturePage(
             term: term, snapshot: incoming, seed: basis.seed, blockBytes: basis.blockBytes,
             blockCount: basis.blockCount, first: first, blocks: blocks)
-        // A new leader may run a release that closes the connection on a signature.
+        // Send block checksums only to the current sender.
+        // A new leader may run a release that closes the connection on them.
         let isWanted: Bool = sender == source
         if isWanted { output.send(.difference(.signature(page)), to: sender) }
         let next: Int = basis.page(from: first).upperBound
@@ -127,7 +129,7 @@ struct SnapshotReceiveHandler {
         acknowledgeWrittenParts(receiver, into: &output)
     }
 
-    /// Whether the parts of a snapshot are accepted from a peer. One that is not needed is acknowledged in full.
+    /// Whether the parts of a snapshot are accepted from a peer. A snapshot that is not needed is acknowledged in full.
     private func admits(
         _ snapshot: Snapshot, in term: Term, from peer: MemberID, _ receiver: SnapshotReceiver,
         at now: MonotonicTime, into output: inout ReplicaOutput
@@ -155,7 +157,8 @@ struct SnapshotReceiveHandler {
         output.readerJobs.append(.snapshot(.difference(.sign(basis, first: 0))))
     }
 
-    /// Releases the value files that only the basis of the incoming snapshot keeps.
+    /// Closes the local snapshot that a delta transfer copied blocks from, which releases the value
+    /// files that only it keeps.
     private static func closeBasis(_ receiver: SnapshotReceiver, into output: inout ReplicaOutput) {
         guard let basis = receiver.basis else { return }
         output.readerJobs.append(.snapshot(.close(basis.snapshot.last.index)))

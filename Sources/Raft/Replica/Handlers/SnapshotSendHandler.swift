@@ -25,13 +25,13 @@ struct SnapshotSendHandler {
         guard !snapshots.sender.isSuspended(peer) else { return }
         guard !snapshots.local.isNewestDamaged else {
             snapshots.sender.postpone(peer)
-            // Requests a replacement again, in case the last attempt has failed.
+            // Request a new snapshot in place of the damaged one again, in case the last attempt has failed.
             return snapshots.local.markDamaged(at: snapshot.last.index)
         }
         output.readerJobs += snapshots.sender.start(snapshot, to: peer, at: now)
     }
 
-    /// Restarts a cancelled transfer if the follower still needs a snapshot.
+    /// Restarts a cancelled snapshot transfer if the follower still needs a snapshot.
     ///
     /// A member under repair is not covered here, because it repeats its own request.
     @inline(never)
@@ -45,7 +45,7 @@ struct SnapshotSendHandler {
         start(to: peer, &snapshots, at: now, into: &output)
     }
 
-    /// Cancels stalled transfers, and retransmits the parts that seem to have been lost.
+    /// Cancels stalled snapshot transfers, and retransmits the parts that seem to have been lost.
     static func retransmit(
         _ sender: inout SnapshotSender, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
@@ -89,14 +89,14 @@ struct SnapshotSendHandler {
         }
     }
 
-    /// Sends a part that has been read from disk.
+    /// Sends a snapshot part that has been read from disk.
     func send(
         _ bytes: [UInt8], at offset: Int, of snapshot: Snapshot, to peer: MemberID,
         _ snapshots: inout SnapshotState, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
         guard maySend(to: peer), snapshots.sender.snapshot(for: peer) == snapshot else { return }
         guard bytes.count == snapshots.sender.partSize(of: snapshot, at: offset) else {
-            // The file is unreadable, or has been deleted because there is a newer one.
+            // The snapshot file is unreadable, or has been deleted because there is a newer snapshot.
             if snapshots.local.newest == snapshot {
                 snapshots.local.markDamaged(at: snapshot.last.index)
             }
@@ -108,7 +108,7 @@ struct SnapshotSendHandler {
         output.send(.snapshotPart(part), to: peer)
     }
 
-    /// Sends a part that has been encoded as its difference from the receiver's own snapshot.
+    /// Sends a snapshot part that has been encoded as its difference from the receiver's own snapshot.
     func send(
         _ delta: consuming SnapshotDelta, to peer: MemberID, _ sender: SnapshotSender,
         into output: inout ReplicaOutput

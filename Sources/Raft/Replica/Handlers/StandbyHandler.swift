@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Appends the steps of a standby, and installs the copies of the primary's state that they bring.
+/// Appends the log entries (steps) by which a standby group follows another cluster, and installs
+/// the snapshots of that cluster that they carry.
 struct StandbyHandler: Sendable {
-    /// The last step that this member has appended, and its term.
+    /// The index and term of the last log shipping entry that this member has appended.
     private var lastStep: LogEnd = .zero
-    /// True while a copy is incomplete or not installed. Snapshots wait meanwhile, because only the log holds its
-    /// parts.
+    /// True while a snapshot of the source cluster is incomplete or not installed.
+    /// This member's own snapshots wait meanwhile, because only the log holds the received parts.
     private(set) var isCopying: Bool = false
-    /// The copy that replaces the state at the applied index.
+    /// The complete snapshot of the source cluster that replaces this standby's state at the applied index.
     private(set) var copy: CompletedCopy?
-    /// When to write its snapshot; nil while that is in progress, or if there is no copy.
+    /// When to write the source cluster's state as a local snapshot; nil while that is in progress, or if there is none.
     private(set) var installAt: MonotonicTime?
 
-    /// Appends a step, if this member leads and has applied the step before it.
+    /// Appends a change of the standby state to the log, if this member leads and has applied the previous change.
     mutating func append(
         _ step: StandbyStep, to state: StandbyState, group: GroupID, _ core: RaftCore,
         applied: LogIndex, _ timekeeper: inout Timekeeper, at now: Moment,
@@ -24,10 +25,11 @@ struct StandbyHandler: Sendable {
         else { return }
         var time: ClusterTime = timekeeper.stamp(at: now)
         if step.action == .promote, let sourceTime = state.source?.time, sourceTime > time {
-            // The state machine's time must not go back, but followers refuse a time that is weeks ahead.
+            // At a promotion, cluster time must reach the source's, because the state machine's time must not go back.
+            // But followers refuse a time that is weeks ahead.
             let limit: ClusterTime = Timekeeper.jumpLimit(from: time)
             guard sourceTime < limit else {
-                // Each attempt of the caller moves time by one step.
+                // Each attempt to promote the standby moves cluster time by one jump that followers accept.
                 guard core.commitIndex == core.log.lastIndex else { return }
                 timekeeper.jump(to: limit, at: now, events: &output.clockEvents)
                 return output.request(.append(.tick))
@@ -46,8 +48,8 @@ struct StandbyHandler: Sendable {
         if copy != nil { installAt = now }
     }
 
-    /// Takes the copy whose snapshot is to be written now.
-    /// - Parameter isReady: False postpones it.
+    /// Takes the source cluster's state, if it is time to write it as a local snapshot.
+    /// - Parameter isReady: False postpones the write.
     mutating func takeDueCopy(isReady: Bool, at now: MonotonicTime) -> CompletedCopy? {
         guard let copy, let time = installAt, now >= time else { return nil }
         installAt = isReady ? nil : now + .milliseconds(10)

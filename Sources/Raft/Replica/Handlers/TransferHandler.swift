@@ -5,26 +5,27 @@
 /// It asks the leader once per term. The leader sends no reply: a transfer has succeeded when another member leads.
 struct TransferHandler: Sendable {
     struct Call: Sendable {
-        /// Identifies the call in ``ReplicaOutput/transfers``; nil if the member itself has started the transfer.
+        /// Identifies the caller in ``ReplicaOutput/transfers``; nil if the member itself has
+        /// started the leadership transfer.
         let token: UInt64?
-        /// nil for the follower that can take over soonest.
+        /// The member that should become leader; nil for the follower that can take over soonest.
         let successor: MemberID?
         let deadline: MonotonicTime
-        /// The leader that was asked first.
+        /// The leader that was first asked to transfer its leadership.
         var former: MemberID?
-        /// The term in which the leader was last asked.
+        /// The term in which the leader was last asked to transfer its leadership.
         var term: Term?
     }
 
     private static let maximumCalls: Int = 64
 
-    /// Long enough for one unplanned election as well.
+    /// How long a leadership transfer may take. It is long enough for one unplanned election as well.
     private let timeout: Interval
     private(set) var calls: [Call] = []
 
     init(_ options: ReplicaOptions) { timeout = options.core.electionTimeoutMaximum * 2 }
 
-    /// Whether the member itself has requested a transfer.
+    /// Whether the member itself, and not a caller, has requested a leadership transfer.
     var hasOwnCall: Bool { calls.contains { $0.token == nil } }
 
     mutating func accept(
@@ -41,12 +42,13 @@ struct TransferHandler: Sendable {
         calls.append(Call(token: token, successor: successor, deadline: now + timeout))
     }
 
-    /// Starts a transfer that no caller waits for.
+    /// Starts a leadership transfer that no caller waits for.
     mutating func start(to successor: MemberID?, at now: MonotonicTime) {
         calls.append(Call(token: nil, successor: successor, deadline: now + timeout))
     }
 
-    /// Takes all calls. Pass each to ``ask(_:_:at:into:)``, perform the actions, and pass it to ``settle(_:_:at:into:)``.
+    /// Takes all pending leadership transfers.
+    /// Pass each to ``ask(_:_:at:into:)``, perform the actions, and then pass it to ``settle(_:_:at:into:)``.
     mutating func takeCalls() -> [Call] { exchange(&calls, with: []) }
 
     static func ask(
@@ -61,14 +63,14 @@ struct TransferHandler: Sendable {
         if leader == core.id {
             output.request(.step(.transferLeadership(to: call.successor)))
         } else {
-            // The request depends on nothing that must be durable.
+            // Send the transfer request at once, because it depends on nothing that must be durable.
             let request: TransferRequest = TransferRequest(
                 term: core.term, successor: call.successor)
             output.send(.message(.transferRequest(request)), to: leader)
         }
     }
 
-    /// Reports a call's outcome, or keeps the call if it has none yet.
+    /// Reports the outcome of a requested leadership transfer, or keeps the request if it has no outcome yet.
     mutating func settle(
         _ call: Call, _ core: RaftCore, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
@@ -76,9 +78,9 @@ struct TransferHandler: Sendable {
         if let token = call.token { output.transfers.append((token, outcome)) }
     }
 
-    /// Fails all calls.
-    /// - Parameter error: The error for calls that were never sent to a leader; nil to report `notTakenOver` for those
-    ///   too.
+    /// Fails all pending leadership transfers.
+    /// - Parameter error: The error for requests that were never sent to a leader; nil to report
+    ///   `notTakenOver` for those too.
     mutating func close(
         _ error: TransferError?, leader: MemberID?, into output: inout ReplicaOutput
     ) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks the members which versions they can run, and raises the active version when all can run a newer one.
+/// Asks the members which machine versions they can run, and raises the active version when all can run a newer one.
 enum VersionHandler {
-    /// Whether this leader may try to raise the versions: the active version is certain, and it supports a newer one.
+    /// Whether this leader may try to raise the machine or framework version: the active version is certain, and this
+    /// program supports a newer one.
     ///
     /// The active version is certain when all entries of earlier leaders are applied, and no entry of this leader that
     /// raises it is pending. This ensures that versions increase strictly along the log.

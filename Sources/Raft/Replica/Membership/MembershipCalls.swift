@@ -2,7 +2,7 @@
 
 /// Tracks the membership changes that local callers wait for, from the request to the leader until the result is known.
 struct MembershipCalls: Sendable {
-    /// A change whose first entry is committed.
+    /// A membership change whose first entry is committed.
     struct Committed: Sendable {
         let changes: [MembershipChange]
         let entry: LogEnd
@@ -10,19 +10,20 @@ struct MembershipCalls: Sendable {
     }
 
     private enum Stage: Sendable {
-        /// No leader has been known since the call was made.
+        /// No leader has been known since the membership change was requested.
         case unsent
-        /// The leader of this term has been asked.
+        /// The membership change has been sent to the leader of this term.
         case sent(Term)
-        /// The leader has appended this entry, which begins the change.
+        /// The leader has appended this entry, which begins the membership change.
         case appended(LogEnd)
         case refused(MembershipError)
     }
 
     private struct Call: Sendable {
-        /// Identifies the call in ``ReplicaOutput/memberships``.
+        /// Identifies the caller of the membership change in ``ReplicaOutput/memberships``.
         let token: UInt64
-        /// Identifies the call to the leader. It includes the incarnation, as a reply can arrive after a restart.
+        /// Identifies the request to the leader.
+        /// It includes the member's incarnation, as a reply can arrive after a restart.
         let id: UInt64
         let changes: [MembershipChange]
         let expected: LogIndex?
@@ -39,9 +40,10 @@ struct MembershipCalls: Sendable {
 
     var isEmpty: Bool { calls.isEmpty }
 
-    /// When the first call times out.
+    /// The earliest time at which a requested membership change times out.
     var deadline: MonotonicTime? { calls.isEmpty ? nil : calls.map(\.deadline).min() }
 
+    /// Records a membership change that a local caller has requested.
     /// - Throws: `.overloaded` if ``capacity`` calls are already waiting.
     mutating func add(
         _ changes: [MembershipChange], after expected: LogIndex?, token: UInt64,
@@ -54,7 +56,8 @@ struct MembershipCalls: Sendable {
                 deadline: deadline))
     }
 
-    /// Returns the requests for the leader of a term. Each call is sent only once, because changes are not idempotent.
+    /// Returns the membership requests to send to the leader of a term.
+    /// Each is sent only once, as changes are not idempotent.
     mutating func takeUnsent(in term: Term) -> [MembershipRequest] {
         var requests: [MembershipRequest] = []
         for index in calls.indices {
@@ -78,7 +81,7 @@ struct MembershipCalls: Sendable {
         }
     }
 
-    /// Removes and returns the calls whose result is known or whose deadline has passed.
+    /// Removes and returns the requested membership changes whose result is known or whose deadline has passed.
     mutating func takeFinished(
         _ core: borrowing RaftCore, at now: MonotonicTime
     ) -> [(token: UInt64, result: Result<Committed, MembershipError>)] {
@@ -95,8 +98,8 @@ struct MembershipCalls: Sendable {
         return finished
     }
 
-    /// Removes all calls, and returns the error of each.
-    /// - Parameter error: The error for calls that no leader has seen.
+    /// Removes all requested membership changes, and returns the error for each caller.
+    /// - Parameter error: The error for requests that no leader has seen.
     mutating func cancelAll(_ error: MembershipError) -> [(token: UInt64, error: MembershipError)] {
         defer { calls.removeAll() }
         return calls.map { call in

@@ -4,7 +4,7 @@
 ///
 /// The remaining steps of a change are in the log, so any leader can continue it.
 struct MembershipCoordinator: Sendable {
-    /// The next step of a change that is in progress.
+    /// The next step of a membership change that is in progress.
     enum Step: Sendable, Equatable {
         case append(Configuration)
         /// This leader is about to lose its vote, so a member that stays has to finish the change.
@@ -16,13 +16,13 @@ struct MembershipCoordinator: Sendable {
     /// No further leadership transfer is attempted before this time.
     private var nextTransfer = MonotonicTime.zero
 
-    /// The highest request ids from each peer during this leadership, sorted. Never iterated, so hash order does not
-    /// matter.
+    /// The highest ids of the membership requests from each peer during this leadership, sorted, to detect duplicates.
+    /// Never iterated, so hash order does not matter.
     private var seenIDs: [MemberID: [UInt64]] = [:]
 
     static let capacity = 64
 
-    /// Records a peer's request. A transport may deliver it twice, and changes are not idempotent.
+    /// Records the id of a peer's membership request. A transport may deliver it twice, and changes are not idempotent.
     /// - Returns: False if the request is a duplicate, or is too old to tell.
     mutating func admit(_ request: MembershipRequest, from peer: MemberID) -> Bool {
         let seen: [UInt64] = seenIDs[peer] ?? []
@@ -33,7 +33,7 @@ struct MembershipCoordinator: Sendable {
         return true
     }
 
-    /// Queues a request until no other change is in progress.
+    /// Queues a membership request until no other change is in progress.
     /// - Returns: False if ``capacity`` requests are already waiting.
     mutating func enqueue(
         _ request: MembershipRequest, from member: MemberID, deadline: MonotonicTime
@@ -43,12 +43,12 @@ struct MembershipCoordinator: Sendable {
         return true
     }
 
-    /// Drops the queued requests. Their callers notice the change of term or time out.
+    /// Drops the queued membership requests. Their callers notice the change of term or time out.
     mutating func stepDown() { (queue, seenIDs) = ([], [:]) }
 
     var hasRequests: Bool { !queue.isEmpty }
 
-    /// Removes and returns the next request whose caller still waits, if a change may begin now.
+    /// Removes and returns the next membership request whose caller still waits, if a change may begin now.
     @inline(__always)
     mutating func nextRequest(
         _ core: borrowing RaftCore, at now: MonotonicTime
@@ -62,7 +62,7 @@ struct MembershipCoordinator: Sendable {
         return nil
     }
 
-    /// Returns the configuration that begins a requested change.
+    /// Returns the configuration that begins a requested membership change.
     /// - Throws: If the request is outdated or invalid, or would leave the cluster without a reachable majority.
     static func configuration(
         for request: MembershipRequest, _ core: RaftCore, at now: MonotonicTime
@@ -88,13 +88,14 @@ struct MembershipCoordinator: Sendable {
         return core.isReady(for: next, at: now) ? next.begun ?? next : next
     }
 
-    /// A moved member stops counting as soon as the move is appended, so the others must be a majority without it.
+    /// Checks that the voters whose addresses stay the same are a reachable majority, because a member stops counting
+    /// as soon as the change of its address is appended.
     private static func checkMoves(
         in next: Configuration, _ core: RaftCore, at now: MonotonicTime
     ) throws(MembershipError) {
         let current: Configuration = core.configuration
         let moved: [MemberID] = PendingMove.members(movedFrom: current, to: next)
-        // A sole voter commits its own move before it stops.
+        // A sole voter needs no other majority, because it commits the change of its own address before it stops.
         guard !moved.isEmpty, current.voters != [core.id] else { return }
         let working: [MemberID] = current.voters.filter {
             !moved.contains($0) && core.isReachable($0, at: now)
@@ -104,7 +105,7 @@ struct MembershipCoordinator: Sendable {
         }
     }
 
-    /// Returns the next step of the change in progress, if it can be taken now.
+    /// Returns the next step of the membership change in progress, if it can be taken now.
     mutating func nextStep(_ core: RaftCore, at now: MonotonicTime) -> Step? {
         guard core.mayChangeMembers else { return nil }
         if let begun = core.configuration.begun {
@@ -121,9 +122,10 @@ struct MembershipCoordinator: Sendable {
     }
 }
 
-// What a leader knows about the members that a change depends on.
+// What a leader knows about the members that a membership change depends on.
 extension RaftCore {
-    /// Whether all new voters of a change, and a majority of all its voters, have nearly the whole log.
+    /// Whether all voters that a membership change adds, and a majority of the resulting voters,
+    /// have nearly the whole log.
     fileprivate func isReady(for next: Configuration, at now: MonotonicTime) -> Bool {
         guard let change = next.change else { return false }
         let ready = change.voters.filter { isCaughtUp($0, at: now) }

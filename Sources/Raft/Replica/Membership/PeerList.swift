@@ -3,16 +3,16 @@
 /// Tracks the peers that the transport must reach: all members, and removed ones that the leader still replicates to.
 struct PeerList: Sendable {
     private var peers: [Peer] = []
-    /// What ``peers`` was computed from; nil before the first update.
+    /// The configuration and the number of removed members that ``peers`` was computed from; nil before the first update.
     private var source: (step: ConfigurationHistory.Step, departedCount: Int)?
     private var mayBeStale: Bool = true
 
     func address(of member: MemberID) -> String? { peers.first { $0.id == member }?.address }
 
-    /// Call it when the log gains or may have lost a configuration.
+    /// Marks the list of peers as possibly outdated. Call it when the log gains or may have lost a configuration.
     mutating func invalidate() { mayBeStale = true }
 
-    /// False if ``update(to:departedCount:isFollower:)`` would return nil. It costs far less.
+    /// A cheap test of whether the list of peers may have changed. If it is false, an update would return nil.
     @inline(__always)
     func needsUpdate(departedCount: Int) -> Bool {
         mayBeStale || source?.departedCount != departedCount

@@ -8,13 +8,14 @@
 /// The moved member receives no entries until then. So if its log has the move, which it needs to win their votes, the
 /// move is committed.
 enum PendingMove {
-    /// Whether a peer's answers are ignored, and it gets no entries.
+    /// Whether a peer's address change is not committed yet, so that its votes and replies are
+    /// ignored and it gets no entries.
     @inline(__always)
     static func suspends(_ peer: MemberID, _ core: RaftCore) -> Bool {
         core.configurations.newest.index > core.commitIndex && isMoved(peer, core.configurations)
     }
 
-    /// Whether any member is suspended.
+    /// Whether any member is excluded from majorities because the change of its address is not committed yet.
     static func exists(_ core: RaftCore) -> Bool {
         core.configuration.members.contains { suspends($0.id, core) }
     }
@@ -39,8 +40,8 @@ enum PendingMove {
         let moved: [MemberID] = members(
             movedFrom: history.step(at: newest.index.previous).configuration,
             to: newest.configuration)
-        // Suspend the peer only if the other voters are a majority without it. They are not if a sole voter moves
-        // itself, or for some moves that releases before 0.5.0 have logged.
+        // Exclude a peer with a new address only if the other voters are a majority without it. They are not if a sole
+        // voter changes its own address, or for some address changes that releases before 0.5.0 have logged.
         return moved.contains(peer) && newest.configuration.quorumSatisfies { !moved.contains($0) }
     }
 }

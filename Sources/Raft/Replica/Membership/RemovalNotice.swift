@@ -5,13 +5,13 @@ struct RemovalNotice: Sendable {
     /// The index of the configuration that no longer includes the member.
     private var index: LogIndex?
 
-    /// Checks a configuration that the member has applied, or that its snapshot holds.
+    /// Records the member's removal if a configuration that it has applied, or that its snapshot holds, has removed it.
     mutating func applied(_ step: ConfigurationHistory.Step, on member: MemberID) {
         if step.configuration.hasRemoved(member) { index = step.index }
     }
 
-    /// Accepts a peer's report of the removal, unless this member has committed a configuration that includes it and is
-    /// at least as new.
+    /// Accepts a peer's report that this member was removed, unless this member has committed a configuration that
+    /// includes it and is at least as new.
     mutating func reported(
         since index: LogIndex, to member: MemberID, committed step: ConfigurationHistory.Step
     ) {
@@ -19,6 +19,6 @@ struct RemovalNotice: Sendable {
         self.index = index
     }
 
-    /// Returns the index of the removal once.
+    /// Returns the index of the configuration that has removed this member, only once.
     mutating func take() -> LogIndex? { index.take() }
 }

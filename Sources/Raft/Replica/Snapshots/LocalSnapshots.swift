@@ -5,34 +5,34 @@ struct LocalSnapshots: Sendable {
     /// A snapshot that is being written.
     private struct InProgress: Sendable {
         let last: LogEnd
-        /// The bytes of log that it covers.
+        /// The bytes of log that the snapshot covers.
         let logBytes: Int
-        /// The bytes of log that it covers, without entries that were truncated.
+        /// The bytes of log that the snapshot covers, without entries that were truncated.
         let appliedBytes: Int
-        /// The number of parts that are not on disk yet.
+        /// The number of snapshot parts that are not on disk yet.
         var unwrittenParts = 0
         var hasLastPart = false
     }
 
     /// The newest durable snapshot.
     private(set) var newest: Snapshot?
-    /// True if the file of ``newest`` is known to be corrupt.
+    /// True if the file of the newest snapshot is known to be corrupt.
     private(set) var isNewestDamaged = false
-    /// Set if ``newest`` refers to a damaged value, of which the previous snapshot may have the last copy.
+    /// Set if the newest snapshot refers to a damaged value, of which the previous snapshot may have the last copy.
     ///
     /// The previous snapshot is kept at least until this time.
     private var needsPreviousUntil: MonotonicTime?
-    /// The last entry of the snapshot before ``newest``. The log is kept from there on, in case the newest is damaged.
+    /// The last entry of the second newest snapshot. The log is kept from there on, in case the newest is damaged.
     private(set) var previous = LogEnd.zero
-    /// The bytes of entries that the log holds after ``newest``.
+    /// The bytes of entries that the log holds after the newest snapshot.
     private(set) var logBytes: Int
-    /// The part of ``logBytes`` that has been applied.
+    /// The bytes of entries after the newest snapshot that have been applied.
     private var appliedBytes: Int = 0
-    /// True if a snapshot that has not begun yet was asked for.
+    /// True if a new snapshot was requested. A snapshot that was already in progress does not satisfy the request.
     private var needsFresh = false
-    /// True if a damaged snapshot is to be replaced. Unlike ``needsFresh``, the one in progress satisfies this.
+    /// True if a damaged snapshot is to be replaced. A snapshot that is already in progress counts as the replacement.
     private var needsReplacement = false
-    /// See ``ReplicaOptions/snapshotLogBytes``.
+    /// The least log growth, in bytes, that triggers a snapshot. See ``ReplicaOptions/snapshotLogBytes``.
     private let minimumLogBytes: Int
     private var logExtension: LogExtension
     private var inProgress: InProgress?
@@ -46,7 +46,8 @@ struct LocalSnapshots: Sendable {
     /// growth.
     private var reclaimAttempt: (logBytes: Int, retryAt: MonotonicTime) = (0, .zero)
 
-    /// For the latest snapshots, the entry after which each began, and the bytes of log that it added. The oldest is first.
+    /// For each of the latest snapshots, oldest first: the index of the snapshot before it, and the
+    /// bytes of log between the two.
     private var intervals: [(start: LogIndex, bytes: Int)] = []
 
     private static let maximumDeferredCompactions = 4
@@ -59,10 +60,10 @@ struct LocalSnapshots: Sendable {
         self.minimumLogBytes = minimumLogBytes
     }
 
-    /// The last entry that ``newest`` covers; zero if there is no snapshot.
+    /// The last entry that the newest snapshot covers; zero if there is no snapshot.
     var index: LogIndex { newest?.last.index ?? .zero }
 
-    /// The last entry that the snapshot in progress covers, or else ``index``.
+    /// The last entry that the snapshot in progress covers, or else the last that the newest snapshot covers.
     var pendingIndex: LogIndex { inProgress?.last.index ?? index }
 
     /// Whether a snapshot is to be taken however short the log is.
@@ -70,26 +71,26 @@ struct LocalSnapshots: Sendable {
 
     var isInProgress: Bool { inProgress != nil }
 
-    /// The number of parts that wait for the disk.
+    /// The number of snapshot parts that wait for the disk.
     var unwrittenParts: Int { inProgress?.unwrittenParts ?? 0 }
 
     /// An upper bound for the size of the next snapshot: a state grows by no more than the log.
     var nextSizeBound: Int { newestBytes + logBytes }
 
-    /// The approximate bytes written for the newest snapshot. A manifest counts twice, because its values were written
-    /// too.
+    /// The approximate bytes written for the newest snapshot.
+    /// A manifest (a snapshot that refers to value files) counts twice, because its values were written too.
     private var newestBytes: Int { newest?.manifestBytes.map { 2 * $0 } ?? newest?.byteCount ?? 0 }
 
-    /// The size of the newest snapshot with its values, if it is a manifest; otherwise 0.
+    /// The size of the newest snapshot with its values, if it is a manifest that refers to value files; otherwise 0.
     ///
     /// Manifests are frequent and cheap, but sending one is not. So the log is kept for a follower until it is this long.
     private var contentBytes: Int { newest?.manifestBytes == nil ? 0 : newest?.byteCount ?? 0 }
 
-    /// How long a follower may need to load the content of the newest manifest, at 20 MB/s.
+    /// How long a follower may need to load the newest snapshot with its values, at 20 MB/s; 0 without value files.
     var installTime: Interval { Interval(nanoseconds: 50 * UInt64(contentBytes)) }
 }
 
-// Deciding when to take one.
+// Deciding when to take a snapshot.
 extension LocalSnapshots {
     mutating func noteAppended(byteCount: Int) { logBytes += byteCount }
 
@@ -173,8 +174,8 @@ extension LocalSnapshots {
     ///
     /// It is at least the size of the newest snapshot, so that snapshots never write more than the log does.
     private func logThreshold(_ rank: Int) -> Int {
-        // A manifest takes more time per byte than the log does. So its threshold is up to twice as high, as long as
-        // that is small compared with the data.
+        // Writing a snapshot manifest takes more time per byte than writing the log.
+        // So its threshold is up to twice as high, as long as that is small compared with the data.
         let bytes = max(minimumLogBytes, newestBytes, min(2 * newestBytes, contentBytes / 8))
         return max(bytes + bytes / 8 * rank, retryLogBytes)
     }
@@ -189,8 +190,9 @@ extension LocalSnapshots {
     }
 }
 
-// Writing one.
+// Writing a snapshot.
 extension LocalSnapshots {
+    /// Records that a snapshot through the entry `last` has begun.
     /// - Parameter laterLogBytes: The bytes of the entries after `last`.
     mutating func begin(through last: LogEnd, laterLogBytes: Int) {
         (needsFresh, needsReplacement) = (false, false)
@@ -278,7 +280,8 @@ extension LocalSnapshots {
         if newest == snapshot { needsPreviousUntil = now + .seconds(10) }
     }
 
-    /// Makes the newest snapshot a candidate again, so that its values are checked once more.
+    /// Stops keeping the previous snapshot for a repair once its time is up, so that the newest
+    /// one's values are checked again.
     mutating func reconsiderPrevious(at now: MonotonicTime) {
         if let until = needsPreviousUntil, now >= until { needsPreviousUntil = nil }
     }

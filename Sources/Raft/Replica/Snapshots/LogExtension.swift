@@ -9,13 +9,15 @@ struct LogExtension: Sendable {
     var freeBytes: Int = 0
 
     private static let snapshotMultiple: Int = 3
+    /// A snapshot is postponed only while the log is smaller than the free space divided by this.
     /// The log of two snapshot intervals is kept, and many groups may share the disk.
     private static let freeSpaceDivisor: Int = 64
     private static let replayNanoseconds: UInt64 = 1_000_000_000
 
+    /// Whether the next snapshot may be postponed, because the log is still small and quick to replay.
     /// - Parameter rank: This member's position in the configuration. Limits grow with it, so that members take turns.
     func allows(logBytes: Int, applyTime: Interval, after snapshot: Snapshot?, rank: Int) -> Bool {
-        // A manifest has its own threshold, and delaying one keeps value files from being deleted.
+        // Never postpone a snapshot manifest: it has its own threshold, and a delay keeps value files from being deleted.
         guard let snapshot, snapshot.manifestBytes == nil else { return false }
         let bytes: Int = min(
             maximumBytes, Self.snapshotMultiple * snapshot.byteCount,

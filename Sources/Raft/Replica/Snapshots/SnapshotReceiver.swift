@@ -10,33 +10,34 @@ struct SnapshotReceiver: Sendable {
 
     /// The snapshot that is being received, if any.
     private(set) var snapshot: Snapshot?
-    /// The bytes of it that are in the file.
+    /// The bytes of the incoming snapshot that are in the file.
     private(set) var writtenBytes = 0
-    /// The offset of the next part.
+    /// The file offset of the next expected snapshot part.
     private var expectedOffset = 0
-    /// Parts that have arrived before the next expected one. There are fewer of them than the sender's window holds.
+    /// Snapshot parts that have arrived before the next expected one. There are fewer than the sender's window holds.
     private var early: [Write] = []
-    /// After a failed write, no part is accepted before this time.
+    /// After a failed write, no snapshot part is accepted before this time.
     private var pausedUntil = MonotonicTime.zero
-    /// This member's own snapshot, whose blocks the deltas of this transfer may refer to.
+    /// This member's own snapshot, from which a delta transfer copies the blocks that the incoming snapshot has too.
     private(set) var basis: SnapshotBasis?
-    /// The snapshot's sender, while this member sends it the signature of the basis.
+    /// The incoming snapshot's sender, while this member sends it the block checksums of its own snapshot.
     ///
-    /// Receipts are withheld meanwhile, so that the sender sends no more parts.
+    /// Acknowledgments are withheld meanwhile, so that the sender sends no more parts.
     private(set) var signatureReceiver: MemberID?
-    /// False once a transfer with a basis has failed.
+    /// Whether snapshots may be received as deltas against this member's own.
+    /// It is false once such a transfer has failed.
     private var usesBasis: Bool = true
 
-    /// True from the moment that the last part is written until ``reset()``: the file is being verified.
+    /// True while the received snapshot file is being verified: from the write of its last part until ``reset()``.
     var isVerifying: Bool { writtenBytes == snapshot?.byteCount }
 
-    /// True from the moment that the last part is accepted until ``reset()``.
+    /// True from the moment that the last part of the incoming snapshot is accepted until ``reset()``.
     var hasAllParts: Bool { expectedOffset == snapshot?.byteCount }
 
     func isPaused(at now: MonotonicTime) -> Bool { now < pausedUntil }
 
-    /// Starts the transfer of a snapshot in place of another.
-    /// - Returns: False if it is the current one.
+    /// Starts to receive a snapshot, and abandons the transfer of any other.
+    /// - Returns: False if that snapshot is already being received.
     @discardableResult
     mutating func begin(_ incoming: Snapshot) -> Bool {
         guard incoming != snapshot else { return false }
@@ -45,7 +46,7 @@ struct SnapshotReceiver: Sendable {
         return true
     }
 
-    /// Accepts a part. A part of another snapshot replaces the current transfer.
+    /// Accepts a part of an incoming snapshot. A part of another snapshot replaces the current transfer.
     /// - Returns: The jobs that write it and the parts that waited for it; none if it is not the next part.
     mutating func accept(_ part: SnapshotPart) -> [LogReader.SnapshotJob] {
         begin(part.snapshot)
@@ -53,8 +54,9 @@ struct SnapshotReceiver: Sendable {
         return order(Write(offset: part.offset, byteCount: part.bytes.count, job: job))
     }
 
-    /// Accepts a delta of the current snapshot.
-    /// - Returns: The same jobs as for a part; none if it refers to another basis.
+    /// Accepts a part of the incoming snapshot that is encoded as a delta against this member's own snapshot.
+    /// - Returns: The jobs that write it and the parts that waited for it; none if it is not the next part, or is a
+    ///   delta against another snapshot.
     mutating func accept(_ delta: SnapshotDelta) -> [LogReader.SnapshotJob] {
         guard let basis, delta.seed == basis.seed else { return [] }
         let job: LogReader.SnapshotJob = .difference(.apply(delta, basis))
@@ -77,7 +79,8 @@ struct SnapshotReceiver: Sendable {
         return jobs
     }
 
-    /// Whether to buffer an out-of-order part: it must be new and within the sender's window, and the buffer not full.
+    /// Whether to buffer an out-of-order snapshot part: it must be new and within the sender's
+    /// window, and the buffer not full.
     private func mayHold(_ part: Write) -> Bool {
         part.offset > expectedOffset
             && (part.offset - expectedOffset) / SnapshotSender.windowParts < part.byteCount
@@ -85,20 +88,21 @@ struct SnapshotReceiver: Sendable {
             && !early.contains { $0.offset == part.offset }
     }
 
-    /// - Returns: False if the basis must not be used.
+    /// Records that this member starts to send the block checksums of its own snapshot, for a delta transfer.
+    /// - Returns: False if that snapshot must not be used for deltas.
     mutating func beginSigning(_ new: SnapshotBasis, for sender: MemberID) -> Bool {
         guard usesBasis, signatureReceiver == nil, !hasAllParts else { return false }
-        // Drop the buffered parts, because a buffered delta refers to the previous basis.
+        // Drop the buffered parts, because a buffered delta refers to the previous block checksums.
         (basis, signatureReceiver, early) = (new, sender, [])
         return true
     }
 
     mutating func endSigning() { signatureReceiver = nil }
 
-    /// Disables deltas for later transfers, if the current transfer has a basis.
+    /// Disables deltas for later snapshot transfers, if the current transfer uses them.
     mutating func distrustBasis() { if basis != nil { usesBasis = false } }
 
-    /// Records how many bytes the file has.
+    /// Records how many bytes of the incoming snapshot have been written to its file.
     /// - Returns: The current snapshot; nil if the count can only belong to an earlier transfer.
     mutating func wrote(through byteCount: Int) -> Snapshot? {
         guard let snapshot, byteCount <= expectedOffset else { return nil }
@@ -106,13 +110,13 @@ struct SnapshotReceiver: Sendable {
         return snapshot
     }
 
-    /// Ends the transfer, so that the next one starts with the first part.
+    /// Ends the snapshot transfer, so that the next one starts with the first part.
     mutating func reset() {
         (snapshot, writtenBytes, expectedOffset) = (nil, 0, 0)
         (basis, signatureReceiver, early) = (nil, nil, [])
     }
 
-    /// Ends the transfer after a failed write, and gives the disk a second to recover.
+    /// Ends the snapshot transfer after a failed write, and gives the disk a second to recover.
     mutating func pause(at now: MonotonicTime) {
         reset()
         pausedUntil = now + .seconds(1)

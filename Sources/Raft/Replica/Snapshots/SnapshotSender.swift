@@ -4,9 +4,9 @@
 ///
 /// Methods that advance a transfer return the disk reads whose results are to be sent.
 struct SnapshotSender: Sendable {
-    /// The result of processing a follower's receipt.
+    /// The result of processing a follower's acknowledgment of snapshot bytes.
     enum Progress: Sendable {
-        /// The transfer continues with these reads, if any.
+        /// The snapshot transfer continues with these disk reads, if any.
         case continues([LogReader.Job])
         /// The follower has the whole snapshot.
         case delivered
@@ -15,21 +15,21 @@ struct SnapshotSender: Sendable {
     private struct Transfer: Sendable {
         let follower: MemberID
         let snapshot: Snapshot
-        /// The bytes that the follower has acknowledged.
+        /// The snapshot bytes that the follower has acknowledged.
         var acknowledged = 0
-        /// The bytes that have been requested from the disk.
+        /// The snapshot bytes that have been requested from the disk in order to be sent.
         var sent = 0
-        /// When the follower last sent a receipt, or a part was last retransmitted.
+        /// When the follower last acknowledged snapshot bytes, or a part was last retransmitted.
         var lastActivity: MonotonicTime
         var pace: TransferPace
         /// When the follower last sent a frame of any kind.
         var lastContact: MonotonicTime
         /// The block signatures of the follower's own snapshot, if it has sent any.
         var signature: BasisSignature?
-        /// The number of retransmissions since the last receipt.
+        /// The number of retransmissions since the follower's last acknowledgment.
         var unansweredCount: Int = 0
 
-        /// The time at which the transfer is cancelled unless the follower sends a frame.
+        /// The time at which the snapshot transfer is cancelled unless the follower sends a frame.
         ///
         /// It grows with the acknowledged bytes, because the follower may be verifying the file, at an assumed 20 MB/s.
         var contactDeadline: MonotonicTime {
@@ -38,13 +38,14 @@ struct SnapshotSender: Sendable {
     }
 
     private let partBytes: Int
-    /// At most one for each follower.
+    /// The snapshot transfers in progress, at most one for each follower.
     private var transfers: [Transfer] = []
     /// The followers that wait for the next snapshot, because the newest is damaged.
     private var waiting: [MemberID] = []
-    /// The followers whose transfers were cancelled because they stopped responding.
+    /// The followers whose snapshot transfers were cancelled because they stopped responding.
     private var silent: [MemberID] = []
-    /// The slower pace for each follower that has stopped responding and returned since its last complete transfer.
+    /// The window and longer timeouts for each follower that has stopped responding and returned since its last
+    /// complete snapshot transfer.
     ///
     /// Never iterated, so hash order does not matter.
     private var slowPaces: [MemberID: TransferPace] = [:]
@@ -57,19 +58,20 @@ struct SnapshotSender: Sendable {
 
     init(partBytes: Int) { self.partBytes = partBytes }
 
-    /// True while at least one transfer is in progress.
+    /// True while at least one snapshot transfer is in progress.
     var isSending: Bool { !transfers.isEmpty }
 
-    /// True while the next snapshot should wait for a transfer. Transfers to followers that keep failing do not count.
+    /// True while the leader's next snapshot should wait, because a follower that is being sent one needs the log after
+    /// it. Followers whose transfers keep failing do not count.
     var holdsLog: Bool { transfers.contains { !failures.isFailing($0.follower) } }
 
-    /// True if ``heard(from:at:)`` has anything to do.
+    /// True while a snapshot transfer is running or waits to restart, so that ``heard(from:at:)`` must see every frame.
     var tracksContact: Bool { !transfers.isEmpty || !silent.isEmpty || failures.isAnySuspended }
 
-    /// True while no transfer may start, because those to this follower keep failing.
+    /// True while no snapshot may be sent to this follower, because its transfers keep failing.
     func isSuspended(_ follower: MemberID) -> Bool { failures.isSuspended(follower) }
 
-    /// When ``retransmit(at:)`` next has something to do.
+    /// The earliest time at which a snapshot part must be retransmitted; nil if no transfer is in progress.
     var deadline: MonotonicTime? {
         transfers.isEmpty ? nil : transfers.map { $0.lastActivity + $0.pace.timeout }.min()
     }
@@ -79,12 +81,12 @@ struct SnapshotSender: Sendable {
         transfers.first { $0.follower == follower }?.snapshot
     }
 
-    /// The size of the part that begins at an offset.
+    /// The size of the snapshot part that begins at an offset.
     func partSize(of snapshot: Snapshot, at offset: Int) -> Int {
         min(partBytes, snapshot.byteCount - offset)
     }
 
-    /// Starts a transfer, in place of the follower's current one.
+    /// Starts to send a snapshot to a follower, in place of any current transfer to it.
     mutating func start(
         _ snapshot: Snapshot, to follower: MemberID, at now: MonotonicTime
     ) -> [LogReader.Job] {
@@ -97,8 +99,8 @@ struct SnapshotSender: Sendable {
                 pace: slowPaces[follower] ?? TransferPace(), lastContact: now, signature: signature)
         )
         let reads = fillWindow(of: transfers.count - 1)
-        // The follower may have rejected this file as corrupt, or only have asked twice. Reading the file tells which,
-        // and costs far less than taking a new snapshot.
+        // Verify a snapshot that the follower has already received in full: it may have rejected the file as corrupt,
+        // or only have asked twice. Reading the file tells which, and costs far less than taking a new snapshot.
         guard delivered.removeValue(forKey: follower) == snapshot else { return reads }
         return [.snapshot(.verify(snapshot))] + reads
     }
@@ -119,15 +121,15 @@ struct SnapshotSender: Sendable {
         if byteCount == 0, transfer.acknowledged > 0, failures.add(follower, at: now) {
             return .continues(abandon(transfer))
         }
-        // A lower count is usually from a receipt that was overtaken. A follower that has started over reports zero,
-        // or repeats its count after a retransmission.
+        // Ignore a lower byte count, which is usually from an acknowledgment that was overtaken.
+        // A follower that has started over reports zero, or repeats its count after a retransmission.
         guard byteCount >= transfer.acknowledged || byteCount == 0 || transfer.unansweredCount > 0
         else { return .continues([]) }
-        // After a retransmission, it is not known which copy the receipt answers.
+        // Take no timing sample after a retransmission, because it is not known which send the acknowledgment answers.
         if byteCount != transfer.acknowledged, transfer.unansweredCount == 0 {
             transfer.pace.advanced(after: now - transfer.lastActivity)
         }
-        // A repeated count shows that earlier parts are still arriving.
+        // Even a repeated byte count restarts the timeout, because it shows that earlier parts are still arriving.
         transfer.lastActivity = now
         // The follower may have started over, or have received much of the file from an earlier leader.
         if byteCount < transfer.acknowledged || byteCount > transfer.sent {
@@ -140,8 +142,8 @@ struct SnapshotSender: Sendable {
         return .continues(fillWindow(of: index))
     }
 
-    /// Records a page of a follower's signature, or its request to stop using one. The next receipt seals the
-    /// signature.
+    /// Records a page of the block checksums of a follower's own snapshot, or its request to stop sending deltas
+    /// against that snapshot. The follower's next acknowledgment marks the checksums as complete.
     mutating func add(_ page: SignaturePage, from follower: MemberID, at now: MonotonicTime) {
         let index: Int? = transfers.firstIndex {
             $0.follower == follower && $0.snapshot == page.snapshot
@@ -157,7 +159,7 @@ struct SnapshotSender: Sendable {
         (transfers[index].lastActivity, transfers[index].unansweredCount) = (now, 0)
     }
 
-    /// Restarts every transfer that has timed out from its first unacknowledged part.
+    /// Restarts every snapshot transfer that has timed out from its first unacknowledged part.
     mutating func retransmit(at now: MonotonicTime) -> [LogReader.Job] {
         var reads: [LogReader.Job] = []
         for index in transfers.indices
@@ -166,14 +168,15 @@ struct SnapshotSender: Sendable {
             transfers[index].lastActivity = now
             transfers[index].sent = transfers[index].acknowledged
             transfers[index].unansweredCount += 1
-            // The follower may have restarted without its state, or with a release that knows no deltas.
+            // Stop sending deltas: the follower may have restarted without its state, or with a release that knows none.
             if transfers[index].unansweredCount > 7 { transfers[index].signature = nil }
             reads += fillWindow(of: index)
         }
         return reads
     }
 
-    /// Cancels the transfers to followers that are down or accept no part, so that they do not delay snapshots or keep old files.
+    /// Cancels the snapshot transfers to followers that are down or accept no part, so that they do not delay new
+    /// snapshots or keep old files.
     /// - Returns: The jobs that close the snapshots which no other follower is being sent.
     mutating func cancelStalled(at now: MonotonicTime) -> [LogReader.Job] {
         var jobs: [LogReader.Job] = []
@@ -195,7 +198,7 @@ struct SnapshotSender: Sendable {
         return [.snapshot(.close(transfer.snapshot.last.index))]
     }
 
-    /// Cancels a transfer whose file is gone or unreadable.
+    /// Cancels a transfer whose snapshot file is gone or unreadable.
     ///
     /// That is not the follower's fault. So its failure count is reset, and its next transfer can delay snapshots
     /// again.
@@ -204,8 +207,8 @@ struct SnapshotSender: Sendable {
         failures.forget(follower)
     }
 
-    /// Records that a frame has arrived.
-    /// - Returns: True if the sender's last transfer was cancelled, and it is time for the next.
+    /// Records that a follower has sent a frame, which keeps its snapshot transfer from being cancelled.
+    /// - Returns: True if the follower's last transfer was cancelled, and it is time for the next.
     mutating func heard(from follower: MemberID, at now: MonotonicTime) -> Bool {
         if let index = transfers.firstIndex(where: { $0.follower == follower }) {
             transfers[index].lastContact = now
@@ -256,14 +259,14 @@ struct SnapshotSender: Sendable {
         silent.removeAll { $0 == follower }
     }
 
-    /// Cancels the transfers to everyone but the given peers.
+    /// Cancels the snapshot transfers to everyone but the given peers.
     mutating func cancelAll(except peers: [Peer]) {
         transfers.removeAll { transfer in !peers.contains { $0.id == transfer.follower } }
         silent.removeAll { follower in !peers.contains { $0.id == follower } }
         failures.forgetAll(except: peers)
     }
 
-    /// Cancels all transfers, including postponed ones.
+    /// Cancels all snapshot transfers, including postponed ones.
     mutating func stepDown() {
         transfers.removeAll()
         waiting.removeAll()

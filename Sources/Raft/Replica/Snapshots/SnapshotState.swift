@@ -8,15 +8,17 @@ struct SnapshotState: Sendable {
     var lending: LendingLimit = LendingLimit()
     /// The last entry for which the member has asked for a snapshot, because it could not apply it.
     var stall: Stall?
-    /// What a member with value files needs to free space, besides a snapshot. See ``ValueSpace/Reserve``.
+    /// The disk space that a member with value files needs to compact them, besides a snapshot.
+    /// See ``ValueSpace/Reserve``.
     var valueReserve: Int = 0
-    /// What the other nodes on this disk need. See ``LogRetentionBudget``.
+    /// The disk space that the other nodes on this disk need for their next snapshots. See ``LogRetentionBudget``.
     var sharedReserve: Int = 0
 
     /// The disk space that the log must leave free.
     var reserve: Int { local.nextSizeBound + valueReserve + sharedReserve }
 
-    /// Returns the current stall; nil if there is none, or if its entry has been applied.
+    /// Returns the entry that the member cannot apply and needs a snapshot for; nil if there is
+    /// none, or it has been applied.
     func stall(after applied: LogIndex) -> Stall? {
         stall.flatMap { $0.index > applied ? $0 : nil }
     }

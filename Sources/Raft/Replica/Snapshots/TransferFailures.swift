@@ -7,7 +7,7 @@ struct TransferFailures: Sendable {
     private struct Record: Sendable {
         let follower: MemberID
         var count: Int = 0
-        /// Set while the next transfer waits.
+        /// When the next snapshot transfer to the follower may start; nil unless transfers are suspended.
         var retryAt: MonotonicTime?
     }
 
@@ -23,8 +23,8 @@ struct TransferFailures: Sendable {
         records.contains { $0.follower == follower && $0.count > 1 }
     }
 
-    /// Counts a transfer in which the follower has started over.
-    /// - Returns: True if the follower is now suspended.
+    /// Counts a failed snapshot transfer, in which the follower has started over.
+    /// - Returns: True if transfers to the follower are now suspended.
     mutating func add(_ follower: MemberID, at now: MonotonicTime) -> Bool {
         guard records.contains(where: { $0.follower == follower }) else {
             records.append(Record(follower: follower, count: 1))
@@ -34,7 +34,7 @@ struct TransferFailures: Sendable {
         return true
     }
 
-    /// Delays the next transfer by 1 s at first, and by twice as long each time, up to 16 s.
+    /// Delays the next snapshot transfer to a follower by 1 s at first, and by twice as long each time, up to 16 s.
     mutating func suspend(_ follower: MemberID, at now: MonotonicTime) {
         let earlier: Int = records.first { $0.follower == follower }?.count ?? 1
         let pause: Interval = .seconds(1 << UInt64(min(earlier - 1, 4)))
@@ -42,6 +42,7 @@ struct TransferFailures: Sendable {
         records.append(Record(follower: follower, count: earlier + 1, retryAt: now + pause))
     }
 
+    /// Allows snapshot transfers to a follower again, if their delay has passed.
     /// - Returns: True once when a follower's suspension has ended.
     mutating func resume(_ follower: MemberID, at now: MonotonicTime) -> Bool {
         guard let index = records.firstIndex(where: { $0.follower == follower }),

@@ -5,20 +5,20 @@
 /// On a slow link, a part that seems lost is usually still queued, and heartbeats wait behind it. Retransmissions would
 /// lengthen that queue, so the window shrinks and the timeout grows after each one.
 struct TransferPace: Sendable {
-    /// How many parts may be in flight.
+    /// How many snapshot parts may be in flight.
     private(set) var window: Int = SnapshotSender.windowParts
-    /// The retransmission timeout.
+    /// The retransmission timeout for snapshot parts.
     ///
     /// It starts short, because a follower that has just started drops the first parts. It then adapts to the time
-    /// between receipts.
+    /// between acknowledgments.
     private(set) var timeout: Interval = Self.shortest
-    /// How long the follower may be silent before the transfer is cancelled.
+    /// How long the follower may be silent before the snapshot transfer is cancelled.
     private(set) var silenceLimit: Interval = .seconds(2)
 
     private static let shortest: Interval = .milliseconds(100)
     private static let longest: Interval = .seconds(32)
 
-    /// Adapts the timeout and widens the window after a part was acknowledged without a retransmission.
+    /// Adapts the timeout and widens the window after a snapshot part was acknowledged without a retransmission.
     mutating func advanced(after elapsed: Interval) {
         let decayed: Interval = Interval(nanoseconds: timeout.nanoseconds / 2)
         timeout = min(Self.longest, max(Self.shortest, elapsed * 2, decayed))
@@ -30,7 +30,7 @@ struct TransferPace: Sendable {
         window = 1
     }
 
-    /// The pace of the next transfer to a follower that has answered after this one was cancelled.
+    /// The window and timeouts for the next snapshot transfer, if a follower responds again after its transfer timed out.
     var afterSilence: TransferPace {
         var next: TransferPace = self
         next.silenceLimit = min(Self.longest, silenceLimit * 2)

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Large states are mostly dictionaries. These paths produce and accept the same bytes as a dictionary's own conformances,
-// which convert every key several times and look each value up by its key.
+// Fast paths for dictionaries, of which large states mostly consist. They produce and accept the same bytes as a
+// dictionary's own `Codable` conformance, which converts every key several times and looks each value up by its key.
 
 protocol CBOREncodableMap {
+    /// Encodes a dictionary as a CBOR map.
     /// - Returns: False if the keys are neither strings nor integers. Nothing is written then.
     func write(to sink: CBORSink, in level: Int) throws -> Bool
 }
 
 protocol CBORDecodableMap {
-    /// - Returns: nil if the keys are of another type, or one is repeated.
+    /// Decodes a dictionary from a CBOR map.
+    /// - Returns: nil if the key type is neither `String` nor `Int`, an `Int` key is stored as
+    ///   text, or a key is repeated.
     static func read(from source: CBORSource, at offset: Int, in level: Int) throws -> Self?
 }
 
@@ -62,12 +65,13 @@ extension Dictionary: CBORDecodableMap where Value: Decodable {
 }
 
 extension String {
-    /// The same as ``CodingKey/number``.
+    /// The integer to encode in place of this dictionary key; nil unless it converts back to the same string.
     fileprivate var keyNumber: Int? { Int(self).flatMap { String($0) == self ? $0 : nil } }
 }
 
 extension CBORSource {
-    /// For a smaller map, finding out whether the type is a dictionary would cost more than it saves.
+    /// Whether the next item is a map with at least 16 entries.
+    /// For a smaller map, finding out whether the decoded type is a dictionary would cost more than it saves.
     var isAtLargeMap: Bool {
         let offset: Int = reader.position
         defer { reader.seek(to: offset) }

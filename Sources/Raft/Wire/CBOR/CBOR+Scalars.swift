@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Commands and outputs are often one number or string. These paths produce and accept the same bytes as the
-// `Encoder` and the `Decoder`, without their allocations and dynamic dispatch.
+// Fast paths for commands and outputs that are one number or string, as many are. They produce and accept the same
+// bytes as the `Encoder` and the `Decoder`, without their allocations and dynamic dispatch.
 
 extension ByteWriter {
-    /// Writes the value if it has one of the common scalar types.
-    /// - Returns: Whether it did.
+    /// Writes the value as CBOR if it is an `Int`, a `String` or a `Double`.
+    /// - Returns: Whether the value was written.
     mutating func writeScalar<Value>(_ value: Value) -> Bool {
         if Value.self == Int.self {
             unsafe unsafeBitCast(value, to: Int.self).writeItem(to: &self)
@@ -42,7 +42,7 @@ extension CBORSource {
         type == String.self || type == Int.self || type == [String].self || type == [Int].self
     }
 
-    /// Decodes a value whose type ``isCommon(_:)``, without its `init(from:)`.
+    /// Decodes a `String`, an `Int` or an array of either directly, without calling its `init(from:)`.
     func commonValue<Value>(at offset: Int, in level: Int) throws -> Value {
         if Value.self == String.self {
             return unsafe unsafeBitCast(try item(at: offset) as String, to: Value.self)

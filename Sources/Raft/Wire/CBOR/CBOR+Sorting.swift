@@ -7,7 +7,8 @@ private struct SortEntry {
 }
 
 extension ByteWriter {
-    /// Sorts the elements of the last container by their bytes.
+    /// Sorts the elements of the CBOR array or map at the end of the buffer by their bytes, so that
+    /// the encoding is canonical.
     /// - Parameter stride: The number of array items per element: 2 for a dictionary and 1 for a set.
     mutating func sortEntries(at start: Int, _ stride: Int) throws(DecodingFailure) {
         // Copy only this container. Copying the whole buffer for many small containers would take quadratic time.

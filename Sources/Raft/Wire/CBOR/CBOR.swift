@@ -8,17 +8,17 @@
 /// The names of properties and cases are encoded, so types can evolve as they can with JSON. You may add an optional
 /// property or reorder properties. If you rename a property, its stored value is lost.
 enum CBOR {
-    /// The upper three bits of an item's first byte.
+    /// The major type of a CBOR item, which is in the upper three bits of its first byte.
     enum Major: UInt8 {
         case unsigned, negative, bytes, text, array, map, tag, simple
     }
 
-    /// The head of a data item: its major type and its argument.
+    /// The head of a CBOR item: its major type and its argument.
     struct Head {
         let major: Major
-        /// The lower five bits of the first byte.
+        /// The lower five bits of the item's first byte, which hold a small argument or the width of a larger one.
         let short: UInt8
-        /// A number, a length, a count or a bit pattern.
+        /// The CBOR item's number, length, element count or bit pattern, depending on its major type.
         let argument: UInt64
 
         /// Whether this is the tag of an integer whose magnitude follows as bytes.
@@ -55,7 +55,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// Reads the head of the next item.
+    /// Reads the head of the next CBOR item: its major type and its argument.
     mutating func readHead() throws(DecodingFailure) -> CBOR.Head {
         if let head = scan({ $0.head() }) { return head }
         let offset = position
@@ -72,7 +72,7 @@ extension ByteReader {
         return CBOR.Head(major: major, short: short, argument: argument)
     }
 
-    /// Reads the head of an item that must have the given major type.
+    /// Reads the head of a CBOR item that must have the given major type.
     /// - Returns: The item's length or count, which is at most the number of remaining bytes.
     mutating func readCount(
         _ major: CBOR.Major, _ expected: String
@@ -85,7 +85,7 @@ extension ByteReader {
         return Int(head.argument)
     }
 
-    /// Skips items and their contents without decoding them.
+    /// Skips CBOR items and their contents without decoding them.
     /// - Complexity: O(n) in bytes, at any nesting depth.
     mutating func skipItems(_ count: Int = 1) throws(DecodingFailure) {
         if scan({ $0.skip(count, atMost: .max >> 2) }) != nil { return }
@@ -116,7 +116,7 @@ extension ByteReader {
     }
 }
 
-/// A scalar value, which is encoded as a single item that is not a container.
+/// A scalar value, which is encoded as a single CBOR item that is not a container.
 protocol CBORItem {
     static func readItem(from reader: inout ByteReader) throws(DecodingFailure) -> Self
     func writeItem(to writer: inout ByteWriter)

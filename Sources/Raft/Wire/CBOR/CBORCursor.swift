@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Scans buffered bytes without reference counting or errors.
+/// Scans buffered CBOR bytes quickly, without reference counting or thrown errors.
 ///
 /// Where it returns nil, the caller takes the general path, which loads more bytes or reports what is malformed.
 @safe struct CBORCursor {
@@ -31,7 +31,7 @@
         return CBOR.Head(major: major, short: short, argument: argument)
     }
 
-    /// Skips items with their contents, and returns the total number of items skipped, including nested ones.
+    /// Skips CBOR items with their contents, and returns the total number of items skipped, including nested ones.
     @inline(__always)
     mutating func skip(_ count: Int, atMost limit: Int) -> Int? {
         var (visited, total): (Int, Int) = (0, count)
@@ -75,7 +75,8 @@
 }
 
 extension ByteReader {
-    /// Runs a cursor from the current position, and advances the reader to the cursor's end unless the result is nil.
+    /// Runs a fast scan of the buffered CBOR bytes, and advances the reader past what was scanned
+    /// unless the result is nil.
     @inline(__always)
     mutating func scan<Value>(_ body: (inout CBORCursor) -> Value?) -> Value? {
         let (start, end): (Int, Int) = (next, max(0, limit))

@@ -19,7 +19,8 @@ extension ByteWriter {
     /// - Complexity: O(n) times the nesting depth, and O(n log n) for the elements of a `Dictionary` or `Set`.
     public mutating func encode(_ value: some Encodable) { encode(value, deepest: CBOR.deepest) }
 
-    /// Encodes a command or an argument. It may be only half as deep, because a state or an output may wrap it.
+    /// Encodes a command or an argument.
+    /// It may be nested only half as deep as other values, because a state or an output may wrap it.
     package mutating func encodeRequest(_ value: some Encodable) {
         encode(value, deepest: CBOR.deepest / 2)
     }
@@ -50,7 +51,8 @@ final class CBORSink {
     private var trouble: EncodingFailure?
     /// The number of `encode(to:)` calls in progress.
     private var calls: Int = 0
-    /// A cache for `stride(of:)`, which needs a slow dynamic cast.
+    /// For each type seen, the items per element if it is a set or a dictionary.
+    /// Finding that out needs a slow dynamic cast.
     private var strides: [(type: Any.Type, stride: Int?)] = []
 
     init(start: Int, deepest: Int) {
@@ -59,7 +61,7 @@ final class CBORSink {
         open.reserveCapacity(4)
     }
 
-    /// Writes a whole value. If that fails, it writes nothing and sets the writer's failure.
+    /// Encodes a top-level value. If that fails, it writes nothing and sets the writer's failure.
     func encodeAll(_ value: some Encodable) {
         do {
             try encode(value, in: 0)
@@ -75,7 +77,7 @@ final class CBORSink {
         return (try? reader.skipItems()) != nil && reader.remaining == 0
     }
 
-    /// Writes a value.
+    /// Encodes a value as CBOR, and sorts its elements if it is a set or a dictionary.
     /// - Parameter level: The number of containers that enclose the value.
     func encode<Value: Encodable>(_ value: Value, in level: Int) throws {
         calls += 1
@@ -104,12 +106,14 @@ final class CBORSink {
         }
     }
 
-    /// A cheap test that avoids the cast for most types: a dictionary or a set has the size of one pointer.
+    /// Whether a type may be a dictionary or a set, which have the size of one pointer.
+    /// This avoids a slow cast for most types.
     private static func mayBeCollection<Value>(_: Value.Type) -> Bool {
         MemoryLayout<Value>.size == MemoryLayout<Set<Int>>.size
     }
 
-    /// See ``Unordered/stride``; nil for an ordered type.
+    /// The number of items that encode one element of a dictionary (2) or a set (1); nil for a type
+    /// that needs no sorting.
     private func stride(of type: Any.Type) -> Int? {
         if let known = strides.first(where: { $0.type == type }) { return known.stride }
         let stride: Int? = (type as? any Unordered.Type)?.stride

@@ -16,7 +16,7 @@ enum CBORNumber {
         } else if let real = read(Double.self) ?? read(UInt128.self).map({ Double($0) }) {
             self = .real(real)
         } else if let real = read(Float.self) {
-            // The decimal form keeps 0.1 from becoming 0.10000000149.
+            // Convert the `Float` through its decimal form, which keeps 0.1 from becoming 0.10000000149.
             self = .real(Double(real.description) ?? Double(real))
         } else {
             return nil

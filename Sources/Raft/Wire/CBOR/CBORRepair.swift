@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Tracks the attempts to run one `init(from:)` for a value that has failed to decode strictly.
+/// Tracks the retries of one `init(from:)` with JSON-like type conversions, for a value that has
+/// failed to decode strictly.
 ///
 /// Each failed attempt allows conversions for one more item: the last one that was refused. If the type handles an
 /// item's error itself, that item stays strict. A converted item is decoded only once, so the attempts do not multiply
 /// with nesting.
 final class CBORRepair {
-    /// One item, read as one type.
+    /// Identifies one attempt to decode the CBOR item at an offset as a certain type.
     struct Read: Hashable {
         let offset: Int
         let type: Any.Type
@@ -17,8 +18,8 @@ final class CBORRepair {
         func hash(into hasher: inout Hasher) { hasher.combine(offset) }
     }
 
-    /// After this many items were allowed one by one, all items may convert. Otherwise a collection would take
-    /// quadratic time.
+    /// After type conversions were allowed for this many items one by one, they are allowed for all items.
+    /// Otherwise decoding a collection would take quadratic time.
     private static let maximumItems: Int = 16
 
     private var allowsAll: Bool
@@ -28,15 +29,15 @@ final class CBORRepair {
 
     init(allowsAll: Bool = false) { self.allowsAll = allowsAll }
 
-    /// Returns whether an item that has failed to decode strictly may convert in this attempt.
+    /// Returns whether an item that has failed to decode strictly may be converted to the expected type in this attempt.
     func requestConversion(at offset: Int) -> Bool {
         if allowsAll || allowed.contains(offset) { return true }
         lastRefused = offset
         return false
     }
 
-    /// Prepares the next attempt.
-    /// - Returns: False if it would fail in the same way.
+    /// Prepares the next decoding attempt, by allowing a type conversion for the item that was refused one last.
+    /// - Returns: False if the attempt would fail in the same way.
     func widen() -> Bool {
         guard let offset = lastRefused.take() else { return false }
         allowsAll = allowed.count == Self.maximumItems
@@ -48,7 +49,7 @@ final class CBORRepair {
         results[read].flatMap { $0 as? Result<Value, any Error> }
     }
 
-    /// Keeps the result of a conversion, if there can be another attempt.
+    /// Caches an item's result of decoding with type conversions, if there can be another attempt that needs it.
     func keep<Value>(_ result: Result<Value, any Error>, of read: Read) {
         if !allowsAll { results[read] = result }
     }

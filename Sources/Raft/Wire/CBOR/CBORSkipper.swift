@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Skips items, and remembers where large ones end.
+/// Skips CBOR items, and remembers where large ones end.
 ///
 /// A decoder skips an item once or more for each container around it. Without the cache, a deep and wide value would
 /// cost its size times its depth.
@@ -8,7 +8,7 @@ struct CBORSkipper {
     /// The end of each container that was expensive to skip, by its offset.
     private var ends: [Int: Int] = [:]
 
-    /// A container is cached if skipping it again would visit this many items.
+    /// The end of an array or a map is cached if skipping it again would visit this many items.
     private static let cachedCost: Int = 64
 
     /// Moves the reader past one item.

@@ -11,7 +11,7 @@ struct CBORContainer {
 
 /// Holds the input of a decoder, and the position of the last key lookup in each open map.
 final class CBORSource {
-    /// The entry of a map that was found last.
+    /// Where the last key lookup ended: the offset of the map, the number of the entry, and the offset of its key.
     private struct Place {
         var map = -1
         var entry = 0
@@ -24,19 +24,24 @@ final class CBORSource {
     private var skipper: CBORSkipper = CBORSkipper()
     /// The offsets of the values by key, for each large map that is not read in order.
     private var indexes: [Int: [MapKey: Int]] = [:]
-    /// Set while the innermost `init(from:)` is one that has failed to decode strictly.
+    /// Set while the innermost `init(from:)` is being retried with type conversions, after it has
+    /// failed to decode strictly.
     private var repair: CBORRepair?
-    /// Caches the errors of strict decoding, so that each level of a repair need not find them again.
+    /// Caches the errors of strict decoding, so that a retry with conversions need not find them
+    /// again at each nesting level.
     ///
-    /// It is nil until the first repair.
+    /// It is nil until the first such retry.
     private var strictErrors: [CBORRepair.Read: any Error]?
-    /// True during a repair. Keys and containers then convert as with JSON, and errors are thrown as `DecodingError`s.
+    /// True while a value that failed to decode strictly is retried.
+    /// Keys and containers then convert as with JSON, and errors are thrown as `DecodingError`s.
     var isLenient: Bool { repair != nil }
     /// The number of `init(from:)` calls in progress.
     private var calls: Int = 0
-    /// How many more elements may be visited. A type that tries alternatives could otherwise take exponential time.
+    /// How many more elements the decoder may visit.
+    /// A type that tries alternatives could otherwise take exponential time.
     private var budget: Int
-    /// The limit that was exceeded. It ends decoding even if the type ignores errors.
+    /// The error for an exceeded limit on nesting or work, if any.
+    /// It ends decoding even if the decoded type ignores errors.
     private var exceeded: DecodingFailure?
 
     private enum MapKey: Hashable {
@@ -44,7 +49,7 @@ final class CBORSource {
         case text([UInt8])
     }
 
-    /// A search that passes this many entries of a map uses an index.
+    /// A key lookup that passes this many entries of a map builds and uses a hash index of the map.
     private static let longestSearch: Int = 64
 
     init(_ reader: ByteReader) {
@@ -77,7 +82,9 @@ final class CBORSource {
         try repaired(at: offset, in: 0).get()
     }
 
-    /// - Parameter isAttempt: True if `repair` belongs to this value, and not to the enclosing one.
+    /// Decodes the value at an offset.
+    /// - Parameter isAttempt: True if this value itself is being retried with type conversions, and
+    ///   not the enclosing one.
     func decode<Value: Decodable>(
         _: Value.Type, at offset: Int, in level: Int, isAttempt: Bool = false
     ) throws -> Value {
@@ -100,6 +107,8 @@ final class CBORSource {
         }
     }
 
+    /// Decodes a byte array or a large dictionary by a fast path, if the type is one.
+    ///
     /// It is not inlined, because generic code looks up the types of its optionals on entry.
     @inline(never)
     private func collection<Value: Decodable>(at offset: Int, in level: Int) throws -> Value {
@@ -131,14 +140,15 @@ final class CBORSource {
         strictErrors?[read] = error
     }
 
-    /// Decodes a part of the value under repair: strictly if that works, and otherwise with a repair of its own.
+    /// Decodes a child of a value that is being retried with type conversions: strictly if that
+    /// works, and otherwise with retries of its own.
     @inline(never)
     private func decodePart<Value: Decodable>(_: Value.Type, at offset: Int, in level: Int) throws
         -> Value
     {
         let read: CBORRepair.Read = CBORRepair.Read(Value.self, at: offset)
         let outer: CBORRepair? = repair.take()
-        // A repair uses more stack, so it counts as two extra calls.
+        // A retry with type conversions uses more stack, so it counts as two extra calls towards the nesting limit.
         calls += 2
         defer { (repair, calls) = (outer, calls - 2) }
         if let known: Result<Value, any Error> = outer?.result(of: read) { return try known.get() }
@@ -375,7 +385,7 @@ final class CBORSource {
                 let number: Int = try numericKey(at: offset)
                 key = Key(intValue: number) ?? (isLenient ? Key(stringValue: String(number)) : nil)
             }
-            // A search for a repeated key finds the same entry again, so its value would be decoded twice.
+            // Omit a repeated key: a search for it finds the same entry again, so its value would be decoded twice.
             if let key, keys.last?.stringValue.utf8.elementsEqual(key.stringValue.utf8) != true {
                 keys.append(key)
             }
