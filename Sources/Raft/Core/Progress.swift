@@ -47,10 +47,11 @@ package struct Progress: Sendable {
     private var inflight = Queue<Inflight>()
     /// The bytes of entries in flight, including those of a probe.
     private var inflightBytes = 0
-    /// The last index that had been sent at each of the last two periodic heartbeats, and the `received` index of the
-    /// follower's last heartbeat reply.
+    /// The last index that had been sent to the follower when the latest periodic heartbeat left.
     private var sentBeforeHeartbeat: LogIndex = .zero
+    /// The last index that had been sent to the follower when the periodic heartbeat before the latest one left.
     private var sentBeforePreviousHeartbeat: LogIndex = .zero
+    /// The last index that the follower had received, according to its latest heartbeat reply.
     private var lastReceived: LogIndex?
     private var probeSent = MonotonicTime.zero
     /// When the follower last reported progress, or when entries were sent with none in flight, whichever is later.
@@ -148,7 +149,7 @@ package struct Progress: Sendable {
         }
     }
 
-    /// Handles a rejected append message: returns to probing, at `resumption` if the match index allows.
+    /// Handles a rejected append message: returns to probing at `resumption`, but not before the entry after the match index.
     /// - Parameter attempt: The attempt number of the rejected message.
     /// - Returns: False if the rejection is stale, and was ignored.
     package mutating func rejected(

@@ -251,7 +251,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// Records that a command of the entry in progress was skipped, in ``ReplicatedMetadata/skipped``.
     mutating func noteSkip(of command: CommandPosition) { holder.skipped.append(command) }
 
-    /// Forgets that a command was skipped, once the log entry that decides to skip it is applied.
+    /// Drops the record of a skipped command when the decision to skip it is applied, which comes later in the log.
     package mutating func forgetSkip(of command: CommandPosition) {
         holder.skipped.removeAll { $0 == command }
     }
@@ -333,7 +333,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             recorded: recorded)
     }
 
-    /// Returns the versions that a `versions` entry names, or the active versions for any other entry.
+    /// Returns the versions of the library and of the state machine that are active after an entry. Only a `versions` entry raises them.
     func risenVersions(_ entry: LogEntry) throws(RaftError) -> Versions {
         guard entry.kind == .versions else { return versions }
         let risen: Versions

@@ -13,8 +13,8 @@ public struct StandbyStep: Sendable {
     /// For `copy`, it is 1 in the last part. For `receive`, it is the last index to apply. For `promote`, it is 1 if
     /// `keepingRetries` was set.
     private(set) var number: UInt64 = 0
-    /// Your own data, such as the source's address. If it is not `nil`, it replaces
-    /// ``StandbyState/note`` in the same step.
+    /// Your own data, such as the address of the cluster that the standby follows. If it is not `nil`, it replaces
+    /// ``StandbyState/note`` when this step is applied.
     public var note: [UInt8]?
 
     /// The maximum number of bytes of a snapshot, entries or an argument that one standby step can carry: 16 MiB.

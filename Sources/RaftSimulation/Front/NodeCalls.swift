@@ -50,7 +50,7 @@ final class NodeCalls {
     /// Schedules an iteration of the event loop.
     var wake: () -> Void = {}
     unowned var member: SimulatedMember?
-    /// The server's requests that the member takes after the server's next `collect()`.
+    /// Requests from the simulated application server to its Raft member, which wait until the server has next collected its input.
     var queued: [ServerRound] = []
     /// The server's requests that the member takes in this event-loop iteration.
     var due = Queue<ServerRound>()

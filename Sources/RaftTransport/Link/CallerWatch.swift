@@ -54,7 +54,9 @@ package struct CallerWatch {
     }
 }
 
-/// A handshake in which a peer that does not run at its logged address only says where it reaches this member.
+/// A handshake that opens no connection, and only names the address that the peer has dialed to reach this member.
+///
+/// A peer sends it if it does not advertise the address that its Raft configuration has for it.
 package struct Knock: Sendable {
     package let peer: MemberID
     /// The address that the peer has dialed; empty if the knock names none.

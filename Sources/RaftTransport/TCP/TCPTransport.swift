@@ -237,7 +237,8 @@ public final class TCPTransport: Transport {
     /// library. Their application sees a space and a word such as `start-7-3fa0c1d2` at the end.
     public func allowStartInContact() { shared.allowStartInContact() }
 
-    /// Sets the id of this start of the member, which peers receive as part of its contact string.
+    /// Sets the id of this start of the member, which peers receive as part of its contact string: the text that
+    /// the application sends in each handshake, such as its client address.
     ///
     /// This has no effect if you have set a contact string, unless you call
     /// ``allowStartInContact()``.
