@@ -359,8 +359,9 @@ if Context.environment["SWIFT_RAFT_FUZZ"] == "1" {
         .executableTarget(
             name: "raftfuzz", dependencies: ["KVWeb"], path: "Tests/KVTests",
             sources: [
-                "Fuzzers/Input", "Fuzzers/Program", "Fuzzers/Targets", "CommandFuzzer.swift",
-                "FakeNode.swift", "GatewayHarness.swift",
+                "Fuzzers/Input", "Fuzzers/Program", "Fuzzers/Targets",
+                "Support/CommandFuzzer.swift", "Support/FakeNode.swift",
+                "Support/GatewayHarness.swift",
             ],
             swiftSettings: common + [.enableExperimentalFeature("Extern")]))
 }

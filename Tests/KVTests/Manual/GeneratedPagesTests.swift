@@ -12,7 +12,7 @@ import Testing
 /// `KVD_UPDATE_DOCS=1 swift test --filter GeneratedPagesTests` rewrites them.
 @Suite struct GeneratedPagesTests {
     private static let reference = URL(filePath: #filePath)
-        .appending(path: "../../../docs/reference").standardized
+        .appending(path: "../../../../docs/reference").standardized
     private static let marker = "<!-- Everything below is generated: see CONTRIBUTING.md. -->\n"
 
     @Test func `the command reference lists every command of the command table`() throws {

@@ -10,8 +10,7 @@ import Testing
 /// `Logs` has a file for each version, written by the program that brought it: commands as they stand in a log, each with a
 /// checksum of its reply and of the state's hash behind it. Who makes this test fail needs a new version, not a new file.
 @Suite struct `Logs of earlier programs` {
-    private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
-        path: "Logs")
+    private static let folder = URL(filePath: #filePath).appending(path: "../../Logs").standardized
     private static let newest = KVStore.machineVersions.upperBound
 
     @Test(arguments: StoreFeature.functions.version.rawValue...newest.rawValue)

@@ -9,7 +9,7 @@ import Testing
 
 /// Passes the kvd and kvcli command lines in the manual's code blocks to the programs' own parsers.
 @Suite final class `The manual's command lines` {
-    private let root = URL(filePath: #filePath).appending(path: "../../..").standardized
+    private let root = URL(filePath: #filePath).appending(path: "../../../..").standardized
     /// Stands in for every password file and secret file.
     private let secret = FileManager.default.temporaryDirectory.appending(path: "kvd-\(UUID())")
 

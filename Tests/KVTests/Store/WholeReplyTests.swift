@@ -49,8 +49,8 @@ extension KVReply {
     @Test(.slow) func `a group's progress is that of Redis after deleting, trimming and moving`()
         throws
     {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().appending(
-            path: "Logs/stream-lag.txt")
+        let file = URL(filePath: #filePath).appending(path: "../../Logs/stream-lag.txt")
+            .standardized
         let lines = String(decoding: try Data(contentsOf: file), as: UTF8.self).split(
             separator: "\n")
         for (number, line) in lines.enumerated().dropFirst() {

@@ -8,7 +8,7 @@ import Testing
 @Suite struct PackagedConfigTests {
     /// The settings of deploy/kvd.conf. An example replaces an earlier setting of the same name.
     private func settings(withExamples: Bool) throws -> [Substring: Substring] {
-        let root = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let root = #filePath.split(separator: "/").dropLast(4).joined(separator: "/")
         let bytes = try Files.readAll("/\(root)/deploy/kvd.conf", limit: 1 << 20)
         var settings: [Substring: Substring] = ["data-dir": "/var/lib/kvd"]
         for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
