@@ -2,7 +2,7 @@
 
 import Testing
 
-// Disk writes that run beside everything else (dissertation §10.2.1; pitfalls 3, 20 to 22).
+// Disk writes run in parallel with replication, and nothing counts before it is synced (dissertation §10.2.1).
 @Suite struct `Durability scenarios` {
     // An acceptance is a promise: it leaves when the entries are on disk.
     @Test func `an append is accepted only when it is durable`() {
@@ -61,7 +61,7 @@ import Testing
             """)
     }
 
-    // §10.2.1, pitfall 22. The leader is one of the majority only once it has written.
+    // §10.2.1. The leader counts towards a majority only after its own write is synced.
     @Test func `the leader counts itself only when durable`() {
         play(
             """
@@ -129,7 +129,7 @@ import Testing
             """)
     }
 
-    // Pitfall 21. The completion of a write says nothing of what replaced its entries meanwhile.
+    // A completed write must not vouch for entries that replaced its own while it was in progress.
     @Test func `a write completed after its entries were truncated accepts nothing new`() {
         play(
             """
@@ -220,7 +220,7 @@ import Testing
             """)
     }
 
-    // Pitfall 4. Requests are written in order, so what a restart finds is a prefix of them.
+    // Writes reach the disk in order, so a restart finds a prefix of them.
     @Test func `a crash between two writes keeps the first and only the first`() {
         play(
             """

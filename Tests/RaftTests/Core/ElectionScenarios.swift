@@ -58,7 +58,7 @@ import Testing
             """)
     }
 
-    // §3.4, pitfall 40. A vote that arrives twice is one vote.
+    // §3.4. A duplicated vote counts once.
     @Test func `a majority of five is three different members`() {
         play(
             """
@@ -137,7 +137,7 @@ import Testing
               1 leader t1 commit 1 log 1 | 1
             > write 1
               1 commits 2
-            # Pitfall 38: after a restart everything is committed again.
+            # After a restart, the whole log is committed again.
             > crash 1
             > restart 1
             > timeout 1

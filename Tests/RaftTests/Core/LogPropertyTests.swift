@@ -9,7 +9,7 @@ import Testing
         (1...UInt64(count)).compactMap { MemberID($0) }
     }
 
-    // Pitfall 20 [openraft#1802].
+    // A miscounted majority commits entries too early [openraft#1802].
     @Test(arguments: 1...9)
     func `a quorum has reached what brute force says`(count: Int) {
         var random = SplitMix64(seed: UInt64(count))

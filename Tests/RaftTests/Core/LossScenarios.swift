@@ -2,7 +2,7 @@
 
 import Testing
 
-// Messages that do not come, and connections that break (dissertation §3.5; pitfall 36).
+// Replication continues after lost messages and broken connections (dissertation §3.5).
 @Suite struct `Loss scenarios` {
     // Heartbeats say how much has arrived; what did not is sent again, and nothing twice at once.
     @Test func `lost appends are found by heartbeats and sent again`() {
@@ -78,7 +78,7 @@ import Testing
             """)
     }
 
-    // Pitfall 36 [etcd#1366]. A lost probe, or its lost answer, does not end replication.
+    // A lost probe, or its lost reply, must not stall replication [etcd#1366].
     @Test func `a lost rejection is asked for again`() {
         play(
             """

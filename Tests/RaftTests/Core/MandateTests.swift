@@ -66,7 +66,7 @@ import Testing
         #expect(leader.effects.contains(.readable(7, at: LogIndex(1))))
     }
 
-    // §4.2.2, pitfall 24. Those who stay may lack the entry, and can't win against who has it.
+    // §4.2.2. The remaining voters may lack the entry, and then cannot get the vote of a member that has it.
     @Test func `who loses its vote campaigns until that is committed`() {
         let next = Configuration(
             voters: Array(LoneCore.voters[1...]), learners: [LoneCore.voters[0]])

@@ -2,9 +2,9 @@
 
 import Testing
 
-// Messages that come late, twice or out of order (dissertation §3.5; pitfall 19).
+// Late, duplicated and reordered messages must not truncate a log (dissertation §3.5).
 @Suite struct `Order scenarios` {
-    // Pitfall 19. What is there already stays, however old the message is that brings it.
+    // A follower keeps the entries that it already has, however old the message is that repeats them.
     @Test func `duplicated and reordered appends change nothing`() {
         play(
             """
@@ -61,7 +61,7 @@ import Testing
             """)
     }
 
-    // Pitfall 19. An old append that ends earlier does not cut what came after it.
+    // An old append that ends before the end of the log does not truncate the later entries.
     @Test func `a late copy of an early append truncates nothing`() {
         play(
             """

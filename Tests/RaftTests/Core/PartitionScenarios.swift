@@ -2,7 +2,7 @@
 
 import Testing
 
-// Links that fail, one way or both (dissertation §6.2, §9.6; pitfalls 6 to 8).
+// A group makes progress although links fail in one or both directions (dissertation §6.2, §9.6).
 @Suite struct `Partition scenarios` {
     // §9.6. It asks in vain while away, so its term does not rise, and it is welcome when it returns.
     @Test func `a member that comes back from a partition disturbs nobody`() {
@@ -152,7 +152,7 @@ import Testing
             """)
     }
 
-    // Pitfall 8, L6. Only member 2 reaches a quorum: it is elected, and stays.
+    // With partial connectivity, only member 2 reaches a quorum. It is elected, and stays the leader.
     @Test func `the only member that reaches a quorum becomes the leader`() {
         play(
             """

@@ -2,9 +2,9 @@
 
 import Testing
 
-// Linearizable reads by index (dissertation §6.4; pitfalls 11 and 12).
+// Linearizable reads with a read index (dissertation §6.4).
 @Suite struct `Read scenarios` {
-    // Pitfall 11 [etcd#7331]. What earlier leaders committed is known only then.
+    // Until then, a new leader does not know what earlier leaders have committed [etcd#7331].
     @Test func `a read waits until an entry of the leader's own term is committed`() {
         play(
             """
@@ -89,7 +89,7 @@ import Testing
             """)
     }
 
-    // Pitfall 12 [etcd-raft PR 397]. An answer counts for the round it names.
+    // A heartbeat reply confirms only the round that it names [etcd-raft PR 397].
     @Test func `an answer to an earlier round confirms no later one`() {
         play(
             """
@@ -120,7 +120,7 @@ import Testing
             """)
     }
 
-    // Pitfall 12. Rounds are counted from one in each term; an answer of another term says nothing.
+    // Round numbers start at one in each term, so a reply from another term must not confirm a read.
     @Test func `an answer of an earlier term confirms nothing`() {
         play(
             """

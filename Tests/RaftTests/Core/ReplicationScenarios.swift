@@ -92,7 +92,7 @@ import Testing
             """)
     }
 
-    // Figure 3.8, pitfall 2. A majority has entry 2, and still it is not committed …
+    // Figure 3.8. A majority has entry 2, and still it is not committed …
     @Test func `an entry of an earlier term is not committed by counting and may be overwritten`() {
         play(
             """
@@ -249,7 +249,7 @@ import Testing
             """)
     }
 
-    // Pitfall 18. A follower's own surplus is never taken for what the leader committed.
+    // A follower must not commit entries beyond those that are known to match the leader's log.
     @Test func `a surplus is not committed by a heartbeat or an empty append`() {
         play(
             """

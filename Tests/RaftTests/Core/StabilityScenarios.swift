@@ -4,9 +4,9 @@ import Testing
 
 @testable import Raft
 
-// PreVote and CheckQuorum together (dissertation §6.2, §9.6; pitfalls 6 to 8).
+// PreVote and CheckQuorum together must not prevent an election (dissertation §6.2, §9.6).
 @Suite struct `Stability scenarios` {
-    // Pitfall 6. The refusal of a pre-vote carries the higher term to the member that can win.
+    // The refusal of a pre-vote carries the higher term to the member that can win.
     @Test func `the longer log in the lower term wins against the higher term`() {
         play(
             """
@@ -27,7 +27,7 @@ import Testing
             """)
     }
 
-    // Pitfall 6. Two cohorts, all links up: in a bounded time there is a leader.
+    // Two sets of members in different terms elect a leader in bounded time once all links work.
     @Test func `two cohorts agree on a leader`() {
         play(
             """

@@ -2,7 +2,7 @@
 
 import Testing
 
-// Leadership transfer (dissertation §3.10; pitfalls 7 and 8).
+// Leadership transfer, which has to bypass PreVote and the voters' loyalty to the leader (dissertation §3.10).
 @Suite struct `Transfer scenarios` {
     // Those who vote have heard the leader a moment ago, and so has its successor: no pre-vote, no waiting.
     @Test func `a successor that has all of the log leads after one round of votes`() {

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Raft
 
-// Who may vote for whom, and what a vote is (dissertation §3.4, §3.6.1, §9.6; pitfalls 3 and 5).
+// When a member grants a vote, and when a vote counts (dissertation §3.4, §3.6.1, §9.6).
 @Suite struct `Vote scenarios` {
-    // §9.6, pitfall 5. What was said before the vote does not count in it.
+    // §9.6. A granted pre-vote does not count in the election that follows.
     @Test func `a pre-vote replayed while votes are counted is no vote`() {
         play(
             """
@@ -91,7 +91,7 @@ import Testing
             """)
     }
 
-    // §3.4, pitfall 3. One vote a term, whatever crashes.
+    // §3.4. A member votes once per term, even across a crash.
     @Test func `a vote on disk binds after a restart`() {
         play(
             """
@@ -150,7 +150,7 @@ import Testing
             """)
     }
 
-    // §3.8, pitfall 3. A vote that did not reach the disk was never given.
+    // §3.8. A vote is sent only after it is on disk, so a crash cannot lose a vote that was counted.
     @Test func `a vote lost in a crash has not left either`() {
         play(
             """
