@@ -105,6 +105,20 @@ import Testing
         #expect(mayRemove())
     }
 
+    @Test func `a removal does not count on an initial member that has not been created`() throws {
+        var map = ClusterMap(nodes: 6)
+        try map.plan { try $0.addGroups(2) }
+        func mayRemove() -> Bool {
+            NodeChange.refusal(toRemove: nodeID(1), from: map, absent: []) == nil
+        }
+        for member in [1, 2] {
+            try map.require(.replicaState(group: 1, member: nodeID(member), .created))
+        }
+        #expect(!mayRemove())
+        try map.require(.replicaState(group: 1, member: nodeID(3), .created))
+        #expect(mayRemove())
+    }
+
     @Test func `a dead learner does not count against the majority of its group`() throws {
         var map = try ClusterMap(runningOn: 6)
         let learner = ClusterMap.Replica(

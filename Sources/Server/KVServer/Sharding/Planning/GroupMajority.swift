@@ -28,10 +28,14 @@ extension ClusterMap.Group {
     ///
     /// So a replica counts for the majority only if it votes for certain, and against it if it may vote.
     func isSureOfMajority(without absent: Set<MemberID>) -> Bool {
-        let missing: Int = replicas.count { absent.contains($0.node) || $0.state == .lost }
+        // An initial member that has not been created is lost if its node restarts. A group that has started cannot be replaced.
+        func isMissing(_ replica: ClusterMap.Replica) -> Bool {
+            absent.contains(replica.node) || replica.state == .lost
+                || replica.state == .planned && replica.addedAt == 0 && leader != nil
+        }
+        let missing: Int = replicas.count(where: isMissing)
         let present: Int = replicas.count {
-            !absent.contains($0.node) && $0.isKnownVoter
-                && ($0.state == .created || $0.state == .planned)
+            !isMissing($0) && $0.isKnownVoter && ($0.state == .created || $0.state == .planned)
         }
         return present > missing
     }
