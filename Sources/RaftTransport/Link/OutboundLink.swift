@@ -183,8 +183,7 @@ extension OutboundLink {
         let claim: AddressClaim = AddressClaim(
             address: address, version: claimsVersion && isLogged ? doorkeeper.book.version : nil)
         // If the peer's address for this member led to this process, the peer would have called well within 5 s.
-        isAbandoned =
-            (isKnocking || claim.version != nil) && now - (refusedSince ?? now) > .seconds(5)
+        isAbandoned = claim.version != nil && now - (refusedSince ?? now) > .seconds(5)
         hello = Handshake.encode(
             isKnocking
                 ? doorkeeper.knock(at: peer, challenge)
@@ -225,7 +224,7 @@ extension OutboundLink {
                 guard let move = doorkeeper.move(in: decoded.record, toKnockAt: peer) else {
                     return ended(at: now)
                 }
-                refusedSince = refusedSince ?? now
+                // This stops only a serving member. One that is starting may be a copy that waits for its own move.
                 return refused(move.description, at: now)
             }
             let hasClaimed: Bool = exchange(&claimsVersion, with: false)

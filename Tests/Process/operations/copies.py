@@ -186,7 +186,7 @@ def move_of_an_alias():
         expect_equal(old.wait(30), 3, "the exit code at the old address")
         await_log(old, f"was moved to {address}")
         old.start()
-        expect_equal(old.wait(30), 3, "the exit code after a restart at the old address")
+        await_log(old, f"its logged address is {address}")
 
 
 def moves_keep_a_majority():
