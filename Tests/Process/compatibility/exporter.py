@@ -122,6 +122,8 @@ def main(_):
         cluster.start()
         follower = cluster.followers()[0]
         make_traffic(follower)
+        # A sharded node sums the memory of its groups from their periodic reports.
+        wait_until("a report", lambda: int(follower.info("memory")["used_memory_dataset"]), 20)
         check_exporter(follower, WRITES)
         check_save(follower)
         check_wait(cluster)

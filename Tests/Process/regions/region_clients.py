@@ -58,7 +58,8 @@ loop do
   begin
     6.times { |number| kv.set("#{name}:#{number}", Time.now.to_f) }
     puts
-  rescue Redis::BaseError
+  # redis-rb 4.8 lets this internal error escape if one node redirects before another has changed its slot map.
+  rescue Redis::BaseError, Redis::Cluster::Node::ReloadNeeded
   end
   sleep 0.1
 end

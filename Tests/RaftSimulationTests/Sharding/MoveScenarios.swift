@@ -59,13 +59,12 @@ struct MoveScenarios {
         "keys keep expiring in a group that has received a slot from a group with a later time",
         .slow, arguments: [1, 40 * 24] as [Int64])
     func expiryAfterLaterTime(hours: Int64) throws {
-        let script: MoveScript = try MoveScript()
-        for node in script.nodes(of: script.source) {
-            script.cluster.directory.inject(
-                .stepClock(.member(node), milliseconds: hours * 3_600_000))
-        }
-        // After a restart, each group takes its time from the wall clocks of its own nodes.
-        script.cutPowerEverywhere()
+        // A new group takes its time from the wall clocks of its own nodes.
+        let script: MoveScript = try MoveScript(prepare: { cluster in
+            for node in cluster.nodeIDs.dropFirst(3) {
+                cluster.directory.inject(.stepClock(.member(node), milliseconds: hours * 3_600_000))
+            }
+        })
         script.run(milliseconds: 3000)
         try script.settle()
         func time(of group: GroupNumber) throws -> Int64 {
