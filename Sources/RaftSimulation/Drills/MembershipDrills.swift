@@ -22,6 +22,11 @@ struct MembershipDrills {
             for: group)
         let change: MembershipChange =
             drill.isVoter(subject) && drill.flip() ? .demote(subject.id) : .remove(subject.id)
+        // In some runs the leader exits while the change is in doubt. The term decides, so that no random draw changes.
+        if term.rawValue.isMultiple(of: 3) {
+            group.faults.strike(
+                .failDisk(target, .sync, .inputOutput, downFor: .milliseconds(10)), for: group)
+        }
         _ = try? group.changes.beginChange([change], asking: leader)
         group.scheduler.run(for: .milliseconds(50))
         if drill.flip() { drill.snapshot(leader) }
