@@ -252,10 +252,15 @@ final class ClockChecker {
         // The node's replica of the directory is behind by the age of a frame. A small offset is logged as 0.
         let real: ClosedRange<Int64> = own.less(reference).widened(
             by: directory.cluster.frameAgeMilliseconds + (offset == 0 ? Self.alignment / 2 : 0))
-        guard !real.contains(offset) else { return }
+        // That replica counts on by its own boot clock, so it is ahead by what that clock has gained since it last heard the leader.
+        let hosts: [Int] = groups[number]?.cluster.memberHosts ?? []
+        let gain: Int64 = hosts.map { bootClocks[$0].gain(since: now - 2000) }.max() ?? 0
+        let drift: Int64 = max(0, gain - 2 * ClockHistory.precision)
+        guard !((real.lowerBound - drift)...real.upperBound).contains(offset) else { return }
         violations.report(
             "a group logs an offset that its clock has had from the directory's",
-            found: "\(offset) ms in group \(number)", expected: "\(real)")
+            found: "\(offset) ms in group \(number)",
+            expected: "\(real), or up to \(drift) ms less because of drift")
     }
 
     private func checkLead(_ setting: ClockSetting, of number: GroupNumber, since start: Int64) {
