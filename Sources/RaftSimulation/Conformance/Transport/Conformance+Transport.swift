@@ -152,8 +152,8 @@ private struct TransportExamination {
             })
     }
 
-    /// Waits until `missing`, which describes an outstanding event, returns nil. It fails after the timeout `patience`
-    /// has passed without any frame arriving.
+    /// Waits until `missing`, which describes an outstanding event, returns nil. It fails if no frame arrives
+    /// within the timeout.
     private func wait(
         for property: String, _ missing: (TransportWitness.Notes) -> String?,
         whenQuiet: () -> Void = {}
