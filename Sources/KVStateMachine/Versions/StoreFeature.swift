@@ -106,6 +106,18 @@ package enum StoreFeature: Sendable {
     case groupVersions
     /// The commands that are new in release 0.5.0.
     case release5Commands
+    /// Each command has its own time in microseconds and its own random draws, wherever its log entry begins and ends.
+    case independentCommands
+    /// Every limit of kvd undoes the script or transaction that meets it, and a prepared transaction always commits.
+    case atomicLimits
+    /// Swapping databases gives their keys new revisions.
+    case swapRevisions
+    /// Scripts from `SCRIPT LOAD` are never evicted.
+    case keptScripts
+    /// The LFU and random eviction policies.
+    case allEvictionPolicies
+    /// Values of up to 512 MiB.
+    case largeValues
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release5Commands.version }
@@ -140,7 +152,9 @@ package enum StoreFeature: Sendable {
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
-        case .steadyTTLs, .readTrials, .groupVersions, .release5Commands: 17
+        case .steadyTTLs, .readTrials, .groupVersions, .release5Commands, .independentCommands,
+            .atomicLimits, .swapRevisions, .keptScripts, .allEvictionPolicies, .largeValues:
+            17
         }
     }
 }
