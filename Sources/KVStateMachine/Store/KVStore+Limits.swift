@@ -1,17 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Size limits for one command. They are the same on all members, and must never change.
+public import Raft
+
+/// Size limits for one command. They are the same on all members, and must never change within a machine version.
 extension KVStore {
     /// The maximum length of a key in bytes: one less than 64 KiB.
     public static let maximumKeyBytes = Int(UInt16.max)
-    /// The maximum length of a value or any other argument in bytes: 32 MiB.
-    ///
-    /// So a `SET` easily fits into a log entry, which holds 64 MiB.
+    /// The maximum length of a value up to machine version 16: 32 MiB. See ``maximumValueBytes(in:)``.
     public static let maximumValueBytes = 32 << 20
-    /// The maximum size of an encoded command in bytes: 63 MiB, which leaves 1 MiB for the overhead of a log entry.
+    /// The maximum size of a command up to machine version 16: 63 MiB. See ``maximumCommandBytes(in:)``.
     public static let maximumCommandBytes = 63 << 20
-    /// The maximum total size of the values in one reply in bytes: 64 MiB.
+    /// The maximum size of a reply up to machine version 16: 64 MiB. See ``maximumReplyBytes(in:)``.
     public static let maximumReplyBytes = 64 << 20
+
+    /// Returns the maximum length of a value or any other argument in bytes: 512 MiB from machine version 17.
+    /// - Parameter version: The active machine version.
+    public static func maximumValueBytes(in version: MachineVersion) -> Int {
+        Semantics(version).maximumValueBytes
+    }
+
+    /// Returns the maximum size of an encoded command or transaction in bytes: 513 MiB from machine version 17.
+    /// - Parameter version: The active machine version.
+    public static func maximumCommandBytes(in version: MachineVersion) -> Int {
+        Semantics(version).maximumCommandBytes
+    }
+
+    /// Returns the maximum total size of the values in one reply in bytes: 576 MiB from machine version 17.
+    /// - Parameter version: The active machine version.
+    public static func maximumReplyBytes(in version: MachineVersion) -> Int {
+        Semantics(version).maximumReplyBytes
+    }
+
+    /// The maximum length of a value in any machine version.
+    package static let largestValueBytes = 512 << 20
 
     /// The maximum number of arguments of a command that examines all of them before it can pause, such as `SUNION`.
     ///
@@ -24,5 +45,19 @@ extension KVStore {
     static let maximumBitOperationBytes = 1 << 30
     /// The most operations of one `BITFIELD`, which runs without a pause.
     static let maximumBitFields = 4096
+}
 
+extension Semantics {
+    var maximumValueBytes: Int {
+        has(.largeValues) ? KVStore.largestValueBytes : KVStore.maximumValueBytes
+    }
+
+    /// Leaves 1 MiB for the key and the options of the largest value.
+    var maximumCommandBytes: Int {
+        has(.largeValues) ? KVStore.largestValueBytes + (1 << 20) : KVStore.maximumCommandBytes
+    }
+
+    var maximumReplyBytes: Int {
+        KVStore.maximumReplyBytes + (has(.largeValues) ? KVStore.largestValueBytes : 0)
+    }
 }
