@@ -69,9 +69,9 @@ public enum ProposalError: Error, Hashable, Sendable {
         /// Too many commands are pending. Try again later.
         case overloaded
         /// The leader accepted no more commands before the timeout, because its disk or the network
-        /// is slow.
+        /// is slow. A large command also gets this rejection if the transfer of its parts breaks off.
         case leaderBehind
-        /// The command is too large for a log entry, or cannot be encoded.
+        /// The command exceeds ``ReplicaOptions/commandBytes`` and cannot travel in parts, or it cannot be encoded.
         case tooLarge
         /// Some member cannot run the command. It cannot be decoded, it needs a later machine
         /// version, it has a stamp or token but may not be repeated, or it crashed the members and

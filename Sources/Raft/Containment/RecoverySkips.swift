@@ -27,8 +27,8 @@ struct RecoverySkips {
         let suspects: [CrashHistory.Suspect] = suspects.filter { $0.position.index == entry.index }
         for suspect in suspects where suspect.halts && !offsets.contains(suspect.position.offset) {
             guard !suspect.isUntouchable,
-                let command = CommandRecord.command(at: suspect.position.offset, in: entry),
-                inspector.label(command, suspect.position)?.isSkippable == true
+                let record = CommandRecord.record(at: suspect.position.offset, in: entry),
+                record.label(at: suspect.position, inspector)?.isSkippable == true
             else {
                 throw RaftError(
                     .undecodableEntry,

@@ -6,6 +6,12 @@
 package enum RejectedRecord {
     package static let operation: SessionOperation = .close(SessionID(0xFFFF_FFFF_5245_4A43))
 
+    /// Writes the record for one rejected command.
+    package static func write(_ stream: StreamID, _ sequence: UInt64, to writer: inout ByteWriter) {
+        CommandHead.write(stream, sequence, length: 9, .operation, to: &writer)
+        operation.write(to: &writer)
+    }
+
     /// Replaces the rejected commands in a sequence of well-formed command records with records that have no effect.
     /// - Returns: The new bytes, and how many records were replaced.
     static func replacing(
@@ -17,10 +23,7 @@ package enum RejectedRecord {
             defer { start = reader.position }
             guard isRejected(record) else { continue }
             writer.write(raw: bytes[copied..<start])
-            writer.write(record.stream.rawValue)
-            writer.write(record.sequence)
-            writer.write(CommandHead.header(length: 9, .operation))
-            operation.write(to: &writer)
+            write(record.stream, record.sequence, to: &writer)
             (copied, count) = (reader.position, count + 1)
         }
         guard count > 0 else { return (bytes, 0) }

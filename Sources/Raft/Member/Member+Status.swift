@@ -30,7 +30,7 @@ extension Member {
             configuration: core?.configuration,
             configuredAt: core?.configurations.newest.index ?? .zero,
             followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }
-                ?? [], waitingBytes: replica?.proposals.outbox.byteCount ?? 0,
+                ?? [], waitingBytes: replica?.proposals.byteCount ?? 0,
             durableIndex: core?.durability.durableIndex ?? .zero, halt: replica?.halt,
             skippedCommands: replica?.containment.gate.skipCount ?? 0,
             lastTerm: core?.logEnd.term ?? .zero,

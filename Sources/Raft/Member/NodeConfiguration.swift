@@ -170,6 +170,7 @@ public struct NodeConfiguration: Sendable {
             ("extendedLogBytes", options.extendedLogBytes, 0...Int.max),
             ("snapshotPartBytes", options.snapshotPartBytes, 1...LogEntry.maximumLength),
             ("commandBytes", options.commandBytes, 1...ReplicaOptions().commandBytes),
+            ("largeCommandBytes", options.largeCommandBytes, 0...CommandPart.maximumTotalBytes),
             ("unwrittenBytes", options.core.unwrittenBytes, positive),
         ]
         for (name, value, range) in bounds where !range.contains(value) {

@@ -24,10 +24,20 @@ struct Capturing {
     var lastPartBytes = 0
     /// The number of metadata bytes that precede the state machine's bytes in the snapshot.
     var preamble = 0
+    /// The rest of the metadata, if it has unfinished large commands. It is handed out in slices, before `written`.
+    var metadata: (start: ByteWriter, commands: UnfinishedCommands.Encoder)?
     /// True if the capture must be abandoned, because too much has changed since it began or the disk is full.
     var isOverrun = false
     /// True once the machine has written a whole snapshot manifest, although the values in it may not be durable yet.
     var awaitsValues = false
+
+    /// Takes the next slice of the metadata; nil if only the state machine's bytes remain.
+    mutating func takeMetadata() -> [UInt8]? {
+        guard var (writer, commands) = metadata.take() else { return nil }
+        commands.write(upTo: 1 << 20, to: &writer)
+        if !commands.isFinished { metadata = (ByteWriter(), commands) }
+        return writer.bytes
+    }
 }
 
 extension Applier where Machine: ~Copyable {
@@ -58,6 +68,13 @@ extension Applier where Machine: ~Copyable {
             capturing?.isOverrun = true
         }
         guard var capturing = capturing.take() else { return nil }
+        if !capturing.isOverrun, let bytes = capturing.takeMetadata() {
+            defer { self.capturing = capturing }
+            return CapturedPart(
+                isFirst: exchange(&capturing.isFirst, with: false), bytes: { bytes },
+                progress: .more, preamble: disk == nil ? nil : capturing.preamble,
+                marks: values?.files.manifest == nil ? nil : [])
+        }
         var progress = CaptureProgress.done
         if capturing.isOverrun {
             progress = .overrun
@@ -110,8 +127,16 @@ extension Applier where Machine: ~Copyable {
 
     private mutating func beginCapture() {
         var capturing = Capturing()
-        metadata.write(to: &capturing.written)
+        metadata.writeStart(to: &capturing.written)
         capturing.preamble = capturing.written.bytes.count
+        let unfinished: UnfinishedCommands = holder.table.unfinished
+        if !unfinished.isEmpty {
+            capturing.preamble += unfinished.encodedBytes
+            capturing.metadata = (
+                exchange(&capturing.written, with: ByteWriter()),
+                UnfinishedCommands.Encoder(unfinished)
+            )
+        }
         let isIncremental: Bool = machine.beginCapture()
         values?.beginSnapshot(isIncremental: isIncremental)
         if !isIncremental {
@@ -144,7 +169,9 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
     package let skipped: [CommandPosition]
 
     init(_ applier: consuming Applier<Machine>) {
-        deadline = applier.standby.isStandby ? nil : applier.machine.nextDeadline
+        deadline =
+            applier.standby.isStandby
+            ? nil : applier.holder.deadline(after: applier.machine.nextDeadline)
         skipped = applier.skipped
         self.applier = consume applier
     }

@@ -65,7 +65,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     package struct Applied: Sendable {
         /// The outcomes of the awaited commands, normally those of this incarnation, in log order.
         package let outputs: [AppliedCommand<Machine.Output>]
-        /// The sequence number of the last command in `outputs`, if any.
+        /// The sequence number of the entry's last awaited record, if any.
         let lastSequence: UInt64?
         /// Whether any of the entry's commands involved client sessions.
         package let hasSessions: Bool
@@ -204,7 +204,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
                 return nil
             }
             return try finish(
-                entry, batch.outputs, through: batch.lastKept, hasSessions: batch.hasSessions,
+                entry, batch.outputs, through: batch.lastSequence, hasSessions: batch.hasSessions,
                 recorded: batch.recorded)
         case .versions:
             machine.advance(to: entry.time)
@@ -237,7 +237,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             return nil
         }
         return try finish(
-            begun.entry, begun.batch.outputs, through: begun.batch.lastKept,
+            begun.entry, begun.batch.outputs, through: begun.batch.lastSequence,
             hasSessions: begun.batch.hasSessions,
             recorded: begun.batch.recorded)
     }
@@ -324,11 +324,12 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         }
         index = entry.index
         now = entry.time
+        if !holder.largeCommands.isEmpty { holder.largeCommands = [] }
         if capturing != nil { checkCapture() }
         if let state = awaited.take() { rest(on: state) }
         return Applied(
             outputs: outputs, lastSequence: lastSequence, hasSessions: hasSessions,
-            deadline: holder.standby.isStandby ? nil : machine.nextDeadline,
+            deadline: holder.standby.isStandby ? nil : holder.deadline(after: machine.nextDeadline),
             version: versions.machine, wantsSnapshot: disk?.wantsSnapshot(machine) ?? false,
             recorded: recorded)
     }

@@ -12,6 +12,13 @@ public struct ProposalBatch: Sendable {
         var writer = ByteWriter()
     }
 
+    /// An encoded command that the batch refers to instead of copying it. A class keeps the batch small.
+    private final class SharedCommand: Sendable {
+        let bytes: ByteReader
+
+        init(_ bytes: ByteReader) { self.bytes = bytes }
+    }
+
     /// The maximum bytes of commands per frame or entry, unless a single command is larger.
     public let chunkBytes: Int
 
@@ -19,6 +26,8 @@ public struct ProposalBatch: Sendable {
     /// The encoded commands that have been added since the last chunk was closed.
     private var writer = ByteWriter()
     private var openCount = 0
+    /// The batch's only command, if it is shared. ``writer`` then has the command's record without the command.
+    private var shared: SharedCommand?
 
     /// The number of commands in the batch.
     public private(set) var count = 0
@@ -35,9 +44,41 @@ public struct ProposalBatch: Sendable {
         self.chunkBytes = max(1, chunkBytes)
     }
 
+    /// Creates a batch of one encoded command. If the command travels in parts, it is never copied as a whole.
+    ///
+    /// See ``ReplicaOptions/largeCommandBytes``.
+    /// - Parameter command: A reader whose remaining bytes are exactly one command.
+    public init(sharing command: ByteReader) {
+        self.init()
+        append(encoding: { _ in })
+        share(command)
+    }
+
+    /// Creates a batch of one encoded command that belongs to a client session. See ``init(sharing:)``.
+    /// - Parameters:
+    ///   - command: A reader whose remaining bytes are exactly one command.
+    ///   - stamp: The command's identity in its session. See ``ClientSession``.
+    public init(sharing command: ByteReader, as stamp: SessionStamp) {
+        self.init()
+        append(as: stamp, encoding: { _ in })
+        share(command)
+    }
+
+    /// Creates a batch of one encoded command that has an idempotency token. See ``init(sharing:)``.
+    /// - Parameters:
+    ///   - command: A reader whose remaining bytes are exactly one command.
+    ///   - token: A token that is unique to this command and the same in every attempt.
+    public init(sharing command: ByteReader, as token: CommandToken) {
+        self.init()
+        append(as: token, encoding: { _ in })
+        share(command)
+    }
+
     /// The number of bytes that the commands occupy in the log.
     public var byteCount: Int {
-        chunks.reduce(writer.bytes.count) { $0 + $1.writer.bytes.count }
+        chunks.reduce(writer.bytes.count + (shared?.bytes.remaining ?? 0)) {
+            $0 + $1.writer.bytes.count
+        }
     }
 
     /// Whether the batch has no commands.
@@ -132,6 +173,7 @@ public struct ProposalBatch: Sendable {
     private mutating func append(
         _ form: CommandHead.Form, _ body: (inout ByteWriter) -> Void
     ) -> Int {
+        if shared != nil { copyShared() }
         let start = writer.bytes.count
         // Leave space for the stream id and the sequence number, which are filled in when the batch is proposed.
         unsafe writer.write(upTo: CommandHead.overhead) { free in
@@ -140,8 +182,7 @@ public struct ProposalBatch: Sendable {
         }
         body(&writer)
         let length = writer.bytes.count - start - CommandHead.overhead
-        // Clamping the length is harmless: a longer command is refused when the batch is proposed,
-        // whatever its header says.
+        // Clamping the length is harmless: a longer command travels in parts or is refused, whatever its header says.
         let header = CommandHead.header(length: min(length, LogEntry.maximumLength), form)
         writer.overwrite(header, at: start + 16)
         openCount += 1
@@ -152,8 +193,40 @@ public struct ProposalBatch: Sendable {
         return count - 1
     }
 
+    private mutating func share(_ command: ByteReader) {
+        shared = SharedCommand(command)
+        longestCommand += command.remaining
+    }
+
+    /// Turns the shared command into an ordinary one.
+    @inline(never)
+    private mutating func copyShared() {
+        guard let command = onlyCommand else { return }
+        (shared, writer, chunks, openCount, count) = (nil, ByteWriter(), [], 0, 0)
+        append(command.form) { command.write(0..<command.byteCount, to: &$0) }
+    }
+
+    /// The batch's command; nil unless the batch has exactly one, and that is for the state machine.
+    var onlyCommand: LargeCommand? {
+        let record: [UInt8] = chunks.first?.writer.bytes ?? writer.bytes
+        var reader: ByteReader = ByteReader(record)
+        guard count == 1, let head = try? CommandHead(from: &reader, awaiting: nil),
+            let command = CommandRecord(
+                head, payload: ByteReader(record, in: CommandHead.overhead..<record.count)
+            ).command
+        else { return nil }
+        return LargeCommand(
+            form: head.form, identity: Array(record[CommandHead.overhead..<command.position]),
+            bytes: shared?.bytes ?? command)
+    }
+
     /// The encoded commands without their record headers, indexed by their position in the batch.
     package var commands: [ArraySlice<UInt8>] {
+        if shared != nil {
+            var copy: ProposalBatch = self
+            copy.copyShared()
+            if copy.shared == nil { return copy.commands }
+        }
         var commands: [ArraySlice<UInt8>] = []
         for chunk in chunks + [Chunk(count: openCount, writer: writer)] {
             var at = 0
@@ -168,6 +241,10 @@ public struct ProposalBatch: Sendable {
 
     /// Decodes all commands as the members will when they apply them, and sets `isMalformed` if one is invalid.
     mutating func examine(by isCommand: CommandCheck) {
+        if shared != nil || longestCommand > LogEntry.maximumLength {
+            isMalformed = onlyCommand.map { !isCommand($0.bytes, $0.form != .plain) } ?? true
+            return
+        }
         close()
         isMalformed = !chunks.allSatisfy { chunk in
             var reader = ByteReader(chunk.writer.bytes)
@@ -195,6 +272,7 @@ public struct ProposalBatch: Sendable {
     /// Splits the batch into chunks, and writes the stream id and sequence number into each command.
     /// - Parameter first: The sequence number of the first command. The others are numbered consecutively.
     consuming func stamped(stream: StreamID, first: UInt64) -> [OutboxChunk] {
+        if shared != nil { copyShared() }
         close()
         var sequence = first
         var stamped: [OutboxChunk] = []

@@ -80,7 +80,7 @@ extension Replica {
         snapshots.local.noteApplied(byteCount: entry.bytes.count)
         if entry.kind == .versions { versions.applied(entry) }
         if entry.kind == .configuration { membership.noteRemoval(through: entry.index, core) }
-        if let own { proposals.outbox.applied(through: own) }
+        if let own { proposals.applied(through: own) }
         proposals.outbox.applied(term: entry.term)
         return versions.active.machine
     }

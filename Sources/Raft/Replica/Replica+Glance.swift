@@ -210,7 +210,8 @@ extension Replica {
     /// Whether no command, read or leadership transfer is in progress.
     @inline(never)
     package mutating func glanceAtQuiet() -> Bool {
-        proposals.outbox.isEmpty && reads.pending.isEmpty && transfers.calls.isEmpty
+        proposals.outbox.isEmpty && proposals.large.isEmpty && reads.pending.isEmpty
+            && transfers.calls.isEmpty
     }
 
     /// Whether committed entries wait to be passed to the state machine. See ``hasCommitted``.

@@ -17,7 +17,9 @@ extension Replica {
 
     /// Cancels a proposed single-command batch at the end of the event-loop iteration.
     /// If the command has already been sent to the leader, its outcome is unknown.
-    package mutating func withdraw(_ sequence: UInt64) { proposals.outbox.withdraw(sequence) }
+    package mutating func withdraw(_ sequence: UInt64) {
+        proposals.withdraw(sequence, into: &output)
+    }
 
     /// Whether proposed commands of this size would go to the leader in this event-loop iteration,
     /// so that no caller could cancel one.

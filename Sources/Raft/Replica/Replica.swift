@@ -183,6 +183,9 @@ package struct Replica: Sendable {
         if let other = proposals.deadline(core, options, isApplying: isApplying) {
             deadline = min(deadline, other)
         }
+        if !proposals.large.isEmpty, let other = proposals.large.deadline {
+            deadline = min(deadline, other)
+        }
         if let other = announcer.deadline { deadline = min(deadline, other) }
         if let other = reads.deadline(core, options) { deadline = min(deadline, other) }
         if let other = ClockHandler.deadline(
@@ -211,6 +214,7 @@ package struct Replica: Sendable {
         if proposals.outbox.hasWithdrawals(at: time) {
             proposals.cancelWithdrawn(at: time, into: &output)
         }
+        if !proposals.large.isEmpty { proposals.feedLarge(options, at: time, into: &output) }
         // A halted member submits no commands, because it could not learn their outcomes.
         // During a leadership transfer, commands wait as in an election.
         if !containment.summary.isHalted, proposals.hasCommands(in: core.term) {

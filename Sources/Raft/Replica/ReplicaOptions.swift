@@ -49,6 +49,12 @@ public struct ReplicaOptions: Sendable, Hashable {
     ///
     /// An entry holds at most 64 MiB, including all headers.
     public var commandBytes = 63 << 20 + 1 << 10
+    /// The maximum size of a command that exceeds ``commandBytes``, up to 1 GiB. The default, 0, rejects all of those.
+    ///
+    /// Such a command travels as many small entries, and takes effect once, whole or not at all. It must be alone in its
+    /// batch, and commands that are proposed later may take effect before it. Set this option only when all members run
+    /// release 0.5.0 or later. See <doc:LargeCommands>.
+    public var largeCommandBytes: Int = 0
     /// The minimum interval between the empty entries (ticks) that a leader appends to fire state machine timers.
     public var tickInterval: Interval = .milliseconds(10)
     /// How far wall clocks may move cluster time ahead of the log when the whole cluster starts.

@@ -37,6 +37,14 @@ final class CommandCall: PendingCall, @unchecked Sendable {
 
     /// A proposal batch that contains only this command.
     var batch: ProposalBatch {
+        if command.failure == nil, command.bytes.count > 1 << 20 {
+            let bytes: ByteReader = ByteReader(command.bytes)
+            return switch identity {
+            case nil: ProposalBatch(sharing: bytes)
+            case .stamp(let stamp): ProposalBatch(sharing: bytes, as: stamp)
+            case .token(let token): ProposalBatch(sharing: bytes, as: token)
+            }
+        }
         var batch: ProposalBatch = ProposalBatch()
         append(to: &batch)
         return batch

@@ -33,12 +33,14 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         if risen.rises(above: applier.versions) { applier.versions = risen }
         if let command = entry.skippedCommand { applier.forgetSkip(of: command) }
         let outputs: [AppliedCommand<Machine.Output>]
-        do throws(DecodingFailure) { outputs = try applyCommands(&applier, awaiting: stream) } catch
-        {
+        let last: UInt64?
+        do throws(DecodingFailure) {
+            (outputs, last) = try applyCommands(&applier, awaiting: stream)
+        } catch {
             throw Applier<Machine>.undecodable(entry, "\(error)")
         }
         return try applier.finish(
-            entry, outputs, through: outputs.last?.sequence, hasSessions: false)
+            entry, outputs, through: last, hasSessions: false)
     }
 
     /// Applies the source cluster's entries for one event-loop iteration. Returns nil if more remain.
@@ -75,6 +77,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         case .promote:
             holder.standby.discard()
             (holder.standby.isStandby, holder.standby.source) = (false, nil)
+            holder.table.unfinished = UnfinishedCommands()
             holder.table.skipSessionIDs(salt: entry.checksum)
             if step.number == 1 { holder.table.skipTime(to: entry.time) }
             holder.table.begin(.termStart, at: entry.time)
@@ -99,11 +102,13 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         )
     }
 
+    /// - Returns: The outcomes of the awaited commands, and the sequence number of the last awaited record.
     private func applyCommands(_ applier: inout Applier<Machine>, awaiting stream: StreamID?)
         throws(DecodingFailure)
-        -> [AppliedCommand<Machine.Output>]
+        -> ([AppliedCommand<Machine.Output>], UInt64?)
     {
         var outputs: [AppliedCommand<Machine.Output>] = []
+        var last: UInt64?
         var context: ApplyContext = context(of: applier)
         for record in try CommandRecord.all(in: entry) {
             defer { context.offset += 1 }
@@ -119,10 +124,12 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
                 outcome = .executed(output)
             }
             if stream == nil || stream == record.stream {
-                outputs.append(AppliedCommand(sequence: record.sequence, outcome: outcome))
+                let sequence: UInt64 = record.end?.command ?? record.sequence
+                outputs.append(AppliedCommand(sequence: sequence, outcome: outcome))
+                last = record.sequence
             }
         }
-        return outputs
+        return (outputs, last)
     }
 
     /// Applies as many of the source cluster's pending entries as fit in one event-loop iteration.

@@ -24,6 +24,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     @usableFromInline var kept: [AppliedCommand<Output>]
     /// The sequence number of the last command whose outcome was kept for a waiting caller.
     @usableFromInline var lastKept: UInt64?
+    /// The sequence number of this member's last record in the entry that belongs to a large command; 0 if there is none.
+    private var lastPart: UInt64 = 0
     /// True once a command of this entry has involved a client session or an idempotency token.
     private(set) var hasSessions = false
     /// Each member's last sequence number in the log, which detects commands that a member has resent.
@@ -99,6 +101,9 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     /// True if all commands are complete, or if one has failed to decode.
     var isFinished: Bool { failure != nil || remaining == 0 && begun == nil }
+
+    /// The sequence number of the last awaited record that has been applied, if any.
+    var lastSequence: UInt64? { lastPart == 0 ? lastKept : max(lastKept ?? 0, lastPart) }
 
     /// The offset within the entry of the command that has begun and not finished, if any.
     var pausedOffset: UInt32? { begun == nil ? nil : count - remaining - 1 }
@@ -178,7 +183,14 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     }
 
     /// Returns the bytes of a command that ``next()->CommandHead?`` returned.
-    public func payload(of command: CommandHead) -> ByteReader { reader.sub(command.payload) }
+    public func payload(of command: CommandHead) -> ByteReader {
+        command.largeCommand == 0 ? reader.sub(command.payload) : largePayload(of: command)
+    }
+
+    @inline(never)
+    private func largePayload(of command: CommandHead) -> ByteReader {
+        ByteReader(sessions.largeCommands[Int(command.largeCommand) - 1], in: command.payload)
+    }
 
     /// Handles a command record that needs more than the fast path, such as a duplicate or a client session's command.
     /// - Returns: The command that the state machine must execute, or nil if there is none.
@@ -213,7 +225,32 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         case .operation:
             try perform(record)
             return nil
+        case .part, .end: return try takeLarge(record)
         }
+    }
+
+    /// Handles a record that belongs to a large command.
+    /// - Returns: The whole command, if this is its end record and the state machine must execute it.
+    private mutating func takeLarge(_ record: CommandHead) throws(DecodingFailure) -> CommandHead? {
+        if isWaitedFor(record) { lastPart = record.sequence }
+        var payload: ByteReader = payload(of: record)
+        guard record.form == .end else {
+            sessions.table.unfinished.add(
+                try CommandPart(from: &payload), of: record.stream, at: context.now)
+            refuse(record)
+            return nil
+        }
+        var command: CommandHead = CommandHead(
+            try CommandEnd(from: &payload), of: record.stream, awaiting: finishedStream)
+        guard let bytes = sessions.table.unfinished.take(command.sequence, of: command.stream)
+        else {
+            refuse(command, .rejected(.leaderBehind))
+            return nil
+        }
+        sessions.largeCommands.append(bytes)
+        command.payload = bytes.indices
+        command.largeCommand = UInt32(sessions.largeCommands.count)
+        return try take(command, isAdmitted: true)
     }
 
     /// Records the output of a command whose `isAwaited` is `true`. Call it before you take the next command.
@@ -246,7 +283,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     @usableFromInline
     mutating func record(_ output: ByteWriter, of command: CommandHead) {
         let remaining = remaining
-        recorded?.add(command, remaining: remaining, output: output)
+        let large: ByteReader? = command.largeCommand == 0 ? nil : largePayload(of: command)
+        recorded?.add(command, large: large, remaining: remaining, output: output)
     }
 
     @usableFromInline
@@ -276,9 +314,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         awaitedStream == nil || command.stream == awaitedStream
     }
 
-    /// Drops a command that its member sent twice, or that comes from an earlier incarnation of that member.
-    ///
-    /// No caller waits for such a command.
+    /// Passes over a record for which no caller waits: a part of a large command, a command that its member sent twice,
+    /// or one that comes from an earlier incarnation of that member.
     private mutating func refuse(_ command: CommandHead) {
         // Report the dropped command only to a caller that asks for the outcomes of all members'
         // commands, because it expects one for every command.

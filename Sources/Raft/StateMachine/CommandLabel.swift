@@ -43,6 +43,10 @@ package struct CommandInspector: Sendable {
     package var requiredVersion: @Sendable (ByteReader) -> MachineVersion = { _ in .first }
     /// Returns the name that operators see for a crashing command at a position; nil if the command cannot be decoded.
     package var label: @Sendable (ByteReader, CommandPosition) -> CommandLabel? = { _, _ in nil }
+    /// Returns the label and the required version of a command that is being proposed; nil if it cannot be decoded.
+    var describe: @Sendable (ByteReader) -> (CommandLabel, MachineVersion)? = { _ in
+        (CommandLabel("command"), .first)
+    }
 
     /// Whether the state checksums that members compare cover the replies that are cached for retries.
     var comparesReplies: Bool = true
@@ -54,6 +58,12 @@ package struct CommandInspector: Sendable {
         requiredVersion = { bytes in
             var reader: ByteReader = bytes
             return (try? Machine.requiredVersion(of: Machine.readCommand(from: &reader))) ?? .first
+        }
+        describe = { bytes in
+            var reader: ByteReader = bytes
+            guard let command = try? Machine.readCommand(from: &reader), reader.remaining == 0
+            else { return nil }
+            return (Machine.label(of: command), Machine.requiredVersion(of: command))
         }
         label = { bytes, _ in
             var reader: ByteReader = bytes

@@ -20,14 +20,23 @@ public struct CommandHead: Sendable {
         case operation = 2
         /// A command that is preceded by its idempotency token (``CommandToken``).
         case ofToken = 3
+        /// A piece of a command that is too large for one entry (``CommandPart``).
+        case part = 4
+        /// The record at which such a command takes effect (``CommandEnd``).
+        case end = 5
+
+        /// Whether the payload ends with a whole command for the state machine.
+        var isCommand: Bool { self == .plain || self == .ofSession || self == .ofToken }
     }
 
     /// The command stream of the member that proposed the command. Each incarnation of a member has its own.
     public let stream: StreamID
     /// The command's sequence number in the proposing member's command stream, starting at 1.
     public let sequence: UInt64
-    /// The range of the command's bytes in the entry.
+    /// The range of the command's bytes in the entry, or in the large command that ``largeCommand`` names.
     var payload: Range<Int>
+    /// For a command that arrived in parts, its position in `ApplierState.largeCommands` plus 1; otherwise 0.
+    var largeCommand: UInt32 = 0
     /// Whether the output is needed: by a caller on this member, for the retry cache, or for
     /// ``AppliedCommands``.
     public let isAwaited: Bool
@@ -45,6 +54,23 @@ public struct CommandHead: Sendable {
     static func header(length: Int, _ form: Form) -> UInt32 {
         precondition(length < 1 << lengthBits, "a command of \(length) bytes")
         return UInt32(form.rawValue) << lengthBits | UInt32(length)
+    }
+
+    /// Writes the header of a record.
+    static func write(
+        _ stream: StreamID, _ sequence: UInt64, length: Int, _ form: Form,
+        to writer: inout ByteWriter
+    ) {
+        writer.write(stream.rawValue)
+        writer.write(sequence)
+        writer.write(header(length: length, form))
+    }
+
+    /// Creates the header of the large command that an end record completes. Its payload is still empty.
+    init(_ end: CommandEnd, of stream: StreamID, awaiting awaited: StreamID?) {
+        (self.stream, sequence, payload, form) = (stream, end.command, 0..<0, end.form)
+        keepsOutput = form != .plain
+        isAwaited = awaited == nil || stream == awaited || keepsOutput
     }
 
     /// Extracts the payload's length from the 4-byte length field.
@@ -123,14 +149,19 @@ public struct CommandRecord: Sendable {
         case .plain: return bytes
         case .ofSession: return (try? SessionStamp(from: &bytes)) == nil ? nil : bytes
         case .ofToken: return named?.command
-        case .operation: return nil
+        case .operation, .part, .end: return nil
         }
     }
 
-    /// The bytes of the command at an offset of an entry; nil if there is none.
-    package static func command(at offset: UInt32, in entry: LogEntry) -> ByteReader? {
+    /// The record at an offset of an entry; nil if there is none.
+    package static func record(at offset: UInt32, in entry: LogEntry) -> CommandRecord? {
         guard offset < entry.commandCount else { return nil }
-        return try? all(in: entry)[Int(offset)].command
+        return try? all(in: entry)[Int(offset)]
+    }
+
+    /// The label of the record's command; nil if the record has no command, or the command cannot be decoded.
+    func label(at position: CommandPosition, _ inspector: CommandInspector) -> CommandLabel? {
+        end?.label ?? command.flatMap { inspector.label($0, position) }
     }
 
     /// Returns whether the whole record can be decoded, so that applying it will not stop the
@@ -145,6 +176,9 @@ public struct CommandRecord: Sendable {
             case .operation:
                 _ = try SessionOperation(from: &bytes)
                 return bytes.remaining == 0
+            // The member that proposed the large command has checked it as a whole.
+            case .part: return part != nil
+            case .end: return end != nil
             }
         } catch {
             return false
@@ -196,7 +230,7 @@ public struct UpcomingCommands {
             case .plain: break
             case .ofSession: _ = try? SessionStamp(from: &payload)
             case .ofToken: _ = try? CommandToken(from: &payload)
-            case .operation: continue
+            case .operation, .part, .end: continue
             }
             guard body(payload) else { return }
         }

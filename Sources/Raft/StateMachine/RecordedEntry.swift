@@ -9,6 +9,8 @@ struct RecordedEntry: Sendable {
         let offset: UInt32
         /// The command's range in `entryBytes`.
         let command: Range<Int>
+        /// The command itself, if it arrived in parts and so is not in `entryBytes`.
+        let large: ByteReader?
         /// The output's range in `outputBytes`.
         let output: Range<Int>
         /// Why the output could not be encoded, if so.
@@ -23,6 +25,8 @@ struct RecordedEntry: Sendable {
     private(set) var records: [Record] = []
     private var entryBytes: [UInt8]
     private var outputBytes: [UInt8] = []
+    /// The total size of the commands that arrived in parts.
+    private var largeBytes: Int = 0
 
     init(_ entry: LogEntry) {
         index = entry.index
@@ -34,22 +38,25 @@ struct RecordedEntry: Sendable {
 
     /// Adds an executed command.
     /// - Parameter remaining: The number of commands that follow it in the entry.
-    mutating func add(_ command: CommandHead, remaining: UInt32, output: ByteWriter) {
+    mutating func add(
+        _ command: CommandHead, large: ByteReader?, remaining: UInt32, output: ByteWriter
+    ) {
+        largeBytes += large?.remaining ?? 0
         let start = outputBytes.count
         outputBytes += output.bytes
         records.append(
             Record(
-                offset: commandCount - remaining - 1, command: command.payload,
+                offset: commandCount - remaining - 1, command: command.payload, large: large,
                 output: start..<outputBytes.count, outputFailure: output.failure))
     }
 
     /// Frees the commands and outputs.
-    mutating func release() { (records, entryBytes, outputBytes) = ([], [], []) }
+    mutating func release() { (records, entryBytes, outputBytes, largeBytes) = ([], [], [], 0) }
 
     /// The approximate memory that this value retains.
     var byteCount: Int {
         entryBytes.count + outputBytes.count + records.count * MemoryLayout<Record>.stride
-            + Self.overhead
+            + largeBytes + Self.overhead
     }
 
     /// The approximate memory of a recorded entry's struct and of the headers of its three arrays, in bytes.
@@ -64,7 +71,9 @@ struct RecordedEntry: Sendable {
         CommandPosition(index: index, offset: record.offset)
     }
 
-    func command(of record: Record) -> ByteReader { ByteReader(entryBytes, in: record.command) }
+    func command(of record: Record) -> ByteReader {
+        record.large ?? ByteReader(entryBytes, in: record.command)
+    }
 
     func output(of record: Record) -> ByteReader { ByteReader(outputBytes, in: record.output) }
 }

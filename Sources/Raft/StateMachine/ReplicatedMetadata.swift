@@ -11,10 +11,17 @@ package struct ReplicatedMetadata: Sendable {
     var standby: StandbyState = StandbyState()
 
     package func write(to writer: inout ByteWriter) {
+        writeStart(to: &writer)
+        if !sessions.unfinished.isEmpty { sessions.unfinished.write(to: &writer) }
+    }
+
+    /// Writes everything before the unfinished large commands, which a snapshot writes in slices.
+    func writeStart(to writer: inout ByteWriter) {
         let header: SessionHeader = SessionHeader(
             skipped: skipped, nextSession: sessions.nextSession, graceEnd: sessions.graceEnd,
             lastSweep: sessions.lastSweep,
-            time: sessions.time, streams: sessions.streams, hasStandbyState: standby.stepCount > 0)
+            time: sessions.time, streams: sessions.streams, hasStandbyState: standby.stepCount > 0,
+            hasUnfinishedCommands: !sessions.unfinished.isEmpty)
         header.write(to: &writer)
         if header.hasStandbyState { writer.write(counted: standby.encoded) }
         sessions.writeBody(to: &writer)
@@ -42,9 +49,18 @@ final class ApplierState {
     /// Returns whether the current slice of applying has time for another command; nil if only a
     /// step budget limits a slice.
     var hasTime: (() -> Bool)?
+    /// The payloads of the large commands that the entry in progress has completed.
+    var largeCommands: [[UInt8]] = []
 
     init(_ metadata: ReplicatedMetadata) {
         (table, skipped, standby) = (metadata.sessions, metadata.skipped, metadata.standby)
+    }
+
+    /// The earlier of the state machine's next timer and the time at which an unfinished large command is dropped.
+    @inline(__always)
+    func deadline(after timer: ClusterTime?) -> ClusterTime? {
+        guard !table.unfinished.isEmpty, let own = table.unfinished.deadline else { return timer }
+        return min(timer ?? own, own)
     }
 
     /// Returns a hash of the session table and the standby's step count.

@@ -156,12 +156,12 @@ extension LogEntry {
         var payload = reader.sub(head.payload)
         var record = ByteWriter()
         switch head.form {
-        case .plain, .operation: break
+        case .plain, .operation, .part, .end: break
         case .ofSession: try SessionStamp(from: &payload).write(to: &record)
         case .ofToken: try CommandToken(from: &payload).write(to: &record)
         }
         let rest = try payload.read(count: payload.remaining)
-        record.write(raw: head.form == .operation ? rest : try migrateCommand(rest))
+        record.write(raw: head.form.isCommand ? try migrateCommand(rest) : rest)
         writer.write(head.stream.rawValue)
         writer.write(head.sequence)
         writer.write(CommandHead.header(length: record.bytes.count, head.form))

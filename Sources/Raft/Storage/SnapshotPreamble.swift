@@ -12,16 +12,23 @@ public struct SnapshotPreamble: Sendable {
         case endedSessions(UInt32)
         case sessions(UInt32)
         case tokens(UInt32)
+        /// The unfinished large commands that follow the current one, and the rest of the current one's bytes.
+        case unfinishedCommands(UInt32, bytes: Int)
     }
 
     private var next: Record = .header
+    private var hasUnfinishedCommands: Bool = false
 
     /// Creates a parser that expects the first byte of a snapshot file.
     public init() {}
 
     /// Whether the header and the session table have been skipped, so that the next byte is the state machine's first.
     public var isComplete: Bool {
-        if case .tokens(0) = next { true } else { false }
+        switch next {
+        case .tokens(let count): count == 0 && !hasUnfinishedCommands
+        case .unfinishedCommands(let count, let bytes): count == 0 && bytes == 0
+        case .header, .endedSessions, .sessions: false
+        }
     }
 
     /// Skips one record of the file's header or of the session table.
@@ -31,7 +38,7 @@ public struct SnapshotPreamble: Sendable {
         switch next {
         case .header:
             _ = try SnapshotHead(from: &reader)
-            try SessionTable.skipHeader(in: &reader)
+            hasUnfinishedCommands = try SessionTable.skipHeader(in: &reader).hasUnfinishedCommands
             next = .endedSessions(try reader.read())
         case .endedSessions(0): next = .sessions(try reader.read())
         case .endedSessions(let count):
@@ -41,10 +48,18 @@ public struct SnapshotPreamble: Sendable {
         case .sessions(let count):
             _ = try SessionTable.Session(from: &reader)
             next = .sessions(count - 1)
-        case .tokens(0): break
+        case .tokens(0):
+            if hasUnfinishedCommands { next = .unfinishedCommands(try reader.read(), bytes: 0) }
         case .tokens(let count):
             try TokenTable.skipToken(in: &reader)
             next = .tokens(count - 1)
+        case .unfinishedCommands(0, bytes: 0): break
+        case .unfinishedCommands(let count, bytes: 0):
+            next = .unfinishedCommands(
+                count - 1, bytes: try UnfinishedCommands.skipHeader(in: &reader))
+        case .unfinishedCommands(let count, let bytes):
+            let skipped: Range<Int> = try reader.skip(min(bytes, max(1, reader.remaining)))
+            next = .unfinishedCommands(count, bytes: bytes - skipped.count)
         }
     }
 }

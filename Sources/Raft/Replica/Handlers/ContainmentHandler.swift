@@ -55,6 +55,18 @@ struct ContainmentHandler: Sendable {
         return rejected
     }
 
+    /// Returns the label of a proposed large command; nil if it cannot be decoded or is too new for the active machine
+    /// version.
+    func label(
+        of command: LargeCommand, active: MachineVersion, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) -> CommandLabel? {
+        guard let (label, required) = state.inspector.describe(command.bytes) else { return nil }
+        guard required > active else { return label }
+        reportRejection(.versionTooLow(required: required, active: active), at: now, into: &output)
+        return nil
+    }
+
     func reportRejection(
         _ kind: ContainmentEvent.Kind, at now: MonotonicTime, into output: inout ReplicaOutput
     ) {
@@ -117,11 +129,11 @@ struct ContainmentHandler: Sendable {
             entry.index == suspect.position.index, entry.index == applied.next,
             scanHeldLog(from: suspect.position, window, into: &output), state.resolver == nil
         else { return }
-        let bytes: ByteReader? = CommandRecord.command(at: suspect.position.offset, in: entry)
+        let record: CommandRecord? = CommandRecord.record(at: suspect.position.offset, in: entry)
+        let bytes: ByteReader? = record?.command
         if let bytes { output.readerJobs.append(.saveCommand(bytes, at: suspect.position)) }
-        let label: CommandLabel? = bytes.flatMap {
-            suspect.isUntouchable ? nil : state.inspector.label($0, suspect.position)
-        }
+        let label: CommandLabel? =
+            suspect.isUntouchable ? nil : record?.label(at: suspect.position, state.inspector)
         state.resolver = HaltResolver(suspect, command: bytes, label: label, at: now)
         state.nextReport = .zero
     }

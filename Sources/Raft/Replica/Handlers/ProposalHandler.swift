@@ -19,6 +19,10 @@ struct ProposalHandler: Sendable {
     let stream: StreamID
     var outbox: Outbox = Outbox()
     var admissions: Admissions
+    var large: LargeCommandSender = LargeCommandSender()
+
+    /// The total size of this member's commands whose outcome is not known yet, in bytes.
+    var byteCount: Int { outbox.byteCount + large.byteCount }
 
     /// Queues commands of this member's clients, and returns their sequence numbers in ``stream``.
     mutating func accept(
@@ -28,7 +32,8 @@ struct ProposalHandler: Sendable {
     ) -> Result<Range<UInt64>, RejectedProposal> {
         let count: Int = batch.count
         guard batch.longestCommand <= options.commandBytes else {
-            return .failure(RejectedProposal(reason: .tooLarge))
+            return acceptLarge(
+                batch, deadline: deadline, versions, containment, options, at: now, into: &output)
         }
         guard !batch.isMalformed else { return .failure(RejectedProposal(reason: .malformed)) }
         guard outbox.byteCount + batch.byteCount <= options.outboxBytes || outbox.isEmpty else {
@@ -43,6 +48,42 @@ struct ProposalHandler: Sendable {
         }
         for chunk in chunks { outbox.accept(chunk, at: now, deadline: deadline) }
         return .success(outbox.takeSequences(count))
+    }
+
+    /// Queues a batch that has a command longer than ``ReplicaOptions/commandBytes``, if it can travel in parts.
+    @inline(never)
+    private mutating func acceptLarge(
+        _ batch: ProposalBatch, deadline: MonotonicTime?, _ versions: VersionTracker,
+        _ containment: ContainmentHandler, _ options: ReplicaOptions, at now: MonotonicTime,
+        into output: inout ReplicaOutput
+    ) -> Result<Range<UInt64>, RejectedProposal> {
+        guard batch.longestCommand <= options.largeCommandBytes, let command = batch.onlyCommand
+        else { return .failure(RejectedProposal(reason: .tooLarge)) }
+        guard large.byteCount <= max(options.outboxBytes, options.largeCommandBytes) else {
+            return .failure(RejectedProposal(reason: .overloaded))
+        }
+        guard !batch.isMalformed,
+            let label = containment.label(
+                of: command, active: versions.active.machine, at: now, into: &output)
+        else { return .failure(RejectedProposal(reason: .malformed)) }
+        let sequences: Range<UInt64> = outbox.takeSequences(1)
+        large.accept(command, as: sequences.lowerBound, label: label, deadline: deadline)
+        return .success(sequences)
+    }
+
+    /// Queues the next parts of a large command.
+    @inline(never)
+    mutating func feedLarge(
+        _ options: ReplicaOptions, at now: MonotonicTime, into output: inout ReplicaOutput
+    ) {
+        large.feed(&outbox, stream: stream, options, at: now, into: &output)
+    }
+
+    /// Records that this member's records through a sequence number have been applied.
+    @inline(__always)
+    mutating func applied(through sequence: UInt64) {
+        outbox.applied(through: sequence)
+        if !large.isEmpty { large.applied(through: sequence) }
     }
 
     /// Whether proposed commands of this size would go to the leader in this event-loop iteration,
@@ -168,6 +209,12 @@ struct ProposalHandler: Sendable {
 
     // MARK: Cancellation and timeouts
 
+    /// Records that a caller has cancelled the batch that begins with a sequence number.
+    mutating func withdraw(_ sequence: UInt64, into output: inout ReplicaOutput) {
+        outbox.withdraw(sequence)
+        large.withdraw(sequence, from: &outbox, into: &output)
+    }
+
     /// Fails the commands that callers have withdrawn, or whose deadlines have passed.
     mutating func cancelWithdrawn(at now: MonotonicTime, into output: inout ReplicaOutput) {
         let cancelled = outbox.giveUpWithdrawn()
@@ -184,6 +231,7 @@ struct ProposalHandler: Sendable {
             cover(.proposalOverdueInDoubt)
             output.unknown += overdue.unknown
         }
+        large.noteFailures(in: &output)
     }
 
     /// Fails the commands that have waited too long for a leader or for their outcome.
@@ -200,6 +248,7 @@ struct ProposalHandler: Sendable {
             cover(.proposalTimedOutInDoubt)
             output.unknown += expired.unknown
         }
+        if !large.isEmpty { large.noteFailures(in: &output) }
     }
 
     mutating func close(_ rejection: ProposalError.Rejection, into output: inout ReplicaOutput) {
@@ -207,6 +256,7 @@ struct ProposalHandler: Sendable {
         output.rejected += rejected.map { ($0, rejection) }
         if !unknown.isEmpty { cover(.proposalClosedInDoubt) }
         output.unknown += unknown
+        large.close(rejection, into: &output)
     }
 
     @inline(__always)

@@ -69,7 +69,7 @@ struct MemberStreams: Sendable {
 
 extension StreamID {
     /// The bits that identify the stream's member, without the incarnation.
-    fileprivate var owner: UInt64 { rawValue >> 47 }
+    var owner: UInt64 { rawValue >> 47 }
 }
 
 extension MemberStreams {

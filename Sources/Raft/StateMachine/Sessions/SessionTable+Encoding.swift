@@ -49,11 +49,14 @@ extension SessionTable {
             try restore(try Session(from: &reader), offset)
         }
         tokens = try TokenTable(from: &reader, limits)
+        if header.hasUnfinishedCommands { unfinished = try UnfinishedCommands(from: &reader) }
     }
 
     /// Skips the header and any standby state of an encoded session table, up to the list of ended sessions.
-    static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) {
-        if try SessionHeader(from: &reader).hasStandbyState { _ = try reader.readCountedRange() }
+    static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) -> SessionHeader {
+        let header: SessionHeader = try SessionHeader(from: &reader)
+        if header.hasStandbyState { _ = try reader.readCountedRange() }
+        return header
     }
 
     /// Rewrites the header of an encoded session table for a new group that is restored from this group's backup.

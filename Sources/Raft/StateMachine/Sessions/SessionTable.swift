@@ -53,6 +53,8 @@ package struct SessionTable: Sendable {
     var streams = MemberStreams()
     /// The commands that have an idempotency token instead of a session.
     var tokens: TokenTable
+    /// The large commands of which only some parts have been applied.
+    var unfinished: UnfinishedCommands = UnfinishedCommands()
     private(set) var nextSession: UInt64 = 1
     /// The open sessions by slot. A free slot is nil.
     private var slots: [Session?] = []
@@ -110,6 +112,7 @@ package struct SessionTable: Sendable {
         hash.add(ended.digest)
         hash.add(withReplies ? tokens.digest : UInt64(tokens.count))
         streams.add(to: &hash)
+        unfinished.add(to: &hash)
         return hash
     }
 
@@ -134,6 +137,7 @@ package struct SessionTable: Sendable {
         let before = time
         time = now
         tokens.expire(at: now, atMost: limits.tokenPurge)
+        if !unfinished.isEmpty { unfinished.expire(at: now) }
         if kind == .termStart {
             // A new leader's grace period is only for sessions that had not expired by the previous
             // leader's last entry, so end the others first.
