@@ -48,8 +48,9 @@ package final class Gateway {
         self.backEnd = backEnd
         self.queues = queues
         self.counter = counter
+        let pool: OverflowPool = OverflowPool(options, frontEnds: count)
         frontEnds = (0..<count).map {
-            FrontEnd(number: $0, options, view: backEnd.view, counter: counter, now: now)
+            FrontEnd(number: $0, options, view: backEnd.view, counter: counter, pool, now: now)
         }
         inlineFrontEnd = queues == nil ? frontEnds[0] : nil
     }

@@ -19,8 +19,15 @@ package struct GatewayOptions: Sendable {
     /// Their outputs are created when the log is applied, whether or not the client reads its replies.
     package var maximumLogReads = 1024
 
-    /// The bytes of unsent replies above which the commands of a connection wait. A single reply may be longer.
+    /// The bytes of unsent replies above which the commands of a connection wait while its client reads. A single reply may
+    /// be longer.
     package var maximumOutputBytes = 8 << 20
+
+    /// The time without reading after which a client is taken to write its whole pipeline first; see ``ConnectionOverflow``.
+    package var overflowMilliseconds: UInt64 = 50
+
+    /// The time without progress after which the largest such client is evicted, if there is no memory for more input.
+    package var deadlockMilliseconds: UInt64 = 10_000
 
     /// The bytes of unsent output above which a Pub/Sub message closes the connection (`client-output-buffer-limit
     /// pubsub`). A single message may be longer.
@@ -39,7 +46,7 @@ package struct GatewayOptions: Sendable {
     package var maximumCollectedBytes = 64 << 20
 
     /// The bytes of waiting commands that a connection may have in each of three stages: unparsed, in the queue to the back
-    /// end, and in the back end. When all are full, its socket is not read.
+    /// end, and in the back end. When all are full, its socket is read only into a ``ConnectionOverflow``.
     package var maximumUnreadBytes = 64 << 10
 
     /// The approximate number of bytes of commands that travel to the leader together.

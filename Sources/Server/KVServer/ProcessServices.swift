@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Raft
+package import SwiftRaftSupport
 
 /// What a gateway needs from its process for operators' commands. The simulator provides none of it.
 package struct ProcessServices: Sendable {
@@ -26,6 +27,8 @@ package struct ProcessServices: Sendable {
     package var currentTime: (@Sendable () -> MonotonicTime)?
     /// Starts to return free memory to the system, and does not wait for that.
     package var releaseMemory: (@Sendable () -> Void)?
+    /// Writes a warning to the log. Any thread may call it.
+    package var warn: (@Sendable (LogRecord) -> Void)?
 
     package init() {}
 }

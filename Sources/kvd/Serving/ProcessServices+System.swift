@@ -10,6 +10,7 @@ extension ProcessServices {
         var services = ProcessServices()
         services.currentTime = { MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds()) }
         services.releaseMemory = { Thread.spawn(name: "kvd-trim") { ProcessMemory.giveBack() } }
+        services.warn = { Log.shared.write(.warning, $0) }
         services.usage = {
             Usage(
                 process: cpuTime(in: "/proc/self/stat"),

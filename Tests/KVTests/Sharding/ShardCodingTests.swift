@@ -82,7 +82,8 @@ private let tokens: [[UInt8]] = [
         ]
         let change: Change = Change(.set, key: [1], value: [2], deadline: 3)
         let events: [ConnectionEvent] = [
-            .message(count: 3, [4], isOnlyForSentinelClients: false), .close, .evict,
+            .message(count: 3, [4], isOnlyForSentinelClients: false), .close,
+            .evict(.unreadMessages),
             .change(ChangeEvent(name: "set", revision: "1.2", change: change)),
             .change(ChangeEvent(name: "progress", revision: "7")),
         ]

@@ -31,6 +31,9 @@ extension GatewayOptions {
         if random.next(below: 2) == 0 { options.chunkBytes = Int(1 + random.next(below: 200)) }
         var reads: SplitMix64 = random.split("long reads")
         if reads.isOne(in: 3) { options.longReads.shorten(&reads) }
+        var overflow: SplitMix64 = random.split("overflow")
+        // A simulated socket is full only briefly. Without a delay, that counts as a client that has stopped reading.
+        if overflow.isOne(in: 2) { options.overflowMilliseconds = 0 }
         return options
     }
 }

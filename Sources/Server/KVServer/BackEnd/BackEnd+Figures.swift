@@ -9,7 +9,7 @@ extension BackEnd {
     package var readOverlaps: (queries: Int, others: Int) { longReads.overlaps }
     package var isServing: Bool { member.view.isServing && !member.isHalted }
     /// The approximate memory that is held for clients.
-    package var heldBytes: Int { memory.heldBytes }
+    package var heldBytes: Int { memory.heldBytes + clients.readAheadBytes }
     var inFlightBytes: Int { inFlight.bytes }
     var collectedBytes: Int { memory.collectedBytes }
     /// The number of connections of all front ends.

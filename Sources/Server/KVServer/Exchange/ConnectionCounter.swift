@@ -3,7 +3,7 @@
 internal import Raft
 internal import Synchronization
 
-/// Counts and numbers the connections of all front ends. It is the only mutable state that they share.
+/// Counts and numbers the connections of all front ends. They share only this and the ``OverflowPool``.
 final class ConnectionCounter: Sendable {
     private let open = Atomic<Int>(0)
     private let lastID = Atomic<UInt64>(0)

@@ -108,7 +108,7 @@ enum ConnectionEvent {
     /// Close the connection after its replies.
     case close
     /// Close the connection at once.
-    case evict
+    case evict(EvictionReason)
 }
 
 /// An event of `KV.WATCH`.

@@ -52,6 +52,8 @@ struct FrontEndUsage: Equatable {
     var heldBytes = 0
     /// The part that is in queued transactions, watched keys, keys of blocked clients, and subscriptions.
     var collectedBytes = 0
+    /// Input that was read ahead. The ``OverflowPool`` limits it, so it is not part of ``heldBytes``.
+    var readAheadBytes: Int = 0
 }
 
 /// A message about a connection that gets no reply, and does not wait behind the connection's requests.
@@ -103,4 +105,15 @@ struct Backlog: Equatable {
     var hasLongRequest = false
     /// True once the client has received a long reply completely.
     var hasTakenLongReply = false
+    var excused: ExcusedBytes = ExcusedBytes()
+}
+
+/// The unsent replies that do not hold a connection's commands back, because its client writes before it reads.
+struct ExcusedBytes: Equatable {
+    /// A part of ``Backlog/unsentBytes``.
+    var own: Int = 0
+    /// Bytes of lent values.
+    var lent: Int = 0
+
+    var total: Int { own + lent }
 }

@@ -124,7 +124,9 @@ enum AccessControl {
         // The queued commands were checked against other rules.
         connection.transaction.abort()
         if !connection.subscriptions.arePermitted(for: changed) { connection.beginClosing() }
-        if connection.calls.isMonitor, !OperatorCommands.mayMonitor(changed) { connection.evict() }
+        if connection.calls.isMonitor, !OperatorCommands.mayMonitor(changed) {
+            connection.evict(.monitorDenied)
+        }
     }
 }
 

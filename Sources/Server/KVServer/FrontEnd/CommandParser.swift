@@ -124,6 +124,7 @@ final class CommandParser {
         guard !connection.input.awaitsReply, !connection.input.isPaused,
             connection.replies.owedCount < context.options.maximumPipeline,
             connection.replies.pendingBytes < outputLimit
+                || connection.replies.pendingBytes - connection.excused.total < outputLimit
         else { return false }
         let queued = connection.input.queued.count(in: context.outbox.sequence)
         if queued < context.options.maximumUnreadBytes { return true }

@@ -34,6 +34,8 @@ final class Connection {
     var exportOptions: ExportOptions = ExportOptions()
     /// nil unless the cluster is sharded.
     var router: ConnectionRouter?
+    /// nil unless the connection waits for its client to read, or has input that was read ahead.
+    @safe @exclusivity(unchecked) var overflow: ConnectionOverflow?
     /// The reply that has an effect on this connection, if one is owed.
     private(set) var awaited: AwaitedReply?
     /// True if the connection takes no more commands, and closes when its replies are sent.
@@ -56,8 +58,29 @@ final class Connection {
 
     /// True if the client has had all its replies, and is not in the middle of a command or a transaction.
     var isBetweenCommands: Bool {
-        replies.isSettled && input.unread.isEmpty && !transaction.isActive
+        replies.isSettled && input.unread.isEmpty && readAheadBytes == 0 && !transaction.isActive
     }
+
+    /// True if a command waits to be started or answered.
+    var hasWaitingCommands: Bool { input.isStalled || !replies.isSettled }
+
+    /// False while the parser has all the input that it may hold.
+    @inline(__always)
+    var acceptsInput: Bool {
+        input.wantedCapacity == 0
+            && !(input.isStalled && input.unread.count >= context.options.maximumUnreadBytes)
+    }
+
+    /// See ``ConnectionOverflow/inputBytes``.
+    @inline(__always)
+    var readAheadBytes: Int { overflow?.inputBytes ?? 0 }
+
+    /// See ``ConnectionOverflow/excused``.
+    @inline(__always)
+    var excused: ExcusedBytes { overflow?.excused ?? ExcusedBytes() }
+
+    /// The unsent bytes that hold the connection's commands back.
+    var limitedOutputBytes: Int { replies.outputBytes - excused.total }
 
     // MARK: Replying
 
@@ -191,12 +214,12 @@ final class Connection {
 
     /// Sends an admin request.
     ///
-    /// Their replies may be long, and no memory is reserved for them. So a connection has one at a time, and only while its
-    /// client reads its replies.
+    /// Their replies may be long, and no memory is reserved for them. So a connection has one at a time, and only while
+    /// little output waits, apart from what the ``OverflowPool`` counts.
     func ask(_ request: AdminRequest, then effect: AwaitedReply.Effect? = nil) -> Step {
         let isShort = if case .time = request { true } else { false }
         guard
-            isShort || !replies.owesAdminReply && replies.outputBytes < context.options.assuredBytes
+            isShort || !replies.owesAdminReply && limitedOutputBytes < context.options.assuredBytes
         else { return .wait }
         guard effect == nil || awaited == nil else { return .wait }
         calls.note(.asked)
@@ -249,7 +272,7 @@ final class Connection {
     }
 
     /// The memory that the front end held for the connection at the last ``updateUsage()``.
-    var heldBytes: Int { usage.heldBytes }
+    var heldBytes: Int { usage.heldBytes + usage.readAheadBytes }
 
     /// Updates the connection's share of the front end's ``FrontEndUsage``.
     @inline(__always)
@@ -261,7 +284,7 @@ final class Connection {
             FrontEndUsage(
                 heldBytes: input.unread.heldBytes + replies.heldBytes + collected
                     + (router?.byteCount ?? 0),
-                collectedBytes: collected))
+                collectedBytes: collected, readAheadBytes: readAheadBytes))
     }
 
     @inline(__always)
@@ -269,6 +292,7 @@ final class Connection {
         guard new != usage else { return }
         context.outbox.usage.heldBytes += new.heldBytes - usage.heldBytes
         context.outbox.usage.collectedBytes += new.collectedBytes - usage.collectedBytes
+        context.outbox.usage.readAheadBytes += new.readAheadBytes - usage.readAheadBytes
         usage = new
     }
 
@@ -280,6 +304,7 @@ final class Connection {
         guard !isClosing else { return }
         isClosing = true
         input.discard()
+        overflow?.discardInput()
         if awaited != nil || subscriptions.isActive { notify(.closing) }
         endSubscriptions()
     }
@@ -288,7 +313,10 @@ final class Connection {
     ///
     /// A blocking or paused command does not wait for such a client, which has probably gone.
     func closeIfInputIsExhausted() {
-        if input.hasEnded, !input.isStalled || isBlocked || input.isSuspended { beginClosing() }
+        guard input.hasEnded else { return }
+        if !input.isStalled && readAheadBytes == 0 || isBlocked || input.isSuspended {
+            beginClosing()
+        }
     }
 
     /// Keeps a connection whose socket is broken while it has writes that only sharding has held back.
@@ -301,21 +329,24 @@ final class Connection {
                     && (router.hasDirectoryCommand || router.scripts.isPending)
         else { return false }
         (socket.lingersUntil, input.hasEnded) = (context.now + 10_000, true)
+        overflow.take()?.release()
         closeIfInputIsExhausted()
         scheduleFlush()
         return true
     }
 
     /// Closes the connection in the next flush, and drops its replies.
-    func evict() {
+    func evict(_ reason: EvictionReason) {
+        guard !socket.isEvicted else { return }
+        warn("disconnecting a client", reason: reason)
         beginClosing()
         socket.isEvicted = true
     }
 
-    /// Closes the connection like ``evict()``, for `CLIENT KILL`.
+    /// Closes the connection like ``evict(_:)``, for `CLIENT KILL`.
     func kill() {
-        evict()
-        socket.isKilled = true
+        beginClosing()
+        (socket.isEvicted, socket.isKilled) = (true, true)
     }
 
     func endSubscriptions() {
@@ -326,6 +357,7 @@ final class Connection {
     /// Releases everything that the connection holds in the front end and the back end.
     func releaseAll() {
         endSubscriptions()
+        overflow.take()?.release()
         charge(FrontEndUsage())
     }
 }

@@ -43,6 +43,8 @@ struct SocketState {
     var isScheduled = false
     /// True if the socket takes no output for now.
     var isFull = false
+    /// True if the ``OverflowMonitor`` lists the connection.
+    var isWatched: Bool = false
     var isEvicted = false
     /// Set once the socket is gone: until when the remaining writes may run, in milliseconds.
     var lingersUntil: UInt64?

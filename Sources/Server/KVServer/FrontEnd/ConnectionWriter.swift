@@ -4,6 +4,7 @@
 struct ConnectionWriter {
     let connections: ConnectionTable
     let parser: CommandParser
+    let overflows: OverflowMonitor
     let sink: any ConnectionSink
 
     func serve(_ connection: Connection) {
@@ -28,8 +29,12 @@ struct ConnectionWriter {
                 return connection.linger() ? sink.close(connection.id) : close(connection)
             }
         }
+        overflows.update(connection)
         if connection.input.isStalled { parser.resume(connection) }
         if connection.isClosing, connection.replies.isEmpty { return close(connection) }
+        if let overflow = connection.overflow {
+            overflows.scheduleParsing(of: connection, overflow)
+        }
         connection.updateUsage()
         report(backlog, of: connection)
         connection.router?.flushed()
@@ -78,6 +83,7 @@ struct ConnectionWriter {
         let assured = connection.context.options.assuredBytes
         backlog.unsentBytes = connection.replies.output.ownCount
         backlog.replyBytes = connection.replies.ownBytes
+        backlog.excused = connection.excused
         // A blocked connection has only read ahead. It may wait forever, so it must not stay favored.
         backlog.hasLongRequest =
             !connection.input.unread.isEmpty && !connection.isBlocked
@@ -91,12 +97,10 @@ struct ConnectionWriter {
     }
 
     private func interest(of connection: Connection) -> ConnectionInterest {
-        let isFull =
-            connection.input.isStalled
-            && connection.input.unread.count >= connection.context.options.maximumUnreadBytes
-        let reads =
-            !connection.input.hasEnded && !connection.isClosing && !isFull
-            && connection.input.wantedCapacity == 0
+        let parses: Bool =
+            !connection.isClosing && connection.acceptsInput && connection.readAheadBytes == 0
+        let reads: Bool =
+            !connection.input.hasEnded && (parses || connection.overflow?.readsAhead == true)
         return ConnectionInterest(reads: reads, writes: connection.socket.isFull)
     }
 

@@ -25,18 +25,20 @@ package final class FrontEnd {
     private let context: FrontEndContext
     private let connections: ConnectionTable
     private let parser: CommandParser
+    private let overflows: OverflowMonitor
     private var slowClients = SlowClientMonitor()
     private var idleTimeout = IdleTimeout()
     private var arrived: [ReplyBatch] = []
 
     init(
         number: Int, _ options: GatewayOptions, view: MemberView, counter: ConnectionCounter,
-        now: MonotonicTime
+        _ pool: OverflowPool, now: MonotonicTime
     ) {
         self.number = number
         context = FrontEndContext(number: number, options, view: view)
         connections = ConnectionTable(counter: counter)
         parser = CommandParser(options)
+        overflows = OverflowMonitor(pool, frontEnd: number)
         beginIteration(now: now)
     }
 
@@ -85,6 +87,12 @@ package final class FrontEnd {
         context.outbox.count { $0.inputBytes += UInt64(bytes.count) }
         connection.info.lastActiveAt = context.now
         connection.socket.receivedBytes += bytes.count
+        if let overflow = connection.overflow,
+            overflow.inputBytes > 0 || overflow.readsAhead && !connection.acceptsInput
+        {
+            unsafe overflow.append(bytes)
+            return connection.scheduleFlush()
+        }
         unsafe parser.parse(bytes, of: connection)
     }
 
@@ -141,13 +149,15 @@ package final class FrontEnd {
 
     /// True if the next iteration must follow without sleeping.
     package var hasWork: Bool {
-        context.flushQueue.hasWork || context.outbox.isUrgent || links?.hasWork == true
+        context.flushQueue.hasWork || context.outbox.isUrgent || overflows.hasWork
+            || links?.hasWork == true
     }
 
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
             context.heldInvalidations.nextCheck ?? .max, links?.nextCheck ?? .max,
+            overflows.nextCheck,
             context.load.isShortOfMemory ? slowClients.nextCheck : .max,
             context.view.observation.idleSeconds > 0 ? idleTimeout.nextCheck : .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
@@ -161,7 +171,9 @@ package final class FrontEnd {
 
     /// True if every command has been answered and every reply sent.
     package var isIdle: Bool {
-        connections.all.allSatisfy { $0.replies.isEmpty && !$0.input.isStalled }
+        connections.all.allSatisfy {
+            $0.replies.isEmpty && !$0.input.isStalled && $0.readAheadBytes == 0
+        }
     }
 
     /// Sends the urgent requests for the groups of a sharded cluster.
@@ -207,7 +219,9 @@ package final class FrontEnd {
         if let due = context.heldInvalidations.nextCheck, due <= context.now {
             flushOverdueCaches()
         }
-        let writer = ConnectionWriter(connections: connections, parser: parser, sink: sink)
+        overflows.run(connections, parser, at: context.now)
+        let writer = ConnectionWriter(
+            connections: connections, parser: parser, overflows: overflows, sink: sink)
         while let slot = context.flushQueue.next() {
             if let connection = connections[slot: slot] { writer.serve(connection) }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import RESP
+internal import Raft
 
 /// A reply whose bytes are not copied into a connection's output.
 enum ExternalReply {
@@ -25,7 +26,7 @@ struct ReplyOutput {
     var bytes: [UInt8] = []
     /// The bytes at the start that have been sent.
     private var sentBytes = 0
-    private var externals: [External] = []
+    private var externals: Queue<External> = Queue()
     /// The unsent bytes of all lent values.
     private var lentBytes = 0
     /// The unsent bytes in files.
@@ -89,7 +90,7 @@ struct ReplyOutput {
             bytes.removeAll(keepingCapacity: true)
         } else if sentBytes > bytes.count / 2 {
             bytes.removeSubrange(..<sentBytes)
-            for index in externals.indices { externals[index].offset -= sentBytes }
+            for index in 0..<externals.count { externals[index].offset -= sentBytes }
             sentBytes = 0
         }
         return total
@@ -128,12 +129,15 @@ struct ReplyOutput {
         }
         externals[0].sentBytes += count
         let isDone: Bool = externals[0].sentBytes == next.reply.count
-        if isDone { externals.removeFirst() }
+        if isDone { externals.removeFirst(1) }
         switch next.reply {
         case .lent(let value):
             lentBytes -= count
             if isDone { returnedLoans.append(value.id) }
-        case .spooled: spooledBytes -= count
+        case .spooled:
+            spooledBytes -= count
+            // Its file is deleted when the last reference ends.
+            if isDone { externals.releaseRemoved() }
         }
     }
 }

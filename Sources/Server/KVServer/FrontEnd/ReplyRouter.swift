@@ -231,7 +231,7 @@ struct ReplyRouter {
             }
             connection.input.wantedCapacity = 0
         case .close: connection.beginClosing()
-        case .evict: connection.evict()
+        case .evict(let reason): connection.evict(reason)
         }
     }
 

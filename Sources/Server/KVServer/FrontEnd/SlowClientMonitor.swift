@@ -22,7 +22,7 @@ struct SlowClientMonitor {
             } else if Self.exceedsAssuredMemory(connection),
                 now - connection.socket.progress.at >= context.options.maximumIdleMilliseconds
             {
-                connection.evict()
+                connection.evict(.stalled)
             }
         }
     }

@@ -60,6 +60,14 @@ final class Client {
     @inline(__always)
     var outputBytes: Int { backlog.unsentBytes + transitBytes + lentBytes }
 
+    /// The part of ``outputBytes`` that holds the client's commands back.
+    @inline(__always)
+    var limitedOutputBytes: Int { outputBytes - excusedBytes }
+
+    /// The rest of ``outputBytes``.
+    @inline(__always)
+    var excusedBytes: Int { backlog.excused.own + min(lentBytes, backlog.excused.lent) }
+
     /// The memory of its replies, including what is reserved for future ones.
     var replyBytes: Int {
         backlog.replyBytes + transitBytes + grantsInTransit.count(in: outbox.sequence)
@@ -173,9 +181,9 @@ final class Client {
     func stopEvents() { wantsEvents = false }
 
     /// Has the front end close the connection at once.
-    func evict() {
+    func evict(_ reason: EvictionReason) {
         stopEvents()
-        send(.evict)
+        send(.evict(reason))
     }
 
     /// The connection has ended. Its deferred requests are dropped.

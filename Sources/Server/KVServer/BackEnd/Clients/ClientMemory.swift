@@ -88,7 +88,7 @@ final class ClientMemory {
 
     /// Like ``reserve(_:for:)`` for the reply to a read, which also has to fit the client's output and this iteration.
     func reserveReply(_ bytes: Int, for client: Client) -> Bool {
-        let output = client.outputBytes
+        let output = client.limitedOutputBytes
         if output > 0,
             output + bytes > member.options.maximumOutputBytes || !hasRoom(for: bytes, client)
         {

@@ -36,6 +36,8 @@ final class ClientTable {
 
     var collectedBytes: Int { outboxes.reduce(0) { $0 + $1.usage.collectedBytes } }
 
+    var readAheadBytes: Int { outboxes.reduce(0) { $0 + $1.usage.readAheadBytes } }
+
     var hasScheduled: Bool { !scheduler.isEmpty }
 
     var hasWork: Bool { hasScheduled || outboxes.contains { $0.hasWork } }

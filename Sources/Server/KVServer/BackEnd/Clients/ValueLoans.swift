@@ -81,7 +81,7 @@ final class ValueLoans {
                 unsafe counted.insert(address)
                 orphanedBytes += loan.value.count
             } else {
-                loan.client.evict()
+                loan.client.evict(.replacedValues)
             }
         }
     }

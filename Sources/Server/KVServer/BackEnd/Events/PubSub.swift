@@ -218,7 +218,7 @@ final class PubSub {
                 : waiting + text.count <= member.options.maximumPushedBytes
                     && memory.hasRoom(for: text.count, client)
             guard fits else {
-                client.evict()
+                client.evict(.unreadMessages)
                 continue
             }
             room -= text.count

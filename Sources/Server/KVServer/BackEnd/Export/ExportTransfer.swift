@@ -115,7 +115,7 @@ final class ExportTransfer {
     /// Ends the transfer. A client that has a part of the file sees the connection close before the announced length.
     func fail(_ text: String) {
         export = nil
-        if hasAnnounced { client.evict() } else { ticket.refuse(text) }
+        if hasAnnounced { client.evict(.exportFailed) } else { ticket.refuse(text) }
     }
 
     private func read(_ range: Range<Int>, ofSnapshot position: Int) {

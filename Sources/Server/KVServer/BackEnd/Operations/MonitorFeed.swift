@@ -36,7 +36,7 @@ final class MonitorFeed {
             {
                 client.send(.monitorLine(text), byteCount: text.count)
             } else {
-                client.evict()
+                client.evict(.unreadMessages)
             }
         }
     }

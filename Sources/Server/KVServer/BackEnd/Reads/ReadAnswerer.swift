@@ -141,7 +141,8 @@ final class ReadAnswerer {
             return true
         }
         let output = ticket.client.outputBytes
-        guard output < maximumOutputBytes else { return false }
+        guard output < maximumOutputBytes || ticket.client.limitedOutputBytes < maximumOutputBytes
+        else { return false }
         if lease?.hasFailed == true {
             send(.reply(.error(store.unreadableError)), byteCount: 0, ticket)
             return true

@@ -195,11 +195,13 @@ final class ReadBatcher {
         else { return }
         let limit = client.reads.awaitsEmptyOutput ? 1 : member.options.maximumOutputBytes
         // A client that does not read its replies must not keep values in memory.
-        if client.reserved.isWaiting || client.outputBytes >= limit { client.reads.lease = nil }
+        if client.reserved.isWaiting || client.limitedOutputBytes >= limit {
+            client.reads.lease = nil
+        }
         guard !client.reserved.isWaiting, client.reads.lease?.isWaiting != true,
             client.reads.held.count == client.reads.count || client.reads.lease != nil
         else { return }
-        guard client.outputBytes < limit else { return client.awaitOutput() }
+        guard client.limitedOutputBytes < limit else { return client.awaitOutput() }
         client.reads.awaitsEmptyOutput = false
         client.reads.isRetrying = true
         let task = ReadTask(client, isOrdered: false) { [answerer] store in

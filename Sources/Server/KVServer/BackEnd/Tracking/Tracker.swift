@@ -87,7 +87,7 @@ private struct PushedBytes {
         let fits =
             count <= options.assuredBytes
             || count + bytes <= options.maximumPushedBytes && memory.hasRoom(for: bytes, client)
-        guard fits else { return client.evict() }
+        guard fits else { return client.evict(.unreadMessages) }
         count += bytes
         client.send(.tracking(event), byteCount: bytes)
     }

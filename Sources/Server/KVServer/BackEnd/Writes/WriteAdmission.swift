@@ -188,7 +188,10 @@ final class WriteAdmission {
         else { return false }
         // Without an earlier write, the queued replies and invalidations may be waiting for this very command.
         let waitingBytes: Int = client.writes.count > 0 ? client.backlog.replyBytes : 0
-        guard max(client.outputBytes, waitingBytes) < options.maximumOutputBytes else {
+        guard
+            max(client.limitedOutputBytes, waitingBytes - client.backlog.excused.own)
+                < options.maximumOutputBytes
+        else {
             client.awaitOutput()
             return false
         }

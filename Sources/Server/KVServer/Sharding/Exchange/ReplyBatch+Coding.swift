@@ -152,7 +152,8 @@ extension ByteReader {
             }
             return .change(event)
         case 2: return .close
-        case 3: return .evict
+        // Another node lends no values, so it evicts only subscribers and tracking clients.
+        case 3: return .evict(.unreadMessages)
         case 4: return .tracking(.invalidate(.keys(try next())))
         case 5: return .tracking(.invalidate(.all))
         case _: throw invalid("event")

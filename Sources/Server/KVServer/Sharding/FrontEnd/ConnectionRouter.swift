@@ -176,7 +176,7 @@ final class ConnectionRouter {
             // An operation must not take locks and then wait for its client to read.
             let mayBegin: Bool =
                 traffic.inFlight.isEmpty
-                && connection.replies.outputBytes < connection.context.options.maximumOutputBytes
+                && connection.limitedOutputBytes < connection.context.options.maximumOutputBytes
             if mayBegin, keepsOrder, let (method, count) = planner.plan(for: self, by: table) {
                 Pipeline.start(backlog.removeFirst(count), method, on: self, table)
                 continue
@@ -275,8 +275,9 @@ final class ConnectionRouter {
             longReplies.admitted = nil
             links.finishLongRequest(of: connection.id)
         }
+        let excused: ExcusedBytes = connection.excused
         var (unsent, early): (Int, Int) = (
-            connection.replies.output.ownCount, connection.replies.earlyBytes
+            connection.replies.output.ownCount - excused.own, connection.replies.earlyBytes
         )
         // A pipeline holds locks, so it waits for its client only if its replies are far longer than measured.
         if pipeline != nil,
@@ -288,7 +289,7 @@ final class ConnectionRouter {
         if early < Self.maximumBytes || !redirected.isEmpty || operation != nil && pipeline == nil {
             early = 0
         }
-        traffic.reportBacklog(unsent: unsent, early: early, watch)
+        traffic.reportBacklog(unsent: unsent, early: early, excusedLoans: excused.lent, watch)
     }
 
     // MARK: Receiving

@@ -6,7 +6,7 @@ import KVStateMachine
 struct LinkAttachments {
     private struct Attachment {
         let link: GroupLink
-        var backlog: Int = 0
+        var backlog: (unsent: Int, excusedLoans: Int) = (0, 0)
         /// True if the next request has to begin a ``RequestChain``.
         var needsChain: Bool = true
         /// True if the connection's latest write to the group took this link.
@@ -99,13 +99,16 @@ struct LinkAttachments {
 
     /// Tells each back end of a changed number of unsent bytes.
     @inline(__always)
-    mutating func reportBacklog(_ byteCount: (GroupLink) -> Int) {
+    mutating func reportBacklog(excusedLoans: Int, _ byteCount: (GroupLink) -> Int) {
         for index in attachments.indices {
             let count: Int = byteCount(attachments[index].link)
-            guard count != attachments[index].backlog else { continue }
-            attachments[index].backlog = count
+            guard (count, excusedLoans) != attachments[index].backlog else { continue }
+            attachments[index].backlog = (count, excusedLoans)
             send(
-                .backlog(Backlog(unsentBytes: count, replyBytes: count)),
+                .backlog(
+                    Backlog(
+                        unsentBytes: count, replyBytes: count,
+                        excused: ExcusedBytes(lent: excusedLoans))),
                 on: attachments[index].link)
         }
     }

@@ -113,10 +113,12 @@ struct LinkTraffic {
     }
 
     /// Tells each group how much output waits, so that it holds further replies back.
-    /// - Parameter early: The replies that wait for an earlier one. They do not count in the group that owes that one.
-    mutating func reportBacklog(unsent: Int, early: Int, _ watch: MergedWatch?) {
+    /// - Parameters:
+    ///   - early: The replies that wait for an earlier one. They do not count in the group that owes that one.
+    ///   - excusedLoans: See ``ExcusedBytes/lent``.
+    mutating func reportBacklog(unsent: Int, early: Int, excusedLoans: Int, _ watch: MergedWatch?) {
         let awaited: GroupLink? = early > 0 ? inFlight.firstLink : nil
-        attachments.reportBacklog {
+        attachments.reportBacklog(excusedLoans: excusedLoans) {
             unsent + ($0 === awaited ? 0 : early) + (watch?.heldBytes(from: $0) ?? 0)
         }
     }
