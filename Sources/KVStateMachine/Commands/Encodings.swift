@@ -6,7 +6,7 @@ enum EncodingCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .read(
             180, "object", -2, [], .generic, since: "2.2.3",
-            "Get the encoding that Redis would use for a key",
+            "Get a key's idle time, or the encoding that Redis would use for it",
             syntax: """
                 ENCODING key
                 REFCOUNT key
@@ -19,7 +19,13 @@ enum EncodingCommands: CommandFamily {
             }
         ) { keyspace, call throws(KVError) in
             let question = try call.question()
-            guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
+            guard let entry = keyspace.inspect(call.key()) else { return .reply(.null) }
+            // Members record different times, so only the gateway can answer, by asking all of them.
+            if question == .idleTime, keyspace.semantics.has(.allEvictionPolicies) {
+                throw KVError(
+                    "ERR OBJECT IDLETIME is not available in a script or after a write in a transaction; send it by itself"
+                )
+            }
             return switch question {
             case .encoding:
                 .reply(
@@ -59,7 +65,7 @@ enum EncodingCommands: CommandFamily {
                 return .small
             }
         ) { keyspace, call throws(KVError) in
-            guard let entry = keyspace.entry(of: try call.measuredKey()) else {
+            guard let entry = keyspace.inspect(try call.measuredKey()) else {
                 return .reply(.null)
             }
             let isEstimated = keyspace.semantics(of: call).has(.memoryEstimates)

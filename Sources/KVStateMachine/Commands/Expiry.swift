@@ -53,7 +53,7 @@ enum ExpiryCommands: CommandFamily {
             number, name, 2, .fast, .generic, since: "7.0.0", summary, syntax: "key",
             from: .collections
         ) {
-            guard let entry = $0.entry(of: $1.key()) else { return .reply(.integer(-2)) }
+            guard let entry = $0.inspect($1.key()) else { return .reply(.integer(-2)) }
             guard entry.hasDeadline else { return .reply(.integer(-1)) }
             let time: Int64 = entry.deadline.shifted(by: -$0.clock.lead)
             return .reply(.integer(time / unit + (time % unit >= 500 ? 1 : 0)))
@@ -122,7 +122,7 @@ extension ExpiryCommands {
     fileprivate static func timeToLive(of key: Key, at now: Int64, in keyspace: borrowing Keyspace)
         -> Int64
     {
-        guard let entry = keyspace.entry(of: key) else { return -2 }
+        guard let entry = keyspace.inspect(key) else { return -2 }
         return entry.hasDeadline ? max(0, entry.deadline - now) : -1
     }
 

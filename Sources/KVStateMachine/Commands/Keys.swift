@@ -24,13 +24,13 @@ enum KeyCommands: CommandFamily {
             keys: .all
         ) {
             var count: Int64 = 0
-            while !$1.isEmpty { count += $0.entry(of: $1.key()) == nil ? 0 : 1 }
+            while !$1.isEmpty { count += $0.inspect($1.key()) == nil ? 0 : 1 }
             return .reply(.integer(count))
         }.keyFlags(.inspect).loading(.nothing).withTips(.byKey, .sum),
         .read(
             18, "type", 2, .fast, .generic, since: "1.0.0", "Get the type of a key's value",
             syntax: "key"
-        ) { .reply($0.entry(of: $1.key())?.type.reply ?? .type(.none)) }.keyFlags(.inspect).loading(
+        ) { .reply($0.inspect($1.key())?.type.reply ?? .type(.none)) }.keyFlags(.inspect).loading(
             .nothing),
         .read(
             19, "dbsize", 1, .fast, .server, since: "1.0.0", "Get the number of keys", syntax: "",

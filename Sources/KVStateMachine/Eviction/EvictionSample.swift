@@ -45,7 +45,7 @@ package struct EvictionSample {
 
     /// Chooses victims of about `bytes` bytes in a sharded store, with ranks that are comparable between groups.
     ///
-    /// A rank is a deadline or a negated idle time, in milliseconds.
+    /// A rank is a random number, or a deadline or a negated idle time in milliseconds.
     /// - Parameter now: Cluster time in milliseconds.
     package static func victims(
         for bytes: Int, of kind: MemoryKind, from store: borrowing KVStore,
@@ -55,14 +55,14 @@ package struct EvictionSample {
         guard let slots = store.slots else { return VictimList(policy: policy) }
         var sample: EvictionSample = draw(
             for: bytes, of: kind, from: store, by: policy, using: &random)
-        let recency: ReadRecency? = store.lookups.recency
+        let recency: ReadRecency? = policy.usesRecency ? store.lookups.recency : nil
         for var candidate in exchange(&sample.candidates, with: []) {
             let entry: Entry = candidate.entry
             let slot: UInt16 = entry.key.slot(in: candidate.database)
             guard slots.serves(slot),
                 !store.databases.read(candidate.database, { $0.isLocked(entry.key) })
             else { continue }
-            if policy.usesRecency {
+            if policy.usesRecency || policy.order == .leastRecentlyWritten {
                 candidate.age = store.databases.first.revision &- entry.revision
                 let revision: UInt64 = store.index.rawValue &- UInt64(candidate.age)
                 let sinceWrite: Int64 =
@@ -82,7 +82,7 @@ package struct EvictionSample {
         by policy: EvictionPolicy, using random: inout SplitMix64
     ) -> EvictionSample {
         let total: KVStore.Statistics = store.databases.visibleData
-        let population = policy == .allKeysLRU ? total.keys : total.keysWithDeadline
+        let population = policy.evictsAllKeys ? total.keys : total.keysWithDeadline
         guard policy != .noEviction, population > 0 else {
             return EvictionSample(policy: policy, population: 0, victimCount: 0)
         }
@@ -111,23 +111,21 @@ package struct EvictionSample {
         _ database: UInt8, now: UInt32, _ random: inout SplitMix64
     ) {
         let count =
-            policy == .allKeysLRU
+            policy.evictsAllKeys
             ? keyspace.shards[shard].table.count : keyspace.shards[shard].deadlines.count
-        guard count > 0 else { return }
+        guard count > 0, let order = policy.order else { return }
         let quota = (count * share.size + share.population - 1) / share.population
         var entries: [Entry] = []
-        switch policy {
-        case .noEviction: return
-        case .volatileTTL:
+        if order == .earliestDeadline {
             // The top levels of the heap hold the earliest deadlines.
             for position in 0..<quota { entries.append(keyspace.shards[shard].deadlines[position]) }
-        case .volatileLRU:
+        } else if !policy.evictsAllKeys {
             let start = Int(random.next(below: UInt64(count)))
             for step in 0..<quota {
                 let position = (start + step * count / quota) % count
                 entries.append(keyspace.shards[shard].deadlines[position])
             }
-        case .allKeysLRU:
+        } else {
             let first = KeyPlace(firstOfShard: shard)
             let offset = random.next() >> UInt64(KeyHash.shardBits)
             for start in [KeyPlace(rawValue: first.rawValue | offset), first]
@@ -140,9 +138,13 @@ package struct EvictionSample {
         }
         let recency = keyspace.lookups.recency
         for entry in entries {
-            let rank =
-                policy == .volatileTTL
-                ? entry.deadline : -Int64(Self.idleTime(of: entry, recency, now: now))
+            let rank: Int64 =
+                switch order {
+                case .earliestDeadline: entry.deadline
+                case .leastRecentlyUsed: -Int64(Self.idleTime(of: entry, recency, now: now))
+                case .leastRecentlyWritten: -Int64(Self.idleTime(of: entry, nil, now: now))
+                case .random: Int64(truncatingIfNeeded: random.next())
+                }
             candidates.append(Candidate(rank: rank, database: database, entry: entry))
         }
     }

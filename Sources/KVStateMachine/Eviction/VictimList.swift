@@ -26,7 +26,7 @@ package struct VictimList {
 
     /// The command that evicts the first victims, unless they have changed; nil if there is none.
     package func command(evicting count: Int) -> KVCommand? {
-        var words: [[UInt8]] = ["kv.evict", policy == .allKeysLRU ? "ANY" : "VOLATILE"].map {
+        var words: [[UInt8]] = ["kv.evict", policy.evictsAllKeys ? "ANY" : "VOLATILE"].map {
             Array($0.utf8)
         }
         for victim in victims.prefix(max(0, count)) {

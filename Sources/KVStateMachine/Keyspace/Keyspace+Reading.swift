@@ -39,12 +39,24 @@ extension Keyspace {
     /// Looks up a key for a read, and counts a keyspace hit or miss. Returns nil if the key is missing or has expired.
     @inline(__always)
     func entry(of key: Key) -> Entry? {
+        guard let entry = inspect(key) else { return nil }
+        noteAccess(key)
+        if lookups.recordsReads { lookups.noteRead(key.hash) }
+        return entry
+    }
+
+    /// Like ``entry(of:)``, for commands such as `TTL`, which do not count as a use of the key.
+    @inline(__always)
+    func inspect(_ key: Key) -> Entry? {
         let entry: Entry? =
             peek(key) ?? lookups.guests?.entry(of: key) ?? lookups.unchangedEntry?(key)
         lookups.note(isHit: entry != nil)
-        if lookups.recordsReads, entry != nil { lookups.noteRead(key.hash) }
         return entry
     }
+
+    /// Resets the key's idle time.
+    @inline(__always)
+    func noteAccess(_ key: Key) { lookups.accessTimes.note(key.hash, at: now) }
 
     /// Looks up an unexpired key without counting a keyspace hit or miss.
     @inline(__always)

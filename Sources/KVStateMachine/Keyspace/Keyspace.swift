@@ -103,6 +103,7 @@ package struct Keyspace: ~Copyable {
 
     /// Looks up a key for a write. If the key has expired, this purges it and returns nil.
     mutating func find(_ key: Key) -> KeyTable.Position? {
+        noteAccess(key)
         guard let position = shards[key.hash].find(key) else { return nil }
         // Count the whole value, because any change copies it if a snapshot or a client still needs the old one.
         lookups.handledBytes &+= position.entry.valueLength

@@ -97,6 +97,10 @@ package final class FrozenKeys {
             swap(&gate, &cache.gate.slice)
         }
         defer { if let cache { swap(&gate, &cache.gate.slice) } }
+        // The accesses of the read belong in the live store's table.
+        let (own, live): (Lookups, Lookups) = (copies.store.lookups, store.lookups)
+        swap(&own.accessTimes, &live.accessTimes)
+        defer { swap(&own.accessTimes, &live.accessTimes) }
         guard isObserving else { return body(copies.store) }
         let result: Result = read(finding: { copies.unchangedEntry(of: $0, in: store) }, body)
         return isIntact ? result : nil

@@ -2,12 +2,14 @@
 
 internal import Raft
 internal import SwiftRaftLua
+internal import SwiftRaftNumerics
 
 /// The scripts that clients have sent, for `EVALSHA`. The cache is replicated state.
 ///
-/// When it is full, the least recently used script is evicted first.
-struct ScriptCache {
-    private struct Script {
+/// It has the most recently used scripts in compiled form, and evicts the least recently used one when it is full. The
+/// texts from `SCRIPT LOAD` are also in ``kept``, so such a script is compiled again after an eviction.
+struct ScriptCache: Sendable {
+    private struct Script: Sendable {
         let compiled: LuaScript
         let text: [UInt8]
         let textDigest: UInt64
@@ -35,12 +37,15 @@ struct ScriptCache {
     private var uses: UInt64 = 0
     private var size = 0
     private let limit: Int
-    /// The sum of the digests of all scripts; 0 if there is none.
-    private(set) var digest: UInt64 = 0
-    /// A digest of the texts alone, which does not depend on the order of use.
-    private(set) var textsDigest: UInt64 = 0
+    /// The sums of the digests of the compiled scripts, and of their texts alone.
+    private var compiledDigest: UInt64 = 0
+    private var compiledTextsDigest: UInt64 = 0
+    private(set) var kept: KeptScripts = KeptScripts()
+    /// False until a script is added under ``StoreFeature/keptScripts``. Earlier versions did not record which command
+    /// had sent a script, so all of their scripts count as kept.
+    private var tracksOrigins: Bool = false
 
-    /// The limit on the total size of all texts, each with ``overhead``.
+    /// The limit on the total size of the compiled scripts' texts, each with ``overhead``.
     static let mostBytes = 4 << 20
     private static let overhead = 1 << 10
     /// The maximum size of one script in bytes. It is limited because compilation cannot pause.
@@ -48,23 +53,61 @@ struct ScriptCache {
 
     init(limit: Int = mostBytes) { self.limit = limit }
 
-    var isEmpty: Bool { scriptOfName.isEmpty }
-    var count: Int { scriptOfName.count }
+    var isEmpty: Bool { scriptOfName.isEmpty && kept.count == 0 }
+    var count: Int {
+        kept.count + scriptOfName.keys.count { kept.text(named: $0) == nil }  // unordered: a count
+    }
 
-    /// The texts by their names.
-    var texts: [String: [UInt8]] { scriptOfName.mapValues(\.text) }
+    /// The contribution to the state hash; 0 if there is no script.
+    var digest: UInt64 { compiledDigest &+ kept.digest &+ (tracksOrigins ? 1 : 0) }
+    /// A digest that does not depend on the order of use.
+    var textsDigest: UInt64 { compiledTextsDigest &+ kept.digest }
 
     /// - Parameter name: The SHA-1 of the text in lowercase hexadecimal.
-    func contains(_ name: String) -> Bool { scriptOfName[name] != nil }
+    func text(named name: String) -> [UInt8]? { scriptOfName[name]?.text ?? kept.text(named: name) }
 
-    /// Returns the script with this SHA-1, if it is cached, and marks it as the most recently used.
+    func contains(_ name: String) -> Bool { text(named: name) != nil }
+
+    func hasCompiled(_ text: [UInt8]) -> Bool { nameOfText[text] != nil }
+
+    /// True if the script stays until the next flush under ``StoreFeature/keptScripts``.
+    func keeps(_ name: String) -> Bool {
+        tracksOrigins ? kept.text(named: name) != nil : contains(name)
+    }
+
+    /// True if the text is kept, or if there is room for it.
+    func canKeep(_ text: [UInt8]) -> Bool {
+        kept.hasRoom(for: text) || kept.text(named: SHA1.hex(text)) != nil
+    }
+
+    mutating func keep(_ text: [UInt8], named name: String) {
+        trackOrigins()
+        kept.insert(text, named: name)
+    }
+
+    /// Under ``StoreFeature/keptScripts``, call it before ``add(_:text:)``.
+    mutating func trackOrigins() {
+        guard !exchange(&tracksOrigins, with: true) else { return }
+        for (name, script) in scriptOfName {  // unordered: they are kept in the order of their names
+            kept.insert(script.text, named: name)
+        }
+    }
+
+    static func digest(of text: [UInt8]) -> UInt64 {
+        unsafe text.withUnsafeBytes {
+            unsafe ValueDigest(ByteView($0)).rawValue &+ UInt64($0.count)
+        }
+    }
+
+    /// Returns the script with this SHA-1, if it is compiled, and marks it as the most recently used.
     mutating func use(named name: String) -> LuaScript? {
         guard let index = scriptOfName.index(forKey: name) else { return nil }
         uses += 1
-        return scriptOfName.values[index].use(as: uses, updating: &digest)  // unordered: one lookup
+        return scriptOfName.values[index]  // unordered: one lookup
+            .use(as: uses, updating: &compiledDigest)
     }
 
-    /// Returns the script with this text, if it is cached, and marks it as the most recently used.
+    /// Returns the script with this text, if it is compiled, and marks it as the most recently used.
     mutating func use(withText text: [UInt8]) -> LuaScript? {
         guard let name = nameOfText[text] else { return nil }
         return use(named: name)
@@ -82,8 +125,9 @@ struct ScriptCache {
         }
     }
 
-    /// Keeps a script that is not in the cache.
+    /// Adds a script that is not compiled yet, unless another text is kept under its name.
     mutating func add(_ script: LuaScript, text: [UInt8]) {
+        guard kept.text(named: script.digest) ?? text == text else { return }
         uses += 1
         insert(script, text)
     }
@@ -91,15 +135,13 @@ struct ScriptCache {
     private mutating func insert(_ compiled: LuaScript, _ text: [UInt8]) {
         // SHA-1 collisions can be constructed, so another text may already have this name.
         remove(compiled.digest)
-        let textDigest = unsafe text.withUnsafeBytes {
-            unsafe ValueDigest(ByteView($0)).rawValue &+ UInt64($0.count)
-        }
+        let textDigest: UInt64 = Self.digest(of: text)
         let script = Script(compiled: compiled, text: text, textDigest: textDigest, lastUse: uses)
         scriptOfName[compiled.digest] = script
         nameOfText[text] = compiled.digest
         size += script.size
-        textsDigest &+= textDigest
-        digest &+= script.digest
+        compiledTextsDigest &+= textDigest
+        compiledDigest &+= script.digest
         while size > limit,
             let oldest = scriptOfName.min(by: { $0.value.lastUse < $1.value.lastUse })
         {
@@ -111,19 +153,27 @@ struct ScriptCache {
         guard let script = scriptOfName.removeValue(forKey: name) else { return }
         nameOfText[script.text] = nil
         size -= script.size
-        textsDigest &-= script.textDigest
-        digest &-= script.digest
+        compiledTextsDigest &-= script.textDigest
+        compiledDigest &-= script.digest
     }
 }
 
 extension ScriptCache {
-    /// Writes the number of scripts in 4 bytes, and then the scripts, the least recently used first.
+    /// Added to the `lastUse` of the compiled scripts in a snapshot if the cache tracks origins.
+    private static var originsFlag: UInt64 { 1 << 63 }
+
+    /// Writes the number of records in 4 bytes, and then the records. Each has a `lastUse` in 8 bytes, and a text.
     ///
-    /// Each has its `lastUse` in 8 bytes, and its text.
+    /// The kept texts come first, sorted by name, with a `lastUse` of 0. The compiled scripts follow, the least
+    /// recently used first.
     func write(to writer: inout ByteWriter) {
-        writer.write(UInt32(scriptOfName.count))
+        writer.write(UInt32(kept.count + scriptOfName.count))
+        for script in kept.all {
+            writer.write(UInt64(0))
+            writer.write(counted: script.text)
+        }
         for script in scriptOfName.values.sorted(by: { $0.lastUse < $1.lastUse }) {
-            writer.write(script.lastUse)
+            writer.write(script.lastUse | (tracksOrigins ? Self.originsFlag : 0))
             writer.write(counted: script.text)
         }
     }
@@ -135,15 +185,20 @@ extension ScriptCache {
         let count = try reader.read(UInt32.self)
         for _ in 0..<count {
             let start = reader.position
-            let lastUse = try reader.read(UInt64.self)
+            let flagged: UInt64 = try reader.read()
+            let lastUse: UInt64 = flagged & ~Self.originsFlag
             let text = try reader.readCounted()
-            guard lastUse > uses, lastUse < 1 << 63, text.count <= Self.longestText,
-                let script = try? LuaScript(text)
+            if flagged == 0, uses == 0, text.count <= Self.longestText {
+                keep(text, named: SHA1.hex(text))
+                continue
+            }
+            guard lastUse > uses, text.count <= Self.longestText, let script = try? LuaScript(text)
             else { throw DecodingFailure("a script that was used later", at: start) }
+            if flagged != lastUse { tracksOrigins = true }
             uses = lastUse
             insert(script, text)
         }
-        guard count > 0, scriptOfName.count == count else {
+        guard count > 0, kept.count + scriptOfName.count == count else {
             throw DecodingFailure("as many scripts as there is room for, not \(count)", at: start)
         }
     }

@@ -60,8 +60,29 @@ struct ScriptEngine {
         let script: LuaScript = try compile(prepaid: microseconds) { meter throws(KVError) in
             try ScriptCache.compile(text, in: revision, meter: &meter)
         }
+        if semantics.has(.keptScripts) { scripts.trackOrigins() }
         scripts.add(script, text: text)
         return script
+    }
+
+    /// Finds a script whose SHA-1 is not in lowercase, or that has to be compiled again.
+    mutating func script(named name: String) throws(KVError) -> LuaScript? {
+        let name: String = name.lowercased()
+        if let script = scripts.use(named: name) { return script }
+        guard let text = scripts.kept.text(named: name) else { return nil }
+        return try script(withText: text)
+    }
+
+    /// `SCRIPT LOAD`
+    /// - Parameter isCopy: True in a data group. The directory has accepted the script, so at the limit it is only cached.
+    /// - Returns: The script's SHA-1.
+    mutating func load(_ text: [UInt8], isCopy: Bool) throws(KVError) -> String {
+        guard semantics.has(.keptScripts) else { return try script(withText: text).digest }
+        let canKeep: Bool = scripts.canKeep(text)
+        guard canKeep || isCopy else { throw .keptScriptsFull }
+        let name: String = try script(withText: text).digest
+        if canKeep { scripts.keep(text, named: name) }
+        return name
     }
 
     /// Runs the compiler, and charges for the work that exceeds the prepaid microseconds, also if it fails.

@@ -11,6 +11,10 @@ extension KVError {
     static let scriptTooLong = KVError(
         "TOOLARGE the script is longer than the limit of \(ScriptCache.longestText) bytes")
 
+    static let keptScriptsFull: KVError = KVError(
+        "TOOLARGE loaded scripts would exceed the limit of \(KeptScripts.maximumBytes) bytes. Remove them with SCRIPT FLUSH, or use EVAL"
+    )
+
     static let scriptDisplaced: KVError = KVError(
         "BUSY the script was stopped early, because a script before it was too large: retry later"
     )

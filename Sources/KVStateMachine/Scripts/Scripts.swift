@@ -42,7 +42,8 @@ enum ScriptCommands: CommandFamily {
         ) { store, call throws(KVError) in
             switch try call.scriptRequest() {
             case .load(let text):
-                return .bytes(Array(try store.scripting.script(withText: text.bytes).digest.utf8))
+                let isCopy: Bool = store.slots?.group ?? .directory != .directory
+                return .bytes(Array(try store.scripting.load(text.bytes, isCopy: isCopy).utf8))
             case .exists:
                 var replies: [KVReply] = []
                 while !call.isEmpty {
@@ -75,10 +76,8 @@ enum ScriptCommands: CommandFamily {
 
     private static let named: Find = { store, name throws(KVError) in
         // Clients nearly always send lowercase digits.
-        guard
-            let script = store.scripting.scripts.use(named: name.text)
-                ?? store.scripting.scripts.use(named: name.text.lowercased())
-        else {
+        if let script = store.scripting.scripts.use(named: name.text) { return .script(script) }
+        guard let script = try store.scripting.script(named: name.text) else {
             store.scripting.times.noteOtherWork(steps: 0)
             throw KVError("NOSCRIPT No matching script. Please use EVAL.")
         }

@@ -19,9 +19,7 @@ package final class Definitions: Sendable {
     /// indexes if the top bit of the flush count is set, the script limits if the next bit is set, and the users if
     /// there are any.
     private let encoded: [UInt8]
-    private let scripts: [String: [UInt8]]
-    private let texts: Set<[UInt8]>
-    private let scriptsDigest: UInt64
+    private let scripts: ScriptCache
 
     private static var hasIndexes: UInt64 { 1 << 63 }
     private static var hasScriptLimits: UInt64 { 1 << 62 }
@@ -43,23 +41,40 @@ package final class Definitions: Sendable {
         if flagged & Self.hasScriptLimits != 0 { settings.writeSettings(to: &writer) }
         if !store.users.isEmpty { store.users.write(to: &writer) }
         encoded = writer.bytes
-        scripts = store.scripting.scripts.texts
-        texts = Set(scripts.values)  // unordered: a set
-        scriptsDigest = store.scripting.scripts.textsDigest
+        scripts = store.scripting.scripts
     }
 
     package func isCurrent(in store: borrowing KVStore) -> Bool {
-        version == store.definitionsVersion && scriptsDigest == store.scripting.scripts.textsDigest
+        version == store.definitionsVersion
+            && scripts.textsDigest == store.scripting.scripts.textsDigest
     }
 
-    package func hasScript(withText text: [UInt8]) -> Bool { texts.contains(text) }
+    package func hasScript(withText text: [UInt8]) -> Bool { scripts.hasCompiled(text) }
+
+    /// True if no group may evict the script.
+    package func keepsScript(named name: String) -> Bool { scripts.keeps(name) }
 
     /// The command that gives a data group these users and functions.
     package var update: KVCommand { KVCommand(own: "kv.define", encoded) }
 
     /// The command that gives a data group a script; nil if the directory does not have it.
-    package func load(scriptNamed name: String) -> KVCommand? {
-        scripts[name].flatMap { try? KVCommand([Array("SCRIPT".utf8), Array("LOAD".utf8), $0]) }
+    /// - Parameter version: The group's machine version.
+    package func load(scriptNamed name: String, in version: MachineVersion) -> KVCommand? {
+        guard let text = scripts.text(named: name) else { return nil }
+        let words: [[UInt8]] =
+            scripts.keeps(name)
+            ? Self.loadCommand(for: text) : Self.cacheCommand(for: text, in: version)
+        return try? KVCommand(words)
+    }
+
+    /// The words of a command that adds a script that may be evicted.
+    package static func cacheCommand(for text: [UInt8], in version: MachineVersion) -> [[UInt8]] {
+        version < StoreFeature.keptScripts.version
+            ? loadCommand(for: text) : [Array("kv.cachescript".utf8), text]
+    }
+
+    private static func loadCommand(for text: [UInt8]) -> [[UInt8]] {
+        [Array("SCRIPT".utf8), Array("LOAD".utf8), text]
     }
 
     /// The lowercase names of the scripts that a command, or the commands of a transaction, run with `EVALSHA`.
@@ -138,8 +153,10 @@ extension KVStore {
     /// The version of the users and functions in a sharded store.
     package var definitionsVersion: UInt64 { sharding?.definitionsVersion ?? 0 }
 
-    package func hasScript(named name: String) -> Bool { scripting.scripts.contains(name) }
-
+    /// - Parameter isKept: True if a script that may be evicted does not count.
+    package func hasScript(named name: String, isKept: Bool) -> Bool {
+        isKept ? scripting.scripts.keeps(name) : scripting.scripts.contains(name)
+    }
 }
 
 extension ShardState {

@@ -7,6 +7,9 @@ extension KVStore {
     /// The group's slots and moves; nil unless the store is sharded.
     package var slots: GroupSlots? { sharding?.slots }
 
+    /// True while the keys of a move arrive.
+    package var isReceivingSlots: Bool { sharding?.slots.incoming?.isOpen == true }
+
     /// The map; nil unless this is the directory of a sharded cluster.
     package var clusterMap: ClusterMap? {
         sharding?.map.map { region.standby?.map(following: $0) ?? $0 }

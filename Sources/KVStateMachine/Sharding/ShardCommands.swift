@@ -54,6 +54,18 @@ enum ShardCommands: CommandFamily {
             try store.sharding?.retries.end(session, at: call.now)
             return .ok
         }.ofMembers,
+        .storeWrite(
+            566, "kv.cachescript", 2, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Cache a script as EVAL does, without running it", syntax: "", keys: .none,
+            from: .keptScripts,
+            check: { call throws(KVError) in
+                guard call.next().count <= ScriptCache.longestText else { throw .scriptTooLong }
+                return .small
+            }
+        ) { store, call throws(KVError) in
+            _ = try store.scripting.script(withText: call.next().bytes)
+            return .ok
+        }.ofMembers,
         .read(
             564, "kv.slotkeys", 3, [.admin, .noscript], .cluster, since: "1.0.0",
             "Count the keys of a slot, or list some of them: slot COUNT|number", syntax: "",

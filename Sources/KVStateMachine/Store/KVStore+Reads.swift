@@ -21,6 +21,7 @@ extension KVStore {
     ) -> KVAnswer {
         var call = CommandCall(command, unsafe ByteView(arguments), now: max(now, self.now))
         call.isLogged = false
+        lookups.accessTimes.readTime = now
         return answer(&call)
     }
 

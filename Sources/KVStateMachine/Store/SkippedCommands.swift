@@ -11,7 +11,10 @@ extension KVStore {
         let name: String = (inner ?? outer).withCall(at: 0) { $0.command.name }
         let isFromClient: Bool =
             !name.hasPrefix("kv.")
-            || ["kv.setuser", "kv.deluser", "kv.durable", "kv.slotkeys", "kv.transaction"].contains(
+            || [
+                "kv.setuser", "kv.deluser", "kv.durable", "kv.slotkeys", "kv.transaction",
+                "kv.cachescript",
+            ].contains(
                 name)
         return CommandLabel(name.uppercased(), isSkippable: isFromClient)
     }

@@ -83,6 +83,7 @@ struct KeyResult {
                 if let old = keyspace.withStorage({ $0[key.hash].find(key) }) {
                     keyspace.remove(key, at: old)
                 }
+                keyspace.noteAccess(key)
                 if let taken { keyspace.adopt(taken.entry, as: key, deadline: taken.deadline) }
             }
             for event in events { store.news.note(event, of: name, in: database) }

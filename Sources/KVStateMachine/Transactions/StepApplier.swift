@@ -277,7 +277,10 @@ extension TransactionStep.Prepare {
                 }
                 continue
             }
-            let entry: Entry? = key.read(in: databases) { $1.peek($0) }
+            let entry: Entry? = key.read(in: databases) {
+                $1.noteAccess($0)
+                return $1.peek($0)
+            }
             var image: KeyImage = KeyImage(key: key)
             if let entry, let round, !whole.contains(key) {
                 if round.keeps(entry) || byteCount + entry.contentBytes > optionalBytes {

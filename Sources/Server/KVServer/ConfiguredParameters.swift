@@ -14,6 +14,10 @@ package struct ConfiguredParameters: Equatable, Sendable {
             (.slowThreshold, .slowMicroseconds(10_000)), (.slowLogLength, .slowLogLength(128)),
             (.latencyThreshold, .latencyMilliseconds(0)), (.latencyTracking, .tracksLatency(true)),
             (.percentiles, .percentiles([50, 99, 99.9])), (.aclLogLength, .refusalLogLength(128)),
+            (.evictionSamples, .unused(.evictionSamples, nil)),
+            (.evictionTenacity, .unused(.evictionTenacity, nil)),
+            (.lfuLogFactor, .unused(.lfuLogFactor, nil)),
+            (.lfuDecayTime, .unused(.lfuDecayTime, nil)),
             // These belong to the cluster, so they stay when one member's option is removed.
             (.scriptSteps, .scriptLimits(steps: nil, memory: nil)),
             (.scriptMemory, .scriptLimits(steps: nil, memory: nil)),

@@ -119,8 +119,9 @@ enum Help {
                                       smallest value among the members is the cluster's
                                       limit (default: no limit).
           --max-memory-policy POLICY  Keys to evict at that limit: noeviction,
-                                      volatile-ttl, volatile-lru or allkeys-lru. Use the
-                                      same value on all members (default: noeviction).
+                                      volatile-ttl, or volatile- or allkeys- followed by
+                                      lru, lfu, lrm or random. Use the same value on all
+                                      members (default: noeviction).
           --resident-memory BYTES     Keep the process below this size, at least 64mb,
                                       by moving cold values to disk. Keys may take half
                                       of it (default: all data stays in memory).
@@ -193,6 +194,11 @@ enum Help {
           --latency-tracking-info-percentiles LIST
                                       For INFO latencystats (default: 50 99 99.9).
           --acllog-max-len N          Entries in ACL LOG (default: 128).
+          --maxmemory-samples N       No effect; accepted as in Redis (default: 5).
+          --maxmemory-eviction-tenacity N
+                                      No effect; accepted as in Redis (default: 10).
+          --lfu-log-factor N          No effect; accepted as in Redis (default: 10).
+          --lfu-decay-time MINUTES    No effect; accepted as in Redis (default: 1).
           --script-max-steps N        Set the cluster's step limit for one script
                                       (default: 2000000000).
           --script-max-memory BYTES   Set the cluster's memory limit for one script

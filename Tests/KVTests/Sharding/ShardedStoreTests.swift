@@ -80,8 +80,8 @@ import Testing
                 return bench.apply(try KVCommand(["EVAL".bytes, script.bytes, "0".bytes] + words))
             }
         }
-        let first: MachineVersion = name == "kv.endsession" ? 16 : 12
-        for version: MachineVersion in [4, 8, 11, 15] where version < first {
+        let first: MachineVersion = ["kv.endsession": 16, "kv.cachescript": 17][name] ?? 12
+        for version: MachineVersion in [4, 8, 11, 15, 16] where version < first {
             #expect(try replies(to: name, in: version) == replies(to: "nosuch", in: version))
         }
         #expect(
@@ -170,12 +170,24 @@ import Testing
             throw KVError("no digest")
         }
         let name: String = String(decoding: digest, as: UTF8.self)
-        try group.apply(try #require(definitions.load(scriptNamed: name)))
+        try group.apply(try #require(definitions.load(scriptNamed: name, in: 17)))
         #expect(try group.run("EVALSHA \(name) 1 a") == .integer(7))
         try directory.run("SCRIPT FLUSH")
         try group.require(definitions.update)
         #expect(try group.run("EVALSHA \(name) 1 a").text?.hasPrefix("NOSCRIPT") == true)
-        #expect(definitions.load(scriptNamed: name) == nil)
+        #expect(definitions.load(scriptNamed: name, in: 17) == nil)
+    }
+
+    @Test func `keep a script only if the directory does`() throws {
+        func isKept(after words: [[UInt8]]) throws -> Bool {
+            let name: String = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+            try directory.apply(try KVCommand(words))
+            try group.apply(try #require(definitions.load(scriptNamed: name, in: 17)))
+            #expect(try group.run("EVALSHA \(name) 1 a") == .integer(1))
+            return group.leader.store.hasScript(named: name, isKept: true)
+        }
+        #expect(try !isKept(after: Definitions.cacheCommand(for: "return 1".bytes, in: 17)))
+        #expect(try isKept(after: ["SCRIPT".bytes, "LOAD".bytes, "return 1".bytes]))
     }
 
     @Test func `the directory's version rises with a change in a routed command too`() throws {

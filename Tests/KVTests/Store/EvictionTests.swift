@@ -36,8 +36,9 @@ import Testing
         #expect(client.call("DBSIZE", "CONFIG GET maxmemory-policy").hasSuffix("|noeviction"))
     }
 
-    @Test func `allkeys-lru keeps the keys that were written or read last`() {
-        use("allkeys-lru")
+    @Test(arguments: ["allkeys-lru", "allkeys-lfu"])
+    func `an LRU or LFU policy keeps the keys that were written or read last`(policy: String) {
+        use(policy)
         for number in 0..<60 {
             fill("k", number..<number + 1)
             #expect(client.call("STRLEN k0") == ":400")
@@ -48,7 +49,30 @@ import Testing
         #expect(client.call("INFO stats").contains("evicted_keys:\(59 - kept.count)|"))
     }
 
-    @Test(arguments: ["volatile-lru", "volatile-ttl"])
+    @Test func `allkeys-lrm keeps the keys that were written last, whatever is read`() {
+        use("allkeys-lrm")
+        for number in 0..<40 {
+            fill("k", number..<number + 1)
+            _ = client.call("STRLEN k0")
+        }
+        let kept = existing("k", 0..<40)
+        #expect(kept.count >= 18 && kept == Array(40 - kept.count..<40))
+    }
+
+    @Test func `allkeys-random evicts new keys before some old ones`() {
+        use("allkeys-random")
+        fill("k", 0..<40)
+        let kept = existing("k", 0..<40)
+        #expect(kept.count >= 18 && kept != Array(40 - kept.count..<40))
+    }
+
+    @Test func `nodes of machine version 16 are asked for victims by a policy that they know`() {
+        let names = Set(EvictionPolicy.allCases.map { $0.known(in: 16).rawValue })
+        #expect(names == ["noeviction", "volatile-ttl", "volatile-lru", "allkeys-lru"])
+        #expect(EvictionPolicy.allCases.allSatisfy { $0.known(in: 17) == $0 })
+    }
+
+    @Test(arguments: ["lru", "lfu", "lrm", "random", "ttl"].map { "volatile-" + $0 })
     func `a volatile policy never evicts a key without a TTL`(policy: String) {
         use(policy)
         fill("queue", 0..<10)
@@ -156,7 +180,7 @@ import Testing
     }
 
     @Test func `an unknown policy is refused with the list of policies`() {
-        let reply = client.call("CONFIG SET maxmemory-policy allkeys-lfu")
-        #expect(reply.hasPrefix("-ERR ") && reply.contains("volatile-lru, allkeys-lru"))
+        let reply = client.call("CONFIG SET maxmemory-policy allkeys-ttl")
+        #expect(reply.hasPrefix("-ERR ") && reply.contains("allkeys-lru, allkeys-lfu"))
     }
 }

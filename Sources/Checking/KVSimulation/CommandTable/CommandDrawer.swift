@@ -14,6 +14,8 @@ struct CommandDrawer {
     private static let forms: [(id: CommandID, form: CommandForm)] = commands.flatMap { id in
         id.spec.forms.map { (id, $0) }
     }.filter { !$0.0.isScripting && !$0.0.name.hasPrefix("flush") && !$0.1.name.contains("HELP") }
+        // A reference store cannot answer it, because it depends on the reads and the health of all members.
+        .filter { !$0.1.name.contains("IDLETIME") }
 
     /// Copies a key through its payload, which is not text.
     static var restoreScript: String {

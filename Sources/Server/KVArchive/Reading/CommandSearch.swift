@@ -84,7 +84,7 @@ struct LoggedCommand {
         guard depth > 0,
             ![
                 "kv.order", "kv.directory", "kv.move", "kv.define", "kv.endsession",
-                "kv.subscribers", "kv.clocklead",
+                "kv.subscribers", "kv.clocklead", "kv.cachescript",
             ]
             .contains(name)
         else {

@@ -205,6 +205,7 @@ package final class BackEnd {
         // A snapshot may be just one entry ahead, but it carries no record of changes or messages.
         let isNext = index == member.appliedIndex.next && store.news.isWatched
         longReads.applied(isNext: isNext)
+        admin.idleTimes.applied(store, at: index, isNext: isNext)
         fence.applied(store, at: index, isNext: isNext)
         member.appliedIndex = index
         statusBackoff.noteActivity()
@@ -220,6 +221,7 @@ package final class BackEnd {
     @inline(never)
     private func changeRole() {
         member.isStandby.toggle()
+        admin.idleTimes.restart()
         refreshStatus()
         guard member.isStandby else { return }
         blocked.refuseWaiting()
@@ -251,6 +253,7 @@ package final class BackEnd {
         dataLimit.reconcile(status)
         admin.scriptLimits.reconcile(status)
         admin.clock.reconcile(status)
+        admin.idleTimes.observe(status)
         // Some writes wait until the time is certain.
         inFlight.release(0)
         subscribers.observe(status)

@@ -181,6 +181,7 @@ enum AdminRequest {
     case time
     case info(InfoSections, ClientView)
     case stateHash, stateAge
+    indirect case idleTime(DatabaseKey)
     case role(ClientView)
     case leader(LeaderQuestion, ClientView)
     case clusterInfo, nodeID
@@ -228,6 +229,7 @@ enum AdminRequest {
     var byteCount: Int {
         if case .getConfig(let words) = self { return words.reduce(0) { $0 + $1.count } }
         if case .subscriberCounts(_, let words) = self { return words.reduce(0) { $0 + $1.count } }
+        if case .idleTime(let key) = self { return key.name.count }
         if case .channels(_, let pattern) = self { return pattern.count }
         return 0
     }
@@ -244,6 +246,8 @@ enum ConfigChange {
     case idleSeconds(UInt64)
     case slowMicroseconds(Int64), slowLogLength(Int)
     case latencyMilliseconds(UInt64), tracksLatency(Bool), percentiles([Double])
+    /// A parameter of Redis that has no effect, and that only `CONFIG GET` shows; nil restores its default.
+    case unused(ConfigParameter, Int?)
     /// Succeeds only if a parameter that cannot change has this value already.
     case keep(ConfigParameter, value: String)
     case resetStatistics
@@ -260,6 +264,10 @@ enum ConfigParameter: String, CaseIterable {
     case clientScope = "client-scope"
     case clientMemory = "maxmemory-clients"
     case evictionPolicy = "maxmemory-policy"
+    case evictionSamples = "maxmemory-samples"
+    case evictionTenacity = "maxmemory-eviction-tenacity"
+    case lfuLogFactor = "lfu-log-factor"
+    case lfuDecayTime = "lfu-decay-time"
     case residentMemory = "resident-memory"
     case valueCache = "value-cache"
     case scriptSteps = "script-max-steps"

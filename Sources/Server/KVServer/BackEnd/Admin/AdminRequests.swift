@@ -10,6 +10,7 @@ final class AdminRequests {
     let scriptLimits: ScriptLimitSettings
     let survey: ClusterSurvey
     let clock: ClientClock
+    let idleTimes: IdleTimes
 
     private let member: MemberState
     private let reads: ReadBatcher
@@ -20,6 +21,8 @@ final class AdminRequests {
     private let operations: OperatorRequests
     private let cluster: ClusterRequests
     private var refusals = RefusalLog()
+    /// The values of ``ConfigChange/unused(_:_:)``. Only looked up.
+    private var unusedValues: [ConfigParameter: Int] = [:]
 
     private static var isolated: String { "ERR this server cannot ask other members" }
 
@@ -30,6 +33,7 @@ final class AdminRequests {
     ) {
         scriptLimits = ScriptLimitSettings(member, writes)
         clock = ClientClock(member, writes)
+        idleTimes = IdleTimes(member)
         self.member = member
         control = ClientControl(member, clients)
         survey = ClusterSurvey(member, pubSub, control)
@@ -49,6 +53,7 @@ final class AdminRequests {
             ticket.answer(
                 words: [String(now / 1000), String(now % 1000 * 1000)].map { Array($0.utf8) })
         case .info(let sections, let view): describe(sections, for: view, ticket)
+        case .idleTime(let key): idleTimes.find(for: key, ticket)
         case .stateHash: findStateHash(ticket)
         case .stateAge: cluster.findStateAge(ticket)
         case .role(let view):
@@ -200,6 +205,7 @@ final class AdminRequests {
         case .tracksLatency(let isOn): member.diagnostics.statistics.tracksLatency = isOn
         case .percentiles(let numbers): member.diagnostics.statistics.percentiles = numbers
         case .scriptLimits: scriptLimits.configure(change)
+        case .unused(let parameter, let value): unusedValues[parameter] = value
         case .keep: break
         case .resetStatistics:
             member.diagnostics.statistics.reset()
@@ -234,6 +240,9 @@ final class AdminRequests {
         case .clientScope: member.options.clientScope.rawValue
         case .clientMemory: String(member.options.clientMemory)
         case .evictionPolicy: dataLimit.policy.rawValue
+        case .evictionSamples: String(unusedValues[parameter] ?? 5)
+        case .evictionTenacity, .lfuLogFactor: String(unusedValues[parameter] ?? 10)
+        case .lfuDecayTime: String(unusedValues[parameter] ?? 1)
         case .residentMemory: String(member.options.process.residentMemory?.limit ?? 0)
         case .valueCache:
             member.options.process.residentMemory.flatMap {

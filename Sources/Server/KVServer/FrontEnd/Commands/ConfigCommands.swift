@@ -85,6 +85,10 @@ enum ConfigCommands {
                 throw InvalidValue(reason: "argument(s) must be one of the following: \(names)")
             }
             return .evictionPolicy(policy)
+        case .evictionSamples: return .unused(parameter, try integer(text, in: 1...64))
+        case .evictionTenacity: return .unused(parameter, try integer(text, in: 0...100))
+        case .lfuLogFactor, .lfuDecayTime:
+            return .unused(parameter, try integer(text, in: 0...Int(Int32.max)))
         case .keyEvents:
             guard let events = KeyEvents(Array(text.utf8)) else {
                 throw InvalidValue(

@@ -15,11 +15,18 @@ enum ContainerCommands {
 
     /// True if ``run(_:_:on:)`` handles the command.
     @inline(never)
-    static func handles(_ id: CommandID, _ arguments: RequestArguments) -> Bool {
+    static func handles(_ id: CommandID, _ arguments: RequestArguments, on connection: Connection)
+        -> Bool
+    {
         guard isContainer(id), arguments.count > 1, unsafe arguments[1].count <= 32 else {
             return false
         }
         if arguments.matches(1, "HELP") { return !withOwnHelp.contains(id.name) }
+        if id.name == "object", arguments.matches(1, "IDLETIME") {
+            // It runs when it is queued, so it could not see the transaction's writes.
+            return connection.context.view.supports(StoreFeature.allEvictionPolicies.version)
+                && connection.transaction.commands.onlyReads
+        }
         return id.name == "object" && arguments.matches(1, "FREQ")
             || id.name == "memory"
                 && MemoryQuestion(rawValue: arguments.string(at: 1).lowercased()) != nil
@@ -30,18 +37,31 @@ enum ContainerCommands {
         -> Step
     {
         let word: String = arguments.string(at: 1).lowercased()
-        guard arguments.count == (word == "freq" ? 3 : 2) else {
+        guard arguments.count == (word == "freq" || word == "idletime" ? 3 : 2) else {
             return connection.refuse(ErrorText.wrongArity("\(id.name)|\(word)"))
         }
         if let question = MemoryQuestion(rawValue: word) {
             return connection.ask(.operations(.memory(question)))
         }
+        if word == "idletime" { return askIdleTime(arguments, in: id.database, on: connection) }
         guard word == "help" else {
             return connection.refuse(
-                "ERR An LFU maxmemory policy is not selected, access frequency not tracked. kvd has no LFU policy."
+                "ERR access frequency not tracked. The LFU policies of kvd evict the least recently used keys; use OBJECT IDLETIME"
             )
         }
         return connection.answer(lines: help(for: id.spec))
+    }
+
+    /// It runs alone, so that it sees the connection's earlier commands and none of its later ones.
+    private static func askIdleTime(
+        _ arguments: RequestArguments, in database: UInt8, on connection: Connection
+    ) -> Step {
+        guard unsafe arguments[2].count <= KVStore.maximumKeyBytes else {
+            return connection.refuse(KVError.tooLarge(limit: KVStore.maximumKeyBytes))
+        }
+        guard connection.replies.isSettled else { return .wait }
+        return connection.ask(
+            .idleTime(DatabaseKey(arguments.bytes(at: 2), in: database)), then: .changeLoad)
     }
 
     private static func help(for spec: CommandSpec) -> [String] {

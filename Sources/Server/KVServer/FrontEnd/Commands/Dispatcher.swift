@@ -101,7 +101,9 @@ enum Dispatcher {
         if command.isContainer {
             connection.router?.next.target = .directory
             connection.calls.current = CallObserver.identify(id, arguments).index
-            if !connection.transaction.isQueuing, ContainerCommands.handles(id, arguments) {
+            if !connection.transaction.isQueuing,
+                ContainerCommands.handles(id, arguments, on: connection)
+            {
                 return ContainerCommands.run(id, arguments, on: connection)
             }
         }

@@ -154,7 +154,7 @@ enum TransactionCommands {
         {
             return reject(id, ErrorText.outOfMemory, on: connection)
         }
-        if ContainerCommands.handles(id, arguments) {
+        if ContainerCommands.handles(id, arguments, on: connection) {
             let step = capture(on: connection) {
                 ContainerCommands.run(id, arguments, on: connection)
             }

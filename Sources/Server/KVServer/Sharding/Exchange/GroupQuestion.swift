@@ -57,6 +57,8 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case reach([MemberID])
     /// For the directory.
     indirect case relayed(RelayedQuestion)
+    /// For ``IdleTimes``, from machine version 17 on.
+    indirect case idleTime(key: [UInt8], database: UInt8)
 }
 
 /// What a replica knows about itself, also without a majority. The names are part of node protocol 2.

@@ -64,9 +64,11 @@ struct ScriptRegistrations {
 
     /// - Returns: The number of the discarded reply; nil if the script has been refused.
     private static func register(_ text: [UInt8], on connection: Connection) -> UInt32? {
-        guard let script = CommandID(named: Array("script".utf8)) else { return nil }
+        let words: [[UInt8]] = Definitions.cacheCommand(
+            for: text, in: connection.context.view.machineVersion)
+        guard let script = CommandID(named: words[0]) else { return nil }
         let mark: ReplyQueue.Mark = connection.replies.mark
-        _ = RequestArguments.with([[], Array("LOAD".utf8), text]) {
+        _ = RequestArguments.with(words) {
             DataCommands.send(script, $0, on: connection, as: .none)
         }
         connection.replies.discardReplies(since: mark)

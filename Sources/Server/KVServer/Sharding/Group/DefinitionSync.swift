@@ -11,9 +11,9 @@ final class DefinitionSync {
     private let member: MemberState
     private let writes: WriteBatcher
     private let switchboard: Switchboard
-    /// The version and the scripts that are on their way through the log.
+    /// The version and the scripts that are on their way through the log, and whether each script will be kept.
     private var proposedVersion: UInt64?
-    private var proposedScripts: Set<String> = []
+    private var proposedScripts: [String: Bool] = [:]
     private var waiting: WaitList = WaitList()
 
     /// How long a script waits for this node's directory to catch up with that of the client's node.
@@ -33,13 +33,15 @@ final class DefinitionSync {
         let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
         let names: [String] = unsafe Definitions.scriptNames(in: command, arguments)
         if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value {
+            // A script that the group may evict could have been loaded since, so it counts only after the timeout.
+            let mayWait: Bool = member.now < wanted.since + Self.timeout
             let isComplete: Bool = member.node.inspect { store in
                 ticket.route.definitions == DefinitionsStamp(version: store.definitionsVersion)
-                    && names.allSatisfy { store.hasScript(named: $0) }
+                    && names.allSatisfy { store.hasScript(named: $0, isKept: mayWait) }
             }
             guard !isComplete else { return nil }
             // The script could run with permissions that have been revoked, or call a function that has been replaced.
-            guard member.now < wanted.since + Self.timeout else {
+            guard mayWait else {
                 ticket.refuse(
                     "TRYAGAIN node \(switchboard.node) lacks the latest users, functions or scripts: retry; not executed"
                 )
@@ -54,19 +56,22 @@ final class DefinitionSync {
         let isOutdated: Bool = member.node.inspect { $0.definitionsVersion } < version
         if isOutdated, proposedVersion != version {
             // The update may flush the scripts.
-            (proposedVersion, proposedScripts) = (version, [])
+            (proposedVersion, proposedScripts) = (version, [:])
             cover(.definitionsProposed)
             writes.append(own: definitions.update) { [weak self] _ in
                 if self?.proposedVersion == version { self?.proposedVersion = nil }
             }
         }
-        for name in names where !proposedScripts.contains(name) {
-            guard isOutdated || !member.node.inspect({ $0.hasScript(named: name) }),
-                let load = definitions.load(scriptNamed: name)
+        for name in names {
+            // Commands in flight could evict a cached copy before this command runs, so the group has to keep it too.
+            let isKept: Bool = definitions.keepsScript(named: name)
+            guard proposedScripts[name] != isKept,
+                isOutdated || !member.node.inspect({ $0.hasScript(named: name, isKept: isKept) }),
+                let load = definitions.load(scriptNamed: name, in: member.view.machineVersion)
             else { continue }
             cover(.definitionsProposed)
-            proposedScripts.insert(name)
-            writes.append(own: load) { [weak self] _ in self?.proposedScripts.remove(name) }
+            proposedScripts[name] = isKept
+            writes.append(own: load) { [weak self] _ in self?.proposedScripts[name] = nil }
         }
         return nil
     }

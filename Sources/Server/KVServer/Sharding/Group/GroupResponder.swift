@@ -73,6 +73,8 @@ final class GroupResponder {
             }
         case .reach(let nodes): NodeProbe(member: member, calls: calls).reach(nodes, answer)
         case .relayed(let question): member.relay?.answer(question, answer)
+        case .idleTime(let key, let database):
+            answer(backEnd.admin.idleTimes.report(on: DatabaseKey(key, in: database)))
         case .region(let change): member.regions?.lead(change, answer)
         case .regionCheck(let request):
             answer(member.regions?.checker.check(request).map { .bytes(.encoding($0)) })

@@ -169,7 +169,7 @@ struct MemoryLedger {
         guard let node = nodes.first(where: { $0.id == level.node }) else { return [] }
         return node.replicas.keys.sorted().compactMap { group in
             guard let usage = node.replicas[group], usage.role != .stuck, let ahead = newest[group],
-                policy == .allKeysLRU ? ahead.hasKeys : ahead.hasKeysWithTTL
+                policy.evictsAllKeys ? ahead.hasKeys : ahead.hasKeysWithTTL
             else { return nil }
             let bytes: Int = usage.size(following: ahead)[level.kind]
             return bytes > 0 ? (group, bytes) : nil

@@ -85,7 +85,7 @@ final class NodeEvictor {
     private func collectOffers(at level: MemoryLevel, for bytes: Int, attempts: Int = 3) {
         isRunning = true
         failures.removeAll { [now] in $0.until <= now }
-        let policy: EvictionPolicy = backEnd.dataLimit.policy
+        let policy: EvictionPolicy = backEnd.dataLimit.policy.known(in: backEnd.view.machineVersion)
         let groups: [(group: GroupNumber, bytes: Int)] = switchboard.memory.read {
             $0.evictableGroups(at: level, by: policy)
         }

@@ -81,6 +81,7 @@ final class NodeAgent {
         backEnd.member.groups = admin
         backEnd.agent = self
         (backEnd.admin.survey.calls, backEnd.fence.calls) = (service.calls, service.calls)
+        backEnd.admin.idleTimes.calls = service.calls
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
     }
 

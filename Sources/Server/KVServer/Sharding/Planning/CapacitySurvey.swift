@@ -28,11 +28,8 @@ extension NodeCapacity {
         let keys: Int = reports.reduce(0) { $0 + $1.statistics.keys }
         let keysWithTTL: Int = reports.reduce(0) { $0 + $1.statistics.keysWithDeadline }
         limit = dataLimit.own
-        switch dataLimit.policy {
-        case .noEviction: evicts = false
-        case .volatileTTL, .volatileLRU: evicts = 10 * keysWithTTL > 9 * keys
-        case .allKeysLRU: evicts = true
-        }
+        let policy: EvictionPolicy = dataLimit.policy
+        evicts = policy.evictsAllKeys || policy != .noEviction && 10 * keysWithTTL > 9 * keys
         // A replica that has yet to load its data does not know its size.
         replicas = reports.filter { $0.isServing || $0.statistics.keys > 0 }.map {
             let databases: [Database] = $0.databases.filter { $0.database != 0 }.map {

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// What one member knows about the use of a key. The names are part of the node protocol.
+private struct IdleReport: Codable {
+    /// Since the member last read or wrote the key; nil if it does not have the key.
+    let milliseconds: Int64?
+    let appliedIndex: UInt64
+    /// The members of its group.
+    let members: [MemberID]
+}
+
+/// Answers `OBJECT IDLETIME`.
+///
+/// Only the member that serves a read knows of it, so every member of the key's group has to answer. Clients delete keys
+/// that look idle, so the result may be too low, but never too high.
+final class IdleTimes {
+    /// nil if the process has no channels to other members.
+    weak var calls: GroupCalls?
+
+    private let member: MemberState
+    /// Since when the members have recorded every access, as far as this one knows, in monotonic milliseconds.
+    private var completeSince: UInt64
+    private var members: [MemberID] = []
+    private var wasReceivingSlots: Bool = false
+    private var isInUse: Bool = false
+
+    init(_ member: MemberState) { (self.member, completeSince) = (member, member.now) }
+
+    /// Call it when the store has keys whose earlier accesses no member has recorded.
+    func restart() { completeSince = member.now }
+
+    func applied(_ store: borrowing KVStore, at index: LogIndex, isNext: Bool) {
+        if !isNext || index.rawValue % 32 == 0 { store.fitAccessTimes(isInUse: isInUse) }
+        let isReceiving: Bool = store.isReceivingSlots
+        if exchange(&wasReceivingSlots, with: isReceiving) || isReceiving || !isNext { restart() }
+    }
+
+    func observe(_ status: NodeStatus) {
+        member.node.withStore { $0.fitAccessTimes(isInUse: isInUse) }
+        let current: [MemberID] = status.configuration?.members.map(\.id) ?? []
+        // A member that has left cannot report its reads.
+        if !exchange(&members, with: current).allSatisfy(current.contains) { restart() }
+    }
+
+    /// Answers ``GroupQuestion/idleTime(key:database:)``. Returns nil if the group does not serve the key.
+    func report(on key: DatabaseKey) -> KVReply? {
+        guard key.database < KVStore.databaseCount else { return nil }
+        isInUse = true
+        return member.node.inspect { store in
+            guard store.slots?.serves(key.slot) != false else { return nil }
+            store.fitAccessTimes(isInUse: true)
+            let bound: Int64 = Int64(clamping: member.now - completeSince)
+            let report: IdleReport = IdleReport(
+                milliseconds: store.idleTime(of: key, at: member.clusterTime).map {
+                    min($0, bound)
+                },
+                appliedIndex: member.appliedIndex.rawValue, members: members)
+            return .bytes(.encoding(report))
+        }
+    }
+
+    /// Asks one member of the key's group, and then every member that an answer names.
+    func find(for key: DatabaseKey, _ ticket: Ticket) {
+        let table: RoutingTable? = member.view.routing
+        let group: GroupNumber = table?.map.owners[key.slot].group ?? .directory
+        let own: MemberID? = member.status?.member
+        guard let first = group == .directory ? own : table?[group]?.replicas.first else {
+            return ticket.refuse(Self.unknown(because: "no member of its group is reachable"))
+        }
+        var (asked, reports): ([MemberID], [IdleReport]) = ([], [])
+        var silent: MemberID?
+        let all: Countdown = Countdown {
+            guard let silent else { return ticket.send(.output(Self.reply(from: reports))) }
+            ticket.refuse(Self.unknown(because: "member \(silent) has not reported its reads"))
+        }
+        func ask(_ node: MemberID) {
+            guard !asked.contains(node) else { return }
+            asked.append(node)
+            all.enter()
+            askMember(node, of: group, about: key) { reply in
+                if case .bytes(let bytes) = reply, let report = try? bytes.decoded() as IdleReport {
+                    reports.append(report)
+                    report.members.forEach(ask)
+                } else {
+                    silent = node
+                }
+                all.leave()
+            }
+        }
+        ask(first)
+        all.leave()
+    }
+
+    private func askMember(
+        _ node: MemberID, of group: GroupNumber, about key: DatabaseKey,
+        _ body: @escaping (KVReply?) -> Void
+    ) {
+        if group == .directory, node == member.status?.member { return body(report(on: key)) }
+        guard let calls else { return body(nil) }
+        NodeProbe(member: member, calls: calls).ask(
+            .idleTime(key: key.name, database: key.database), of: group, on: node, body)
+    }
+
+    /// Some member has applied every acknowledged write, so the one that is furthest ahead knows whether the key exists.
+    private static func reply(from reports: [IdleReport]) -> KVReply {
+        guard reports.max(by: { $0.appliedIndex < $1.appliedIndex })?.milliseconds != nil,
+            let shortest = reports.compactMap(\.milliseconds).min()
+        else { return .null }
+        return .integer(shortest / 1000)
+    }
+
+    private static func unknown(because reason: String) -> String {
+        "TRYAGAIN the key's idle time is unknown, because \(reason): retry"
+    }
+}
