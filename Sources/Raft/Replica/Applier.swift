@@ -66,7 +66,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         /// The outcomes of the awaited commands, normally those of this incarnation, in log order.
         package let outputs: [AppliedCommand<Machine.Output>]
         /// The sequence number of the entry's last awaited record, if any.
-        let lastSequence: UInt64?
+        package let lastSequence: UInt64?
         /// Whether any of the entry's commands involved client sessions.
         package let hasSessions: Bool
         /// The state machine's next timer, if any.

@@ -38,6 +38,17 @@ public struct ShippedEntry: Sendable, Equatable {
         }
     }
 
+    /// Calls `body` with the offset and the label of each large command that takes effect in this entry.
+    ///
+    /// ``forEachCommand(_:)`` leaves these out, because their bytes are in earlier entries. See <doc:LargeCommands>.
+    public func forEachLargeCommand(_ body: (UInt32, CommandLabel) -> Void) {
+        var reader: ByteReader = entry.payload
+        for offset in 0..<entry.commandCount {
+            guard let record = try? CommandRecord(from: &reader) else { return }
+            if let end = record.end { body(offset, end.label) }
+        }
+    }
+
     /// Returns the entry without the commands from an offset on, for a restore that ends within it.
     public func prefix(upTo offset: UInt32) -> ShippedEntry {
         guard offset < entry.commandCount else { return self }

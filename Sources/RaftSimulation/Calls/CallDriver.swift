@@ -76,6 +76,7 @@ final class CallDriver: GroupPart {
         _ first: Int, _ batch: ProposalBatch, _ member: SimulatedMember, _ moment: Moment
     ) {
         let count = batch.count
+        let isLarge: Bool = batch.longestCommand > group.profile.options.commandBytes
         let impatience = group.timeouts.impatience(of: first)
         guard member.isServing, let stream = member.stream,
             let result = member.replica?.propose(
@@ -86,7 +87,7 @@ final class CallDriver: GroupPart {
         }
         switch result {
         case .success(let sequences):
-            calls.accepted(first, sequences, in: stream)
+            calls.accepted(first, sequences, in: stream, isLarge: isLarge)
             member.pending.add(sequences) { [told = member.told] in told.add($0.results, of: first)
             }
             group.timeouts.begin(

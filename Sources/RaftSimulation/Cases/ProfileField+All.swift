@@ -126,6 +126,7 @@ extension ProfileField {
             ProfileField("options.unappliedBytes", \.options.unappliedBytes),
             ProfileField("options.logJobsUnderWay", \.options.logJobsUnderWay),
             ProfileField("options.commandBytes", \.options.commandBytes),
+            ProfileField("options.largeCommandBytes", \.options.largeCommandBytes),
             ProfileField("options.tickInterval", \.options.tickInterval),
             .clockJumpLimit,
             ProfileField("options.clockAlarmOffset", \.options.clockAlarmOffset),

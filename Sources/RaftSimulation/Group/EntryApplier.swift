@@ -88,7 +88,7 @@ final class EntryApplier: GroupPart {
                     group.corruption?.checksum(stateHash, on: member.id, at: entry.index)
                     ?? stateHash
                 let said = member.process.applied(
-                    entry, own: result.own.last, deadline: result.deadline,
+                    entry, own: result.lastSequence, deadline: result.deadline,
                     digest: { _ in stateHash == 0 ? nil : .hash(checksum) }, at: moment)
                 if let action = entry.standbyAction {
                     let (state, copy) = machines.standby(member.position)

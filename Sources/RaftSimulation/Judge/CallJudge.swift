@@ -73,8 +73,10 @@ struct CallJudge {
     private struct Stream {
         /// The sequence number of the stream's last committed command.
         var last: UInt64 = 0
-        /// The call for each sequence number, beginning with sequence number 1.
-        var calls: [Int] = []
+        /// The call for each sequence number, beginning with sequence number 1; nil for the records of large commands.
+        var calls: [Int?] = []
+        /// True once the member has accepted a large command, whose records take sequence numbers too.
+        var hasLargeCommand: Bool = false
     }
 
     private(set) var calls: [Call] = []
@@ -119,7 +121,15 @@ struct CallJudge {
     mutating func made(_ call: Int, at time: TimeFloor?) { calls[call].time = time }
 
     /// Records the sequence numbers that a member has assigned to consecutive calls, beginning with call `first`.
-    mutating func accepted(_ first: Int, _ sequences: Range<UInt64>, in stream: StreamID) {
+    mutating func accepted(
+        _ first: Int, _ sequences: Range<UInt64>, in stream: StreamID, isLarge: Bool = false
+    ) {
+        while streams[stream]?.hasLargeCommand == true,
+            let count = streams[stream]?.calls.count, UInt64(count) + 1 < sequences.lowerBound
+        {
+            streams[stream]?.calls.append(nil)
+        }
+        if isLarge { streams[stream, default: Stream()].hasLargeCommand = true }
         for offset in 0..<sequences.count {
             streams[stream, default: Stream()].calls.append(first + offset)
         }
@@ -137,11 +147,18 @@ struct CallJudge {
     }
 
     /// Checks a committed entry: each command appears once, in the order of its stream, and was not rejected.
-    /// - Parameter outputs: The checksums of the commands' outputs on the reference machine, in order.
-    mutating func committed(_ entry: LogEntry, outputs: [UInt32]) {
+    /// - Parameters:
+    ///   - entry: The entry, with its large commands joined by a ``CommandJoiner``.
+    ///   - roles: What each record was before that; empty if the entry has no record of a large command.
+    ///   - outputs: The checksums of the commands' outputs on the reference machine, in order.
+    mutating func committed(
+        _ entry: LogEntry, roles: [CommandJoiner.Role] = [], outputs: [UInt32]
+    ) {
         guard entry.kind == .commands else { return }
         let records = (try? CommandRecord.all(in: entry)) ?? []
         for (ordinal, record) in records.enumerated() {
+            let role: CommandJoiner.Role = roles.isEmpty ? .ordinary : roles[ordinal]
+            if role == .part { continue }
             guard let call = call(record.sequence, in: record.stream),
                 let last = streams[record.stream]?.last
             else {
@@ -150,13 +167,14 @@ struct CallJudge {
                     "sequence \(record.sequence) of \(hexadecimal(record.stream.rawValue)) at "
                         + "\(entry.index)", "a command that a member accepted")
             }
-            if record.sequence <= last {
+            // Later commands of the stream may overtake a large one.
+            if role == .end ? calls[call].index != nil : record.sequence <= last {
                 fail(
                     "a command is in the log at most once, and in its stream's order",
                     "call \(call), sequence \(record.sequence), at \(entry.index)",
                     "a sequence after \(last)")
             }
-            streams[record.stream]?.last = record.sequence
+            streams[record.stream]?.last = max(last, record.sequence)
             if calls[call].outcome == .rejected {
                 fail(
                     "a rejected command is never executed", "call \(call) at \(entry.index)",

@@ -7,6 +7,7 @@ final class GroupChecks: GroupPart {
     var logs: LogJudge
     var times: TimeJudge
     var memberships: MembershipChecker
+    private var joiner: CommandJoiner = CommandJoiner()
     /// True if the group began with a backup. The models of its sessions and idempotency tokens then lack their history.
     private var isRestored: Bool = false
 
@@ -237,8 +238,9 @@ final class GroupChecks: GroupPart {
             group.crashes?.committed(entry)
             do throws(RaftError) {
                 let reference = try machines.commit(entry)
-                group.requests.calls.committed(entry, outputs: reference.outputs)
-                if !isRestored { group.sessions.checkSessions(entry, reference) }
+                let (joined, roles): (LogEntry, [CommandJoiner.Role]) = joiner.join(entry)
+                group.requests.calls.committed(joined, roles: roles, outputs: reference.outputs)
+                if !isRestored { group.sessions.checkSessions(joined, reference) }
                 logs.gives(reference.stateHash, at: entry.index)
                 if let hash = reference.installedHash { logs.installedHashes[entry.index] = hash }
             } catch {

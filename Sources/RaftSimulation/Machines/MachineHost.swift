@@ -191,6 +191,8 @@ struct AppliedEntry {
     ///
     /// Their outputs are available by position until the next entry is applied.
     let own: [UInt64]
+    /// The sequence number of the member's last record in the entry. A part of a large command has no output.
+    let lastSequence: UInt64?
     let deadline: ClusterTime?
     /// The machine version in force after the entry.
     let version: MachineVersion

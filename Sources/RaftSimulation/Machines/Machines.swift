@@ -171,7 +171,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         if let failure = station.applier.stateFailure { throw failure }
         return AppliedEntry(
             own: result.outputs.count == 0 ? [] : Self.sequences(result.outputs),
-            deadline: result.deadline, version: result.version,
+            lastSequence: result.lastSequence, deadline: result.deadline, version: result.version,
             stateHash: stateHash, wantsSnapshot: result.wantsSnapshot)
     }
 

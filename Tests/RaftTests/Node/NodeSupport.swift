@@ -72,6 +72,8 @@ struct TestGroup: Sendable {
     /// After so many bytes of log a member takes a snapshot; nil for the library's default.
     var snapshotLogBytes: Int?
     var retentionBudget: LogRetentionBudget?
+    /// The options `commandBytes` and `largeCommandBytes`; nil for the library's defaults.
+    var commandLimits: (Int, Int)?
     /// A member that, once it leads, does not step down for hearing nobody.
     private var steadfast: MemberID?
 
@@ -132,6 +134,10 @@ struct TestGroup: Sendable {
             configuration.options.windowBytes = snapshotLogBytes
         }
         if let retentionBudget { configuration.logRetentionBudget = retentionBudget }
+        if let commandLimits {
+            (configuration.options.commandBytes, configuration.options.largeCommandBytes) =
+                commandLimits
+        }
         if let patience {
             configuration.options.leaderWait = patience
             configuration.options.proposalTimeout = patience

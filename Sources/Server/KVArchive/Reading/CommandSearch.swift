@@ -27,7 +27,10 @@ package struct ArchivePosition: Equatable, Sendable, CustomStringConvertible {
 /// A command of the log.
 struct LoggedCommand {
     let offset: UInt32
-    let command: KVCommand
+    /// Nil for a large command, whose bytes are in earlier entries. It always comes from a client.
+    private let command: KVCommand?
+    /// The name of a large command, in lowercase.
+    private(set) var largeName: String?
 
     static func all(in entry: TimedEntry) -> [LoggedCommand] {
         var commands: [LoggedCommand] = []
@@ -38,12 +41,18 @@ struct LoggedCommand {
             else { return }
             commands.append(LoggedCommand(offset: offset, command: command))
         }
+        entry.shipped.forEachLargeCommand { offset, label in
+            guard !entry.shipped.skipped.contains(offset) else { return }
+            commands.insert(
+                LoggedCommand(offset: offset, command: nil, largeName: label.name.lowercased()),
+                at: commands.firstIndex { $0.offset > offset } ?? commands.count)
+        }
         return commands
     }
 
     /// The clients' commands in it.
     var contents: [KVCommand] {
-        let all: [KVCommand] = Self.unwrap(command, depth: 4)
+        let all: [KVCommand] = command.map { Self.unwrap($0, depth: 4) } ?? []
         // A group's part of `FLUSHALL` includes a `FLUSHDB` for each of its other databases.
         guard all.contains(where: { $0.id.name == "flushall" }), transaction != nil else {
             return all
@@ -53,6 +62,7 @@ struct LoggedCommand {
 
     /// The transaction across groups that it prepares or decides.
     var transaction: TransactionID? {
+        guard let command else { return nil }
         var inner: KVCommand? = command
         if command.id.name == "kv.slot", var reader = Self.arguments(of: command).last {
             inner = try? KVCommand(from: &reader)
@@ -74,7 +84,7 @@ struct LoggedCommand {
 
     /// The time of an `OrderStamp`; nil for any other command.
     var stamp: Int64? {
-        guard command.id.name == "kv.order" else { return nil }
+        guard let command, command.id.name == "kv.order" else { return nil }
         var reader: ByteReader = Self.arguments(of: command).first ?? ByteReader([])
         return try? reader.read(Int64.self)
     }
@@ -141,19 +151,28 @@ package struct CommandSearch: Equatable, Sendable {
             let enough: Int = matches.count + limit
             try group.scan(times) { entry in
                 for logged in LoggedCommand.all(in: entry) {
-                    guard let found = logged.contents.first(where: isMatch) else { continue }
+                    guard let text = text(ifMatching: logged) else { continue }
                     let position: ArchivePosition = ArchivePosition(
                         group.folder.group, entry.index, logged.offset)
                     matches.append(
-                        Match(
-                            time: entry.time, position: position,
-                            text: String(found.description.prefix(200))))
+                        Match(time: entry.time, position: position, text: text))
                 }
                 return matches.count < enough
             }
             matches = Array(matches.sorted { $0.time < $1.time }.prefix(limit))
         }
         return matches
+    }
+
+    /// A large command matches any key, and a large transaction any name too, because their arguments are unknown.
+    private func text(ifMatching logged: LoggedCommand) -> String? {
+        guard let largeName = logged.largeName else {
+            return logged.contents.first(where: isMatch).map { String($0.description.prefix(200)) }
+        }
+        let isTransaction: Bool = largeName == "kv.transaction"
+        guard name == nil || name == largeName || isTransaction else { return nil }
+        return (isTransaction ? "MULTI" : largeName.uppercased())
+            + " (a large command, whose arguments are not searched)"
     }
 
     private func isMatch(_ command: KVCommand) -> Bool {
