@@ -55,10 +55,15 @@ final class ConnectionOverflow {
         let mayBuffer: Bool = hasStopped && connection.login.isAuthenticated
         // A subscriber's messages have their own limit.
         let excuses: Bool = mayBuffer && !connection.subscriptions.isActive
-        let unsent: ExcusedBytes = ExcusedBytes(connection.replies.output)
-        if excuses, !connection.context.load.isShortOfMemory { count(unsent) }
-        count(ExcusedBytes(own: min(counted.own, unsent.own), lent: min(counted.lent, unsent.lent)))
-        excused = excuses ? counted : ExcusedBytes()
+        let held: ExcusedBytes = ExcusedBytes(connection.replies.output)
+        if excuses, !connection.context.load.isShortOfMemory { count(held) }
+        count(ExcusedBytes(own: min(counted.own, held.own), lent: min(counted.lent, held.lent)))
+        // The pool also counts the bytes that have been sent and are still in the buffer.
+        let sentBytes: Int = held.own - connection.replies.output.ownCount
+        excused =
+            excuses
+            ? ExcusedBytes(own: max(0, counted.own - sentBytes), lent: counted.lent)
+            : ExcusedBytes()
         // A closing connection discards its input, so that its client gets to read the last replies.
         readsAhead =
             connection.isClosing
@@ -107,6 +112,6 @@ final class ConnectionOverflow {
 
 extension ExcusedBytes {
     fileprivate init(_ output: ReplyOutput) {
-        self.init(own: output.ownCount, lent: output.count - output.ownCount)
+        self.init(own: output.heldBytes + output.spooledBytes, lent: output.count - output.ownCount)
     }
 }
