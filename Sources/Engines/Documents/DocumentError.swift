@@ -2,19 +2,27 @@
 
 /// Why a text, a path or a change was refused. Nothing has been changed.
 package struct DocumentError: Error, Equatable {
+    package enum Kind: Sendable {
+        /// RedisJSON refuses the input too.
+        case invalid
+        /// The input is valid, but exceeds one of the ``DocumentLimits``.
+        case tooLarge
+        /// RedisJSON accepts the input. The error is reported like that of invalid input.
+        case restricted
+    }
+
     package let message: String
-    /// True if the input is valid, but exceeds one of the ``DocumentLimits``.
-    package let isLimit: Bool
+    package let kind: Kind
 
-    init(_ message: String) { (self.message, isLimit) = (message, false) }
+    init(_ message: String, _ kind: Kind = .invalid) { (self.message, self.kind) = (message, kind) }
 
-    init(limit message: String) { (self.message, isLimit) = (message, true) }
+    init(limit message: String) { self.init(message, .tooLarge) }
 
     /// - Parameters:
     ///   - subject: What is being read, such as "JSON".
     ///   - offset: The index of the byte. Messages count from 1.
-    init(in subject: String, at offset: Int, _ problem: String) {
-        self.init("invalid \(subject) at byte \(offset + 1): \(problem)")
+    init(in subject: String, at offset: Int, _ problem: String, _ kind: Kind = .invalid) {
+        self.init("invalid \(subject) at byte \(offset + 1): \(problem)", kind)
     }
 
     static var tooDeep: DocumentError {

@@ -39,7 +39,7 @@ public struct LuaLibrary: Sendable {
             case .boundedWork, .boundedCompilation, .largeScripts:
                 "the library took more than \(steps) steps to register its functions. Move the work into the functions"
             }
-        return LuaSyntaxError("FUNCTION LOAD timeout: \(reason)")
+        return LuaSyntaxError("FUNCTION LOAD timeout: \(reason)", isLimit: true)
     }
 
     /// Compiles a text and has it register its functions.
@@ -135,7 +135,8 @@ public struct LuaLibrary: Sendable {
                 throw timeout(in: machine.revision)
             case .finished(.error(let message)):
                 throw LuaSyntaxError(
-                    message: Array("ERR Error registering functions: ".utf8) + message)
+                    message: Array("ERR Error registering functions: ".utf8) + message,
+                    isLimit: machine.endedAtLimit)
             case .finished: return []
             }
         }

@@ -102,8 +102,12 @@ public struct LuaScript: Sendable {
 public struct LuaSyntaxError: Error, Sendable, Equatable {
     /// What is wrong, as Redis tells its client: `ERR Error compiling script (new function): …`.
     public let message: [UInt8]
+    /// True if the text has met a limit that Redis does not have.
+    package var isLimit: Bool = false
 }
 
 extension LuaSyntaxError {
-    init(_ reason: String) { message = Array("ERR \(reason)".utf8) }
+    init(_ reason: String, isLimit: Bool = false) {
+        self.init(message: Array("ERR \(reason)".utf8), isLimit: isLimit)
+    }
 }

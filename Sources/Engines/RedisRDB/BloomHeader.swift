@@ -102,21 +102,42 @@ package struct BloomHeader: Equatable, Sendable {
     }
 
     /// Why the filter cannot be used, as a clause; nil if it can.
-    package var problem: String? {
+    package var problem: BloomProblem? {
         guard options.contains(.wideHashes),
             options.isSubset(of: [.exactSize, .wideHashes, .nonScaling])
-        else { return "the filter has unknown options, or the 32-bit hashes of RedisBloom 1" }
-        guard layers.count <= Self.maximumLayers else { return "the filter has too many layers" }
+        else {
+            return BloomProblem(
+                limit: "the filter has unknown options, or the 32-bit hashes of RedisBloom 1")
+        }
+        guard layers.count <= Self.maximumLayers else {
+            return BloomProblem(limit: "the filter has too many layers")
+        }
         guard !layers.isEmpty, layers.allSatisfy(\.isConsistent) else {
-            return "the parameters of the filter contradict each other"
+            return BloomProblem("the parameters of the filter contradict each other")
         }
         guard layers.allSatisfy({ $0.bitCount / 8 <= Self.maximumBytes }),
             byteCount <= Self.maximumBytes
-        else { return "the filter has more than 4 GiB" }
+        else { return .tooLarge }
         guard layers.reduce(0, { $0 + $1.hashCount }) <= Self.maximumHashes else {
-            return "the filter needs more than \(Self.maximumHashes) hashes for each item"
+            return BloomProblem(
+                limit: "the filter needs more than \(Self.maximumHashes) hashes for each item")
         }
         return nil
+    }
+}
+
+/// Why a ``BloomHeader`` cannot be used.
+package struct BloomProblem: Equatable {
+    package let reason: String
+    /// True if RedisBloom could use the header.
+    package let isLimit: Bool
+
+    package init(_ reason: String) { (self.reason, isLimit) = (reason, false) }
+
+    init(limit reason: String) { (self.reason, isLimit) = (reason, true) }
+
+    package static var tooLarge: BloomProblem {
+        BloomProblem(limit: "the filter has more than 4 GiB")
     }
 }
 

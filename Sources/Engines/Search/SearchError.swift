@@ -2,20 +2,30 @@
 
 /// Why a definition or a query was refused, or why a document was not indexed.
 package struct SearchError: Error, Equatable {
-    package let message: String
-    /// True if the input is valid, but exceeds one of the ``SearchLimits``.
-    package let isLimit: Bool
-
-    init(_ message: String) { (self.message, isLimit) = (message, false) }
-    init(limit message: String) { (self.message, isLimit) = (message, true) }
-
-    /// Clients look for the first two words.
-    init(at offset: Int, _ problem: String) {
-        self.init("Syntax error at offset \(offset): \(problem)")
+    package enum Kind: Sendable {
+        /// RediSearch refuses the input too.
+        case invalid
+        /// The input is valid, but exceeds one of the ``SearchLimits``.
+        case tooLarge
+        /// RediSearch accepts the input. The error is reported like that of invalid input.
+        case restricted
     }
 
+    package let message: String
+    package let kind: Kind
+
+    init(_ message: String, _ kind: Kind = .invalid) { (self.message, self.kind) = (message, kind) }
+
+    init(limit message: String) { self.init(message, .tooLarge) }
+
+    /// Clients look for the first two words.
+    init(at offset: Int, _ problem: String, _ kind: Kind = .invalid) {
+        self.init("Syntax error at offset \(offset): \(problem)", kind)
+    }
+
+    /// The word may be an option of RediSearch that kvd lacks.
     static func unsupported(_ word: [UInt8], in place: String) -> SearchError {
-        SearchError("\(word.quoted) is not supported in \(place)")
+        SearchError("\(word.quoted) is not supported in \(place)", .restricted)
     }
 
     static var tooMuchWork: SearchError {

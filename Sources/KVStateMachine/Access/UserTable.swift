@@ -65,7 +65,7 @@ package final class UserTable: Sendable {
             do throws(RuleError) { try rules.add(word) } catch { throw KVError(error, in: word) }
         }
         if case .ofMember = rules.passwords, name != User.defaultName {
-            throw KVError("ERR only 'default' can have the password of --password-file")
+            throw KVError(limit: "ERR only 'default' can have the password of --password-file")
         }
         let changed = User(name, origin: user?.origin ?? index.rawValue, rules)
         guard changed.byteCount <= Self.mostBytesOfUser else {
@@ -154,6 +154,7 @@ extension KVError {
     static let tooManyRulesInTotal = KVError(
         "TOOLARGE the rules of all users exceed the limit of \(UserTable.mostBytes) bytes")
     static let lastAdministrator = KVError(
-        "ERR at least one enabled user with a password and the +acl permission must remain; nothing was changed"
+        limit:
+            "ERR at least one enabled user with a password and the +acl permission must remain; nothing was changed"
     )
 }

@@ -2,9 +2,9 @@
 
 /// What a command does and where it may be used, in the words of `COMMAND INFO`.
 package struct CommandFlags: OptionSet, Sendable {
-    package let rawValue: UInt16
+    package let rawValue: UInt32
 
-    package init(rawValue: UInt16) { self.rawValue = rawValue }
+    package init(rawValue: UInt32) { self.rawValue = rawValue }
 
     package static let write = CommandFlags(rawValue: 1 << 0)
     package static let readonly = CommandFlags(rawValue: 1 << 1)
@@ -28,6 +28,11 @@ package struct CommandFlags: OptionSet, Sendable {
     static let expands = CommandFlags(rawValue: 1 << 14)
     /// It counts as ``denyoom`` in scripts without ``StoreFeature/release4JSON``.
     static let denyoomInRelease3: CommandFlags = CommandFlags(rawValue: 1 << 15)
+    /// The command's own code never returns the error of a limit. Debug builds assert this. The data limit still applies
+    /// if the command ``expands``.
+    ///
+    /// It is only an optimization for transactions, but they must replay, so do not change it for a released command.
+    static let unlimited: CommandFlags = CommandFlags(rawValue: 1 << 16)
 
     /// Flags with their names, in the order Redis lists them.
     private static let names: [(CommandFlags, StaticString)] = [

@@ -85,7 +85,7 @@ enum DatabaseCommands: CommandFamily {
         _ remove: @escaping @Sendable (inout KVStore, UInt8) -> Void
     ) -> CommandSpec {
         .storeWrite(
-            number, name, -1, .dangerous, .server, since: "1.0.0", summary,
+            number, name, -1, [.dangerous, .unlimited], .server, since: "1.0.0", summary,
             syntax: "[ASYNC | SYNC]", keys: .none,
             complexity: "O(N) where N is the number of keys that exist.",
             check: { call throws(KVError) in

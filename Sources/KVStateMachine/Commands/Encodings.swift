@@ -122,8 +122,10 @@ extension CommandCall {
         }
         let key = key()
         if isEmpty { return key }
-        guard take("SAMPLES"), !isEmpty else { throw .syntax }
-        guard try integer() >= 0, isEmpty else { throw .syntax }
+        repeat {
+            guard take("SAMPLES"), !isEmpty, try integer() >= 0 else { throw .syntax }
+        } while !isEmpty && semantics.has(.release5Commands)
+        guard isEmpty else { throw .syntax }
         return key
     }
 }

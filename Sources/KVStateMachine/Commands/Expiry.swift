@@ -5,7 +5,8 @@ internal import Raft
 enum ExpiryCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
-            20, "persist", 2, .fast, .generic, since: "2.2.0", "Remove the time to live of a key",
+            20, "persist", 2, [.fast, .unlimited], .generic, since: "2.2.0",
+            "Remove the time to live of a key",
             syntax: "key"
         ) { persist($1.key(), in: &$0) }.keyFlags("RW update").loading(.metadata),
         .read(
@@ -65,7 +66,7 @@ enum ExpiryCommands: CommandFamily {
         _ summary: StaticString, syntax: StaticString
     ) -> CommandSpec {
         .write(
-            number, name, -3, .fast, .generic, since: since, summary, syntax: syntax,
+            number, name, -3, [.fast, .unlimited], .generic, since: since, summary, syntax: syntax,
             check: afterKey { call throws(KVError) in
                 _ = try call.deadline(unit)
                 _ = try DeadlineCondition(&call)

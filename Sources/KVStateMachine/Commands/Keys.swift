@@ -5,14 +5,15 @@ internal import Raft
 enum KeyCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
-            15, "del", -2, [], .generic, since: "1.0.0", "Delete keys", syntax: "key [key ...]",
+            15, "del", -2, .unlimited, .generic, since: "1.0.0", "Delete keys",
+            syntax: "key [key ...]",
             keys: .all
         ) {
             delete(&$1, in: &$0)
         }.recordingOwnChanges(from: .exactChanges).keyFlags("RM delete").loading(.nothing).withTips(
             .byKey, .sum),
         .write(
-            16, "unlink", -2, .fast, .generic, since: "4.0.0", "Delete keys",
+            16, "unlink", -2, [.fast, .unlimited], .generic, since: "4.0.0", "Delete keys",
             syntax: "key [key ...]", keys: .all
         ) {
             delete(&$1, in: &$0)

@@ -33,7 +33,9 @@ enum MessageCommands: CommandFamily {
                 return receivers(of: channel, isSharded: true, in: store)
             }
             guard
-                let place = store.news.add(channel, text, isSharded: isSharded, of: store.logIndex)
+                let place = store.news.add(
+                    channel, text, isSharded: isSharded, of: store.logIndex,
+                    isLimited: !store.limits.areLifted)
             else {
                 throw .tooManyMessages
             }

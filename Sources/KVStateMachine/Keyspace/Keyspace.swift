@@ -343,12 +343,12 @@ package struct Keyspace: ~Copyable {
         shards.startSlotIndex(clock)
     }
 
-    /// Adds a key whose slot has arrived. It keeps its revision.
-    mutating func adoptArrived(_ entry: Entry, as key: Key, deadline: Int64?) {
+    /// Adds a key whose slot has arrived, with the revision that it had in its former group.
+    mutating func adoptArrived(_ entry: Entry, as key: Key, deadline: Int64?, revision: UInt32) {
         // The lookup advances an incremental resize of the table. It finds a key only if that key was routed wrongly.
         if let stray = shards[key.hash].find(key) { remove(key, at: stray, .slotArrival) }
         write(key, at: nil, .slotArrival) {
-            $0.adopt(entry, key.hash, deadline: deadline, revision: entry.revision)
+            $0.adopt(entry, key.hash, deadline: deadline, revision: revision)
         }
     }
 

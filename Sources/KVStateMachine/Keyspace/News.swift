@@ -93,8 +93,10 @@ package final class News {
     /// Adds a published message. Unless the store is watched, this drops the messages of earlier entries.
     /// - Returns: The message's position within the entry; nil if the entry's messages would exceed the size limit. The
     ///   result is the same on all members.
-    func add(_ channel: ByteView, _ text: ByteView, isSharded: Bool, of index: LogIndex) -> UInt32?
-    {
+    func add(
+        _ channel: ByteView, _ text: ByteView, isSharded: Bool, of index: LogIndex,
+        isLimited: Bool = true
+    ) -> UInt32? {
         if index != self.index {
             if unsafe isWatched, !messages.isEmpty, earlierBytes < Self.mostMessageBytes {
                 earlierMessages += messages
@@ -104,7 +106,8 @@ package final class News {
             self.index = index
             messageBytes = 0
         }
-        guard messageBytes + channel.count + text.count <= Self.mostMessageBytes else { return nil }
+        guard messageBytes + channel.count + text.count <= Self.mostMessageBytes || !isLimited
+        else { return nil }
         messageBytes += channel.count + text.count
         unsafe messages.append(
             Message(channel: Array(channel.buffer), text: Array(text.buffer), isSharded: isSharded))

@@ -83,7 +83,9 @@ final class KeyCopies: WriteObserver {
         guard !entry.isCold, entry.valueLength <= limit else { return false }
         let copy: Entry = copy(entry)
         store.databases.change(database) { keyspace in
-            keyspace.adoptArrived(copy, as: key, deadline: entry.hasDeadline ? entry.deadline : nil)
+            keyspace.adoptArrived(
+                copy, as: key, deadline: entry.hasDeadline ? entry.deadline : nil,
+                revision: copy.revision)
         }
         copiedBytes += copy.allocatedBytes
         sharedBytes += entry.tree?.byteCount ?? 0

@@ -46,6 +46,7 @@ extension CollectionRestorer {
 
 extension KVError {
     static func noRDBFormat(_ type: DataType) -> KVError {
-        KVError("ERR the RDB format cannot hold a value of type '\(type.name)'; use a backup")
+        KVError(
+            limit: "ERR the RDB format cannot hold a value of type '\(type.name)'; use a backup")
     }
 }

@@ -86,7 +86,7 @@ final class RestoreWork: LongWork {
     private func add(_ element: RDBElement, in keyspace: borrowing Keyspace) throws(KVError) {
         switch element {
         case .progress: break
-        case .unsupported(let reason): throw KVError("ERR Bad data format: \(reason)")
+        case .unsupported(let reason): throw KVError(limit: "ERR Bad data format: \(reason)")
         case .string(let bytes): string = bytes
         case .listItem, .setMember, .scoredMember, .field, .stream, .document, .filter:
             for descriptor in DataType.descriptors where restorer == nil {

@@ -9,14 +9,38 @@ public struct KVError: Error, Hashable, Sendable {
     /// The message in UTF-8. A `String` would make every reply eight bytes larger.
     package let text: [UInt8]
 
+    /// True if the error comes from a restriction of kvd, so Redis would have run the command. Such an error undoes
+    /// its script or transaction.
+    ///
+    /// It is neither encoded nor compared, so an error equals the one that is decoded from it.
+    package let isLimit: Bool
+
     /// Creates an error.
     /// - Parameter message: An uppercase error code, followed by a sentence.
-    public init(_ message: String) { text = Array(message.utf8) }
+    public init(_ message: String) {
+        // Redis does not have this error code.
+        self.init(text: Array(message.utf8), isLimit: message.utf8.starts(with: "TOOLARGE ".utf8))
+    }
 
-    package init(text: [UInt8]) { self.text = text }
+    /// Creates the error of a limit whose code is not `TOOLARGE`, or of a feature of Redis that kvd lacks.
+    package init(limit message: String) { self.init(text: Array(message.utf8), isLimit: true) }
+
+    package init(text: [UInt8], isLimit: Bool = false) {
+        (self.text, self.isLimit) = (text, isLimit)
+    }
 
     /// The line that a client receives: an uppercase error code, followed by a sentence.
     public var message: String { String(decoding: text, as: UTF8.self) }
+
+    /// Compares the messages of two errors.
+    /// - Parameters:
+    ///   - lhs: An error.
+    ///   - rhs: Another error.
+    public static func == (lhs: KVError, rhs: KVError) -> Bool { lhs.text == rhs.text }
+
+    /// Hashes the message.
+    /// - Parameter hasher: The hasher that receives the message.
+    public func hash(into hasher: inout Hasher) { hasher.combine(text) }
 }
 
 extension KVError {
@@ -45,7 +69,7 @@ extension KVError {
     )
     /// Matching a pattern was aborted, because it needed too many comparisons.
     static let patternTooLong = KVError(
-        "ERR pattern is too expensive to match; use a shorter or simpler pattern")
+        limit: "ERR pattern is too expensive to match; use a shorter or simpler pattern")
     /// The reply exceeds the size limit for replies.
     package static let replyTooLarge = KVError(
         "TOOLARGE reply exceeds the limit of \(KVStore.maximumReplyBytes) bytes; request fewer elements"
@@ -57,11 +81,11 @@ extension KVError {
     )
     /// The memory limit is reached. The text omits "not executed", because a script may have written before it fails.
     package static let outOfMemory = KVError(
-        "OOM command not allowed when used memory > 'maxmemory'")
+        limit: "OOM command not allowed when used memory > 'maxmemory'")
 
     /// A logged read has no memory for its reply, because the value grew between proposing and applying the read.
     package static let noRoomForAnswer = KVError(
-        "BUSY not enough memory for the reply, try again later; not executed")
+        limit: "BUSY not enough memory for the reply, try again later; not executed")
 
     /// A key or another argument exceeds its size limit.
     package static func tooLarge(limit: Int) -> KVError {
@@ -83,23 +107,28 @@ extension KVError {
     )
     /// The inputs of a set operation have too many members together.
     static let tooManyMembers = KVError(
-        "ERR the input sets have more than \(Combination.mostMembers) members in total; combine fewer sets at a time"
+        limit:
+            "ERR the input sets have more than \(Combination.mostMembers) members in total; combine fewer sets at a time"
     )
     /// The sources of `BITOP` have too many bytes together.
     static let tooManyBits = KVError(
-        "ERR the source values of BITOP have more than \(KVStore.maximumBitOperationBytes) bytes in total; combine fewer keys at a time"
+        limit:
+            "ERR the source values of BITOP have more than \(KVStore.maximumBitOperationBytes) bytes in total; combine fewer keys at a time"
     )
     /// `BITFIELD` has too many operations.
     static let tooManyBitFields = KVError(
-        "ERR BITFIELD accepts at most \(KVStore.maximumBitFields) operations; split it into smaller commands"
+        limit:
+            "ERR BITFIELD accepts at most \(KVStore.maximumBitFields) operations; split it into smaller commands"
     )
     /// `XREAD` or `XREADGROUP` names too many streams.
     static let tooManyStreams = KVError(
-        "ERR XREAD and XREADGROUP accept at most \(StreamRequest.mostStreams) streams; read fewer streams at a time"
+        limit:
+            "ERR XREAD and XREADGROUP accept at most \(StreamRequest.mostStreams) streams; read fewer streams at a time"
     )
     /// The messages of one log entry have too many bytes together.
     static let tooManyMessages = KVError(
-        "ERR the messages published by one script exceed the limit of \(News.mostMessageBytes) bytes"
+        limit:
+            "ERR the messages published by one script exceed the limit of \(News.mostMessageBytes) bytes"
     )
 
     /// A command has the wrong number of arguments.

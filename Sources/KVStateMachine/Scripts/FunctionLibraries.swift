@@ -34,7 +34,7 @@ struct FunctionLibraries {
             do throws(LuaSyntaxError) {
                 compiled = try LuaLibrary(text, on: &machine.lua, meter: &meter)
             } catch {
-                throw KVError(text: error.message)
+                throw KVError(text: error.message, isLimit: error.isLimit)
             }
             self.text = text
             size = compiled.functions.reduce(text.count) {

@@ -121,7 +121,7 @@ struct ScriptCache: Sendable {
         do throws(LuaSyntaxError) {
             return try LuaScript(text, in: revision, meter: &meter)
         } catch {
-            throw KVError(text: error.message)
+            throw KVError(text: error.message, isLimit: error.isLimit)
         }
     }
 

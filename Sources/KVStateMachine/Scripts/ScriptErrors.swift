@@ -16,7 +16,8 @@ extension KVError {
     )
 
     static let scriptDisplaced: KVError = KVError(
-        "BUSY the script was stopped early, because a script before it was too large: retry later"
+        limit:
+            "BUSY the script was stopped early, because a script before it was too large: retry later"
     )
 
     static func scriptMemory(for purpose: String, _ limits: LuaLimits) -> KVError {
@@ -58,10 +59,11 @@ extension KVError {
     static func transactionOutOfSteps(_ revision: LuaRevision) -> KVError {
         switch revision {
         case .original:
-            KVError("ERR the scripts and libraries of this transaction have taken too long")
+            KVError(limit: "ERR the scripts and libraries of this transaction have taken too long")
         case .boundedWork, .boundedCompilation, .largeScripts:
             KVError(
-                "ERR Scripts in this transaction exceeded their shared step limit. Split the transaction"
+                limit:
+                    "ERR Scripts in this transaction exceeded their shared step limit. Split the transaction"
             )
         }
     }

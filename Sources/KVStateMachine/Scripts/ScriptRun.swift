@@ -141,7 +141,7 @@ struct ScriptRun: StoreWork {
     private func answer(_ reply: KVReply, _ semantics: Semantics) {
         let reply: KVReply = workspace?.finish(with: reply) ?? reply
         if case .integer(let number) = reply { return machine.lua.answer(.integer(number)) }
-        if case .error(let error) = reply, error.isOwnLimit { machine.lua.noteLimit(error.text) }
+        if let error = reply.limitError(under: semantics) { machine.lua.noteLimit(error.text) }
         let count = reply.itemCount
         machine.lua.charge(
             count * (costs.item + surcharge) + reply.valueBytes / costs.replyBytesPerStep)
@@ -272,7 +272,7 @@ struct ScriptRun: StoreWork {
         var encoded: KVCommand = try KVCommand(command, words, version: store.version)
         if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }
         if command.spec.usesIndexes, store.isSharded {
-            throw own(KVError("ERR scripts cannot use the indexes of a sharded cluster"))
+            throw own(KVError(limit: "ERR scripts cannot use the indexes of a sharded cluster"))
         }
         if let sharding = store.sharding {
             do throws(KVError) {

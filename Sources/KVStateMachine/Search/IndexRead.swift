@@ -252,12 +252,13 @@ final class IndexRead: DetachedRead {
     /// Keeps a replicated read from building an index that cannot fit. All members agree on the outcome: once the changed keys have
     /// been read, an index only grows, to the same size everywhere.
     private func checkSize(in store: borrowing KVStore) throws(KVError) {
-        guard isReplicated,
+        guard isReplicated, !store.limits.areLifted,
             BackgroundIndexing.exceedsLimits(
                 data: index.contents.byteCount, keys: index.contents.byteCount, of: store)
         else { return }
         throw KVError(
-            "OOM the index \(index.contents.definition.name.quoted) exceeds the memory limit: raise the limit or drop the index"
+            limit:
+                "OOM the index \(index.contents.definition.name.quoted) exceeds the memory limit: raise the limit or drop the index"
         )
     }
 
@@ -277,7 +278,11 @@ extension KVError {
             self.init(document: error)
             return
         }
-        self.init((error.isLimit ? "TOOLARGE " : "ERR ") + error.message)
+        switch error.kind {
+        case .invalid: self.init("ERR " + error.message)
+        case .tooLarge: self.init("TOOLARGE " + error.message)
+        case .restricted: self.init(limit: "ERR " + error.message)
+        }
     }
 
     fileprivate static let searchTooLarge: KVError = KVError(

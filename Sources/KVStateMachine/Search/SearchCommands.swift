@@ -222,10 +222,12 @@ enum SearchCommands: CommandFamily {
         }
         guard !deletes || !store.isSharded else {
             if store.semantics.has(.shardedGuarantees) {
-                throw KVError("ERR DD is not allowed inside a transaction in a sharded cluster")
+                throw KVError(
+                    limit: "ERR DD is not allowed inside a transaction in a sharded cluster")
             }
             throw KVError(
-                "ERR DD is not available in a sharded cluster: delete the keys, then drop the index"
+                limit:
+                    "ERR DD is not available in a sharded cluster: delete the keys, then drop the index"
             )
         }
         var catalog: IndexCatalog = store.search.catalog

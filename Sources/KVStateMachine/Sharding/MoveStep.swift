@@ -117,11 +117,13 @@ private struct MoveSource {
         guard let move = state.slots.outgoing, move.id == id, move.stage == .frozen else {
             throw .outdatedStep
         }
+        let swappedAt: UInt64 = store.databases.read(move.slots.database) { $0.swappedAt.rawValue }
+        let reportsSwap: Bool =
+            move.slots.database != 0 || swappedAt > 0 && store.semantics.has(.swapRevisions)
         let handover: Handover = Handover(
             source: state.slots.group, slots: move.slots, time: store.now,
             revision: store.index.rawValue, logIndex: store.logIndex.rawValue,
-            swappedAt: move.slots.database == 0
-                ? nil : store.databases.read(move.slots.database) { $0.swappedAt.rawValue },
+            swappedAt: reportsSwap ? swappedAt : nil,
             offset: store.clock.setting.offset == 0 ? nil : store.clock.setting.offset)
         state.slots.outgoing?.stage = .released(handover)
         state.slots.owners.assign(move.slots, to: .elsewhere)

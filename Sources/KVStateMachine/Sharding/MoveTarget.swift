@@ -83,7 +83,9 @@ struct MoveTarget {
             }
         }
         store.search.endMove()
-        let adoption: SlotAdoption = SlotAdoption(slots: handover.slots[...])
+        let adoption: SlotAdoption = SlotAdoption(
+            slots: handover.slots[...],
+            handover: store.semantics.has(.swapRevisions) ? handover : nil)
         return shift == 0 ? adoption : StagedTimeShift(by: shift, then: adoption)
     }
 
@@ -175,6 +177,8 @@ struct MoveTarget {
 /// Moves the staged keys into their database. Each keeps its revision and its expiry time.
 struct SlotAdoption: StoreWork {
     var slots: Slice<SlotRange>
+    /// nil if the revisions that the keys store need no correction.
+    var handover: Handover?
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         if slots.base.database != 0 {
@@ -193,8 +197,21 @@ struct SlotAdoption: StoreWork {
                 continue
             }
             steps -= 1
-            store.databases.first.adoptArrived(entry, as: Key(entry.key), deadline: deadline)
+            store.databases.first.adoptArrived(
+                entry, as: Key(entry.key), deadline: deadline,
+                revision: handover?.revision(of: entry) ?? entry.revision)
         }
         return .ok
+    }
+}
+
+extension Handover {
+    /// The low bits of the revision that a key had in the source. See ``Keyspace/revision(of:)``.
+    ///
+    /// Database 0 mixes the keys of many sources, so a swap in the source has to be recorded in each key.
+    fileprivate func revision(of entry: Entry) -> UInt32 {
+        let written: UInt64 =
+            revision &- UInt64(UInt32(truncatingIfNeeded: revision) &- entry.revision)
+        return UInt32(truncatingIfNeeded: max(written, min(revision, swappedAt ?? 0)))
     }
 }

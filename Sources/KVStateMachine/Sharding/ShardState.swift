@@ -87,7 +87,7 @@ package struct Handover: Codable, Equatable, Sendable {
     let revision: UInt64
     /// The entry of the source's log that released the slots.
     package internal(set) var logIndex: UInt64
-    /// ``Keyspace/swappedAt`` of a database that moves; nil for hash slots.
+    /// ``Keyspace/swappedAt`` of the source. For hash slots, it is nil if database 0 was never swapped.
     var swappedAt: UInt64?
     /// The source's ``ClockSetting/offset``; nil for 0.
     var offset: Int64?

@@ -119,26 +119,30 @@ extension CommandID {
 
 extension KVError {
     package static let crossSlot: KVError = KVError(
-        "CROSSSLOT Keys in request don't hash to the same slot")
+        limit: "CROSSSLOT Keys in request don't hash to the same slot")
     /// Before ``StoreFeature/shardedDatabases``.
     package static let onlyDatabase0: KVError = KVError(
-        "ERR a sharded cluster has only database 0")
+        limit: "ERR a sharded cluster has only database 0")
     /// For a command that was admitted just before the cluster became sharded.
     package static let notRouted: KVError = KVError(
         "TRYAGAIN the cluster has become sharded: reconnect and retry; not executed")
     static let sortPattern: KVError = KVError(
-        "ERR in a sharded cluster, the BY and GET patterns of SORT need the hash tag of the sorted key"
+        limit:
+            "ERR in a sharded cluster, the BY and GET patterns of SORT need the hash tag of the sorted key"
     )
     static let foreignKeyInScript: KVError = KVError(
-        "ERR Script attempted to access a key outside the slot of its declared keys: declare a key, and give all keys the same hash tag"
+        limit:
+            "ERR Script attempted to access a key outside the slot of its declared keys: declare a key, and give all keys the same hash tag"
     )
     static let otherDatabaseInScript: KVError = KVError(
-        "ERR in a sharded cluster, a script can use only the database in which it was called")
+        limit: "ERR in a sharded cluster, a script can use only the database in which it was called"
+    )
     static let database0InScript: KVError = KVError(
-        "ERR a script cannot list or count the keys of database 0, which is sharded: use one of the databases 1 to 15"
+        limit:
+            "ERR a script cannot list or count the keys of database 0, which is sharded: use one of the databases 1 to 15"
     )
     static let flushInScript: KVError = KVError(
-        "ERR scripts cannot flush a sharded cluster")
+        limit: "ERR scripts cannot flush a sharded cluster")
     package static let noSession: KVError = KVError(
         "NOSESSION the session is unknown, expired or closed: open a new one with KV.SESSION NEW; not executed"
     )
@@ -146,7 +150,7 @@ extension KVError {
         "IDEMMISMATCH the idempotency token was already used for a different command: use a new token for each command; not executed"
     )
     static let retryRecordsFull: KVError = KVError(
-        "BUSY this group's table of retry records is full: retry later; not executed")
+        limit: "BUSY this group's table of retry records is full: retry later; not executed")
     static let acknowledged: KVError = KVError(
         "ACKNOWLEDGED this sequence number was already acknowledged and its reply discarded: use a higher number for a new write; not executed again"
     )

@@ -47,6 +47,11 @@ struct DataLimits {
     /// It lets an admitted transaction or script finish. It is the same on all members, and never changes. Tests use
     /// less.
     var margin: Int = 64 << 20
+    /// True while a group runs its part of a transaction that is certain to commit. It is not part of the state.
+    ///
+    /// The part has passed its trial, but other clients may since have added data, published messages or lowered a
+    /// setting. Every limit that depends on more than the locked keys must let the part through.
+    var areLifted: Bool = false
 
     /// The contribution to the state hash.
     var digest: UInt64 {
@@ -61,7 +66,7 @@ struct DataLimits {
         let command: CommandID = call.command
         let isUnmeasured: Bool =
             command.expands ? !command.isScript : call.turn > 0 && command.makesDataGrow
-        guard isUnmeasured else { return false }
+        guard isUnmeasured, !areLifted else { return false }
         let limit: Int = entry.index == databases.first.clock.index ? min(data, entry.bytes) : data
         let size: Int = databases.datasetBytes - margin
         return size > limit && size - Self.exemptBytes(in: databases).data > limit

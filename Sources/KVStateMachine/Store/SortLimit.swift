@@ -6,6 +6,8 @@
 /// again at each replay. It follows from the limits in the log, so all members refuse the same commands.
 final class SortLimit {
     private var bytes: Int = .max
+    /// See ``DataLimits/areLifted``.
+    var isLifted: Bool = false
 
     /// In logs of release 0.3.0, a group has only its share of a node's memory, which may be very small.
     private static var minimumBytes: Int { 16 << 20 }
@@ -21,6 +23,7 @@ final class SortLimit {
     /// - Throws: If the elements do not fit.
     @discardableResult
     func admit(_ count: Int, of elements: Elements) throws(KVError) -> Int {
+        guard !isLifted else { return .max }
         guard bytes < .max, count > 0 else { return bytes }
         let needed: Int = count * (elements.byteCount / elements.count + Self.bytesPerElement)
         guard needed <= bytes else { throw refusal }

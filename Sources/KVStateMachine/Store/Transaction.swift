@@ -146,6 +146,8 @@ struct TransactionProgress {
         case whole
         /// One group's part of a transaction across groups, which cannot be undone by itself.
         case part
+        /// A part of a transaction that is certain to commit. See ``DataLimits/areLifted``.
+        case decided
         /// A part that is always undone: see ``TrialRun``.
         case trial
     }
@@ -165,6 +167,8 @@ struct TransactionProgress {
     private var savepoint: TransactionSavepoint?
     /// Set when the commands have ended. An error undoes them.
     private var outcome: KVReply?
+    /// The size of the data after the commands of a trial, before they were undone.
+    private(set) var finalBytes: Int = 0
 
     init(_ scope: Scope = .whole) { self.scope = scope }
 
@@ -182,16 +186,17 @@ struct TransactionProgress {
     ) -> KVReply? {
         if !exchange(&hasBegun, with: true) {
             (store.scripting.transactionSteps, store.scripting.growth) = (0, ScriptGrowth())
-            if scope != .part, store.semantics.has(.scriptRollback) {
+            if scope == .whole || scope == .trial, store.semantics.has(.scriptRollback) {
                 savepoint = TransactionSavepoint(for: call, isPart: scope == .trial, in: store)
             }
         } else if position == 0, store.semantics.lacks(.scriptRollback) {
             store.scripting.transactionSteps = 0
         }
-        if scope != .whole { store.sharding?.isRunningPart = true }
-        defer { if scope != .whole { store.sharding?.isRunningPart = false } }
+        if scope != .whole { setRunningPart(true, in: &store) }
+        defer { if scope != .whole { setRunningPart(false, in: &store) } }
         guard let reply = outcome ?? executeItems(of: call, steps, on: &store) else { return nil }
         store.scripting.transactionSteps = nil
+        if scope == .trial, outcome == nil { finalBytes = store.databases.datasetBytes }
         let isUndone: Bool = if case .error = reply { true } else { scope == .trial }
         var left: Int = max(1, steps)
         if savepoint?.end(undoing: isUndone, &left, in: &store) ?? true { return reply }
@@ -199,20 +204,30 @@ struct TransactionProgress {
         return nil
     }
 
+    private func setRunningPart(_ isRunning: Bool, in store: inout KVStore) {
+        store.sharding?.isRunningPart = isRunning
+        guard scope == .decided, store.semantics.has(.atomicLimits) else { return }
+        (store.limits.areLifted, store.databases.first.sortLimit.isLifted) = (isRunning, isRunning)
+    }
+
     /// The error of the last command, if that command has hit one of kvd's limits.
     private func limitError(of command: CommandID, in store: inout KVStore) -> KVError? {
         if let error = store.scripting.limitError.take() { return error }
-        guard case .error(let error) = replies.last else { return nil }
+        guard let reply = replies.last else { return nil }
         // The part may batch the transactions of several clients. Fail it, because run one by one they get all their
         // replies.
-        if hasDroppedReply, scope != .whole, store.semantics.has(.transactionBatches) {
+        if hasDroppedReply, reply.isError, scope != .whole, store.semantics.has(.transactionBatches)
+        {
             return .replyTooLarge
         }
         if hasDroppedReply, command.kind == .read { return nil }
-        // A script can return any text. Only the refusal to compile it comes without ``ScriptEngine/limitError``.
-        let isLimit: Bool =
-            command.isScript ? error == .transactionOutOfSteps(.largeScripts) : error.isOwnLimit
-        return isLimit ? error : nil
+        // Version 16 goes by the text, and a script can return any text.
+        if command.isScript, store.semantics.lacks(.atomicLimits),
+            reply != .error(.transactionOutOfSteps(.largeScripts))
+        {
+            return nil
+        }
+        return reply.limitError(under: store.semantics)
     }
 
     /// Executes a transaction without a pause.
@@ -289,6 +304,9 @@ struct TransactionProgress {
     }
 
     private mutating func add(_ reply: KVReply, to command: CommandID, _ semantics: Semantics) {
+        assert(
+            command.canMeetLimit(.current) || reply.limitError(under: .current) == nil,
+            "'\(command.name)' is declared unlimited, but has replied \(reply)")
         // The slicing decides whether an oversized read is refused before it is copied or only here. Both must count
         // alike.
         let isRefused = command.kind == .read && reply == .error(.replyTooLarge)

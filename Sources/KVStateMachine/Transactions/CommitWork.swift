@@ -8,7 +8,7 @@ struct CommitWork: StoreWork {
     private let lock: TransactionLock
     private let table: TransactionTable
     private var results: ArraySlice<KeyResult>
-    private var progress: TransactionProgress = TransactionProgress(.part)
+    private var progress: TransactionProgress = TransactionProgress(.decided)
     private var hasReplayed: Bool = false
     private let repeatable: RepeatableRun
 
@@ -33,7 +33,7 @@ struct CommitWork: StoreWork {
         }
         if !hasReplayed {
             guard run(step.replays, at: step.time, steps, on: &store) != nil else { return nil }
-            (hasReplayed, progress) = (true, TransactionProgress(.part))
+            (hasReplayed, progress) = (true, TransactionProgress(.decided))
         }
         guard let reply = run(lock.part.commands, at: lock.time, steps, on: &store) else {
             return nil
@@ -46,15 +46,16 @@ struct CommitWork: StoreWork {
         return StepOutcome.committed(reply).reply
     }
 
-    /// Repeats the home's calls with the data limit lifted. They have passed that limit already, and must not fail now.
+    /// Repeats the home's calls with its time and random numbers.
     private mutating func repeatCalls(_ steps: Int, on store: inout KVStore) -> Bool {
+        // Machine version 16 lifts only the data limit, and only for these calls.
         let margin: Int = exchange(&store.limits.margin, with: .max / 2)
         defer { store.limits.margin = margin }
         let (repeatable, calls): (RepeatableRun, KVCommand) = (repeatable, step.replays)
         guard
             repeatable.slice(on: &store, { run(calls, at: repeatable.time, steps, on: &$0) }) != nil
         else { return false }
-        (hasReplayed, progress) = (true, TransactionProgress(.part))
+        (hasReplayed, progress) = (true, TransactionProgress(.decided))
         return true
     }
 

@@ -15,7 +15,7 @@ struct DecisionWork: StoreWork {
     private let repeatable: RepeatableRun?
     private var commits: [TransactionStep.Commit]
     private var imports: ArraySlice<(participant: Int, image: KeyImage)>
-    private var progress: TransactionProgress = TransactionProgress(.part)
+    private var progress: TransactionProgress
     private var reply: KVReply?
     private var releasedCount: Int = 0
 
@@ -44,6 +44,7 @@ struct DecisionWork: StoreWork {
         workspace =
             hasScripts || !imports.isEmpty
             ? Workspace(state, for: step, in: &store) : nil
+        progress = TransactionProgress(workspace == nil ? .decided : .part)
         (state.workspace, state.scriptSlots) = (
             workspace, hasScripts ? Set(CommandKeys(of: step.part.commands).slots) : nil
         )

@@ -16,8 +16,8 @@ package struct TransactionLock {
     /// The cluster time at which it was taken.
     package let time: Int64
     let part: TransactionStep.Part
-    /// The size of its keys, commands and exported values.
-    package let byteCount: UInt32
+    /// The size of its keys, commands and exported values. Under a data limit, it includes what the commands will add.
+    package fileprivate(set) var byteCount: UInt32
     var suspended: [SuspendedExpiry] = []
     /// Set for the lock of a pipeline, whose part is empty. Its keys can expire and be evicted.
     package var pipeline: PipelineLock?
@@ -106,6 +106,13 @@ package struct LockTable {
             if key.isWhole { byDatabase[key.database] = lock.id }
         }
         for slot in lock.slots { bySlot[slot, default: []].append(lock.id) }
+    }
+
+    mutating func addBytes(_ count: Int, to id: TransactionID) {
+        guard let old = locks[id]?.byteCount else { return }
+        let new: UInt32 = UInt32(clamping: Int(old) + count)
+        locks[id]?.byteCount = new
+        byteCount += Int(new - old)
     }
 
     mutating func remove(_ id: TransactionID) -> TransactionLock? {

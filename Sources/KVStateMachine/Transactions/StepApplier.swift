@@ -54,8 +54,15 @@ struct StepApplier {
         let reply: KVReply = prepare(step, in: store)
         let prepared: any StoreWork = CallTrial(step, reply: reply) ?? FinishedWork(reply: reply)
         guard !wasLocked, table.locks[step.id] != nil else { return prepared }
-        var trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
-            guard let limit else { return prepared }
+        var trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) {
+            limit, growth, store in
+            guard let limit else {
+                // The data limit cannot stop the commit, so the limit on open transactions bounds what they will add.
+                if store.limits.data > 0, store.semantics.has(.atomicLimits) {
+                    table.locks.addBytes(growth, to: step.id)
+                }
+                return prepared
+            }
             table.unlock(step.id, in: &store.databases)
             return FinishedWork(reply: StepOutcome.ended(.error(limit)).reply)
         }
@@ -64,7 +71,8 @@ struct StepApplier {
     }
 
     private func start(_ step: TransactionStep.Decide, in store: inout KVStore) -> any StoreWork {
-        let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) { limit, store in
+        let trial: TrialRun? = TrialRun(of: step.part.commands, store.semantics) {
+            limit, _, store in
             guard let limit else { return DecisionWork(step, state, in: &store) }
             return FinishedWork(reply: StepOutcome.ended(.error(limit)).reply)
         }

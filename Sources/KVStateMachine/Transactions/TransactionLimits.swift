@@ -35,18 +35,22 @@ extension KVError {
         "name at most \(TransactionLimits.keyCount) keys, of \(TransactionLimits.keyBytes) bytes in total"
     )
     static let allKeysInScript: KVError = KVError(
-        "ERR a script with keys in several slots cannot list, count or flush all keys")
+        limit: "ERR a script with keys in several slots cannot list, count or flush all keys")
     package static let tooManyUndeclaredKeys: KVError = KVError(
-        "ERR the script uses more than \(TransactionLimits.undeclaredKeys) undeclared keys in other groups: declare them, or give all keys the same hash tag; not executed"
+        limit:
+            "ERR the script uses more than \(TransactionLimits.undeclaredKeys) undeclared keys in other groups: declare them, or give all keys the same hash tag; not executed"
     )
     static let undeclaredKey: KVError = KVError(
-        "ERR Script attempted to access a key outside the slots of its declared keys: declare the key, or give it the hash tag of a declared key"
+        limit:
+            "ERR Script attempted to access a key outside the slots of its declared keys: declare the key, or give it the hash tag of a declared key"
     )
     static let patternAcrossGroups: KVError = KVError(
-        "ERR SORT with BY or GET patterns cannot run across groups: give all keys the same hash tag; not executed"
+        limit:
+            "ERR SORT with BY or GET patterns cannot run across groups: give all keys the same hash tag; not executed"
     )
     static let tooManyOpenTransactions: KVError = KVError(
-        "BUSY a group has \(TransactionLimits.openBytes) bytes of open transactions: retry later; not executed"
+        limit:
+            "BUSY a group has \(TransactionLimits.openBytes) bytes of open transactions: retry later; not executed"
     )
     package static let transactionReplyLost: KVError = KVError(
         "REPLYGONE the transaction was applied, but its reply was too long to keep: do not repeat the write"

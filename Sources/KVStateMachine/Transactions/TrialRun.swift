@@ -4,10 +4,11 @@ import Raft
 
 /// Runs one group's part of a transaction and undoes it, to find out before the decision whether it meets a limit of kvd.
 ///
-/// The real run has the same keys and the same time, so it meets no limit that the trial has not met.
+/// The real run has the same keys and the same time, and the limits that depend on anything else are lifted for it. So it
+/// meets no limit that the trial has not met.
 struct TrialRun: StoreWork {
-    /// Continues the step, given the error of the limit that was met.
-    typealias Continuation = (KVError?, inout KVStore) -> any StoreWork
+    /// Continues the step, given the error of the limit that was met, and the bytes of data that the part adds.
+    typealias Continuation = (KVError?, _ growth: Int, inout KVStore) -> any StoreWork
 
     /// The longest allowed reply. A longer one counts as meeting a limit.
     var maximumReplyBytes: Int = .max
@@ -35,7 +36,8 @@ struct TrialRun: StoreWork {
             guard let reply else { return nil }
             var limit: KVError? = reply.valueBytes > maximumReplyBytes ? .replyTooLarge : nil
             if case .error(let error) = reply { limit = error }
-            rest = continuation(limit, &store)
+            rest = continuation(
+                limit, max(0, progress.finalBytes - store.databases.datasetBytes), &store)
         }
         return rest?.proceed(&steps, on: &store)
     }

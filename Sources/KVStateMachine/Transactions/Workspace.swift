@@ -370,9 +370,12 @@ final class Workspace {
     }
 
     private func hasChanged(_ copy: WorkspaceKey, in store: borrowing KVStore) -> Bool {
-        guard !copy.key.isWhole else { return replaced.contains(copy.key.database) }
-        return !copy.events.isEmpty
-            || entry(of: copy, in: store).map { $0.stateDigest(KeyHash($0.key)) } != copy.digest
+        let isReplaced: Bool = replaced.contains(copy.key.database)
+        guard !copy.key.isWhole else { return isReplaced }
+        let digest: UInt64? = entry(of: copy, in: store).map { $0.stateDigest(KeyHash($0.key)) }
+        // A swap changes a key even if the other database had an equal value.
+        let isSwapped: Bool = isReplaced && digest != nil && semantics.has(.swapRevisions)
+        return isSwapped || !copy.events.isEmpty || digest != copy.digest
     }
 
     private func entry(of copy: WorkspaceKey, in store: borrowing KVStore) -> Entry? {

@@ -1,33 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftLua
-
-// These error texts are replicated behavior, because they decide whether a script or transaction is undone.
-extension KVError {
-    /// True if the error comes from a limit of kvd, so Redis would have run the command.
-    ///
-    /// The error of a new limit should begin with `TOOLARGE`.
-    package var isOwnLimit: Bool {
-        Self.limitPrefixes.contains { text.starts(with: $0) } || Self.otherLimits.contains(self)
-            || Self.limitSuffixes.contains { text.suffix($0.count).elementsEqual($0) }
+extension KVReply {
+    /// The limit of kvd that the command has met, if any. It undoes the command's script or transaction.
+    func limitError(under semantics: Semantics) -> KVError? {
+        guard semantics.has(.atomicLimits) else {
+            guard case .error(let error) = self, error.isLimitInVersion16 else { return nil }
+            return error
+        }
+        // A command that stops halfway, such as `BF.MADD`, ends its array with the error.
+        if case .array(let replies) = self, case .error(let error) = replies.last {
+            return error.isLimit ? error : nil
+        }
+        guard case .error(let error) = self, error.isLimit else { return nil }
+        return error
     }
 
-    private static let limitPrefixes: [[UInt8]] = [
-        "TOOLARGE ", "OOM the index ", "ERR Bad data format: it has ", "ERR FUNCTION LOAD timeout",
-        "ERR PREFIX needs an integer",
-        "ERR DIM needs an integer",
-    ].map { Array($0.utf8) }
+    /// Restores the ``limitError(under:)`` of a decoded reply, because only the text of an error is encoded.
+    var markedAsLimit: KVReply {
+        if case .array(let replies) = self, case .error(let error) = replies.last {
+            return .array(replies.dropLast() + [.error(KVError(text: error.text, isLimit: true))])
+        }
+        guard case .error(let error) = self else { return self }
+        return .error(KVError(text: error.text, isLimit: true))
+    }
+}
 
-    private static let limitSuffixes: [[UInt8]] = [
-        "the number is too long", "characters, with its repetitions written out",
-    ].map { Array($0.utf8) }
-
-    private static let otherLimits: [KVError] = [
-        .patternTooLong, .tooManyMembers, .tooManyBits, .tooManyBitFields, .tooManyStreams,
-        .tooManyMessages, .outOfMemory, .transactionOutOfSteps(.largeScripts),
-        .stringTooLong(0, .current), .bitOffset(0, .current),
-    ]
-
+extension KVError {
     /// The maximum length of a string in Redis.
     private static var redisValueBytes: Int64 { 512 << 20 }
 
@@ -47,7 +45,8 @@ extension KVError {
     }
 
     private static func beyondString(_ text: String, isOwn: Bool) -> KVError {
-        KVError(isOwn ? "\(text): a string has at most \(KVStore.maximumValueBytes) bytes" : text)
+        guard isOwn else { return KVError(text) }
+        return KVError(limit: "\(text): a string has at most \(KVStore.maximumValueBytes) bytes")
     }
 
     /// The reply after this error has undone a script. It must not end in "not executed", which lets clients retry.

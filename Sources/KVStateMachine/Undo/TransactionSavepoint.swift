@@ -9,24 +9,12 @@ struct TransactionSavepoint {
     /// copy, each use of a script would copy it.
     private var definitions: (scripts: ScriptCache, libraries: FunctionLibraries, flushes: UInt64)?
 
-    /// Whether each command is a write that cannot meet a limit once it is in the log, indexed by ``CommandID/place``.
-    ///
-    /// A transaction of only such commands is never undone, so it avoids the cost of a savepoint.
-    private static let isUnlimited: [Bool] = {
-        let names: [Substring] = """
-            set setex psetex setnx mset incr incrby decr decrby incrbyfloat del unlink expire pexpire expireat pexpireat \
-            persist hset hmset hsetnx hdel hincrby hincrbyfloat lpush rpush lrem ltrim sadd srem zadd zincrby zrem \
-            zremrangebyscore zremrangebyrank xack xdel flushdb flushall
-            """.split(separator: " ")
-        return CommandID.all.map { names.contains($0.name[...]) }
-    }()
-
     static func canMeetLimit(_ transaction: CommandCall, _ semantics: Semantics) -> Bool {
         var rest: CommandCall = transaction
         while !rest.isEmpty {
             guard case .command(let call) = rest.item() else { continue }
             if call.command.kind == .read, semantics.lacks(.readTrials) { continue }
-            if !isUnlimited[Int(call.command.place)] { return true }
+            if call.command.canMeetLimit(semantics) { return true }
         }
         return false
     }
@@ -36,11 +24,12 @@ struct TransactionSavepoint {
     init?(for transaction: CommandCall, isPart: Bool, in store: borrowing KVStore) {
         var rest: CommandCall = transaction
         var (writes, isLimited, defines): (Bool, Bool, Bool) = (isPart, false, false)
+        let semantics: Semantics = store.semantics
         rest.position = 0
         while !rest.isEmpty {
             guard case .command(let call) = rest.item() else { continue }
             if call.command.kind != .read { writes = true }
-            if Self.isUnlimited[Int(call.command.place)] { continue }
+            guard call.command.canMeetLimit(semantics) else { continue }
             isLimited = true
             if call.command.isScripting, !call.command.isScript { defines = true }
         }
@@ -59,5 +48,16 @@ struct TransactionSavepoint {
             store.sharding?.scriptFlushes = flushes
         }
         return keys.end(undoing: isUndone, &steps, in: &store)
+    }
+}
+
+extension CommandID {
+    /// False for a write that cannot meet a limit once it is in the log.
+    ///
+    /// A transaction of only such commands is never undone, so it avoids the cost of a savepoint.
+    func canMeetLimit(_ semantics: Semantics) -> Bool {
+        let flags: CommandFlags = spec.flags
+        return !flags.contains(.unlimited)
+            || flags.contains(.expands) && semantics.has(.atomicLimits)
     }
 }

@@ -56,6 +56,13 @@ import Testing
         #expect(throws: KVError.self) { try KVCommand("BITOP", "NOT", "d", "a", "b") }
     }
 
+    @Test(arguments: [16, 17] as [UInt32])
+    func `from version 17 on, an operation of BITFIELD has only one name`(version: UInt32) throws {
+        kv.version = MachineVersion(version)
+        let reply = try kv.script("return redis.pcall('BITFIELD', 'k', 'GET', 'SET', 'u8', 0)")
+        #expect(reply.isError == (version == 17))
+    }
+
     @Test func `BITFIELD keeps numbers of any width, and does as told when they get too large`()
         throws
     {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftNumerics
 import Testing
@@ -116,6 +117,57 @@ import Testing
             try bench[2].run(command(2, "MGET a b c"))
                 == .array([.null, .bytes("2".bytes), .bytes("3".bytes)]))
         #expect(!bench.hasOpenTransactions)
+        bench.check()
+    }
+
+    @Test(arguments: [GroupBench.Disturbance.restore, .capture])
+    func `keys keep the revisions that a swap gave them when their slots move`(
+        _ disturbance: GroupBench.Disturbance
+    ) throws {
+        let (directory, keys) = (GroupBench(), ["swapped", "written"])
+        for database: UInt8 in [0, 1] {
+            try directory.apply(command(database, "MSET swapped \(database) written \(database)"))
+        }
+        try directory.apply(command(0, "SWAPDB 0 1"))
+        try directory.apply(command(0, "SET written later"))
+        try directory.require(KVCommand(DirectoryChange.enable(groups: 2, replicas: 1)))
+        let revisions = keys.map(directory.revision)
+        #expect(revisions == [3, 4])
+        var source = directory
+        for number: GroupNumber in [1, 2] {
+            let target = try GroupBench.dataGroup(number)
+            target.disturbance = disturbance
+            try MoveBench(from: source, to: target, id: 2 + UInt32(number)).finish()
+            #expect(keys.map(target.revision) == revisions)
+            target.check()
+            source = target
+        }
+    }
+
+    @Test(
+        arguments: [
+            ["0 SWAPDB 0 2"], ["0 SWAPDB 0 2", "0 SWAPDB 0 2"], ["2 COPY KEY KEY DB 0 REPLACE"],
+            ["0 DEL KEY", "2 MOVE KEY 0"], ["0 RENAME {a}twin KEY"], ["0 RENAME {c}twin KEY"],
+            ["0 FLUSHDB", "2 COPY KEY KEY DB 0"],
+            ["0 DEL {a}twin", "0 RESTORE KEY 0 DUMP REPLACE"],
+        ], quickSample(["a", "b", "c"]))
+    func `replacing a key with an equal value raises its revision`(lines: [String], key: String)
+        throws
+    {
+        let bench = try cluster()
+        try bench.run(command(0, "MSET \(key) v {a}twin v {c}twin v"))
+        try bench[2].run(command(2, "SET \(key) v"))
+        guard case .bytes(let dump) = try bench.one("DUMP \(key)") else { throw KVError.noKey }
+        let placeholders: [[UInt8]: [UInt8]] = ["KEY".bytes: key.bytes, "DUMP".bytes: dump]
+        let commands = try lines.map { line in
+            let words = line.words.map { placeholders[$0] ?? $0 }
+            return try KVCommand(Array(words[1...]), database: words[0][0] - UInt8(ascii: "0"))
+        }
+        let revision = bench[key].revision(of: key)
+        try bench.run(KVCommand(atomically: commands))
+        #expect(try bench.one("GET \(key)") == .bytes("v".bytes))
+        #expect(bench[key].revision(of: key) > revision)
+        #expect(try bench.run(.multi("SET a 1", "SET b 1", watching: [(key, revision)])) == .unmet)
         bench.check()
     }
 

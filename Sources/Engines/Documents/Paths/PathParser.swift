@@ -227,7 +227,9 @@ private struct PathParser {
             return .compare(
                 subject, .matches(try RegularExpression(source, dialect, meter), dialect), pattern)
         } catch let error as DocumentError {
-            throw DocumentError(in: "path", at: start, error.message)
+            throw DocumentError(
+                in: "path", at: start, error.message,
+                error.kind == .invalid ? .invalid : .restricted)
         }
     }
 

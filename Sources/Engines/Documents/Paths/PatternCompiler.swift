@@ -30,11 +30,13 @@ struct PatternCompiler {
     }
 
     private static var tooLong: DocumentError {
-        error("exceeds \(maximumLength) characters, with its repetitions written out")
+        error("exceeds \(maximumLength) characters, with its repetitions written out", .restricted)
     }
 
-    private static func error(_ problem: String) -> DocumentError {
-        DocumentError("the regular expression \(problem)")
+    private static func error(_ problem: String, _ kind: DocumentError.Kind = .invalid)
+        -> DocumentError
+    {
+        DocumentError("the regular expression \(problem)", kind)
     }
 
     private mutating func take(_ word: String) -> Bool {
@@ -53,7 +55,7 @@ struct PatternCompiler {
 
     private mutating func readAlternatives(depth: Int) throws -> Program {
         guard depth <= DocumentLimits.pathDepth else {
-            throw Self.error("has too many nested groups")
+            throw Self.error("has too many nested groups", .restricted)
         }
         let outerCase: Bool = ignoresCase
         defer { ignoresCase = outerCase }
@@ -82,7 +84,7 @@ struct PatternCompiler {
     private mutating func readAtom(depth: Int) throws -> Program {
         if take("(") {
             guard take("?:") || rest.first != "?" else {
-                throw Self.error("supports only (?i) and (?:…) after '(?'")
+                throw Self.error("supports only (?i) and (?:…) after '(?'", .restricted)
             }
             let group: Program = try readAlternatives(depth: depth + 1)
             guard take(")") else { throw Self.error("lacks a ')'") }
@@ -143,7 +145,9 @@ struct PatternCompiler {
     private mutating func readClass() throws -> CharacterSet {
         var set: CharacterSet = CharacterSet(ranges: [], isInverted: take("^"))
         repeat {
-            guard rest.first != "[" else { throw Self.error("does not support '[' within '[…]'") }
+            guard rest.first != "[" else {
+                throw Self.error("does not support '[' within '[…]'", .restricted)
+            }
             var part: CharacterSet = try readCharacters()
             if let first = part.single, !rest.starts(with: "-]".unicodeScalars), take("-") {
                 guard let last = try readCharacters().single, first <= last else {
@@ -174,7 +178,7 @@ struct PatternCompiler {
         case "s", "S": set = isASCII ? CharacterSet(ranges: [9...13, 0x20...0x20]) : .space
         case "w", "W": set = isASCII ? .asciiWord : .word
         case "p" where !isASCII, "P" where !isASCII: set = try readCategory()
-        default: throw Self.error("does not support '\\\(next)'")
+        default: throw Self.error("does not support '\\\(next)'", .restricted)
         }
         return next < "a" ? set.complement : set
     }
@@ -188,7 +192,8 @@ struct PatternCompiler {
         meter.charge(16)
         let set: CharacterSet = .of([String(String.UnicodeScalarView(name))])
         guard !name.isEmpty, set.categories != 0, !hasBraces || take("}") else {
-            throw Self.error("supports only general categories after '\\p', such as {L} or {Lu}")
+            throw Self.error(
+                "supports only general categories after '\\p', such as {L} or {Lu}", .restricted)
         }
         return set
     }

@@ -167,7 +167,7 @@ struct Scanner {
         }
         let token: ByteSpan = bytes(from: start)
         guard token.count <= DocumentLimits.numberBytes else {
-            throw DocumentError(in: subject, at: start, "the number is too long")
+            throw DocumentError(in: subject, at: start, "the number is too long", .restricted)
         }
         var text: String { unsafe String(decoding: token.buffer, as: UTF8.self) }
         // Only a real number keeps the sign of -0.

@@ -24,7 +24,7 @@ struct BloomDecoder {
         guard layersLeft > 0 else {
             isDone = true
             guard header.itemCount == itemCount else { throw Self.malformed }
-            return header.problem.map(RDBElement.unsupported) ?? .filter(.header(header))
+            return header.problem.map { .unsupported($0.reason) } ?? .filter(.header(header))
         }
         layersLeft -= 1
         var layer: BloomHeader.Layer = BloomHeader.Layer()

@@ -51,7 +51,9 @@ struct Reducer {
         var arguments: Arguments = Arguments(words)
         if function != .count { inputs = [try arguments.next(for: option).withoutAtSign] }
         if function == .quantile { amount = try arguments.number(for: option, in: 0...1) }
-        if function == .sample { amount = Double(try arguments.integer(for: option, in: 1...1000)) }
+        if function == .sample {
+            amount = Double(try arguments.integer(for: option, in: 1...1000, excess: .invalid))
+        }
         if function == .first, arguments.take("BY") {
             inputs.append(try arguments.next(for: "BY").withoutAtSign)
             isDescending = !arguments.take("ASC") && arguments.take("DESC")

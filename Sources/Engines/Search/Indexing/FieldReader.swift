@@ -82,7 +82,8 @@ struct FieldReader {
 
     private mutating func count(_ bytes: Int) throws {
         guard bytes <= SearchLimits.documentBytes - byteCount else {
-            throw SearchError("the indexed values exceed \(SearchLimits.documentBytes) bytes")
+            throw SearchError(
+                "the indexed values exceed \(SearchLimits.documentBytes) bytes", .restricted)
         }
         byteCount += bytes
     }
@@ -102,7 +103,8 @@ struct FieldReader {
             let selector: PathSelector = PathSelector(Document(pages, meter))
             var steps: Int = SearchLimits.pathSteps - meter.total
             guard let found = try meter.slice(&steps, { try selector.select(path).value }) else {
-                throw SearchError("the paths take more than \(SearchLimits.pathSteps) steps")
+                throw SearchError(
+                    "the paths take more than \(SearchLimits.pathSteps) steps", .restricted)
             }
             for location in found {
                 let match: Match = selector.match(at: location)

@@ -63,7 +63,7 @@ extension ClauseParser {
     /// A run of several words matches if at most `distance` of them are missing, and at most as many others lie between them.
     func similar(to run: [[UInt8]], _ distance: Int, in scope: [Int]) throws -> Condition {
         guard run.joined().count <= 256 else {
-            throw scanner.error("a fuzzy word has at most 256 bytes")
+            throw scanner.error("a fuzzy word has at most 256 bytes", .restricted)
         }
         guard run.count > 1 else {
             let isStandalone: Bool =

@@ -178,8 +178,8 @@ final class ClauseParser {
         } while !scanner.take("]")
         do {
             return try condition(on: field, words)
-        } catch let error as SearchError where !error.isLimit {
-            throw scanner.error(error.message)
+        } catch let error as SearchError where error.kind != .tooLarge {
+            throw scanner.error(error.message, error.kind)
         }
     }
 
@@ -335,7 +335,8 @@ final class ClauseParser {
         case (let option, .near) where Self.tuningOptions.contains(option): break
         case (_, _):
             throw scanner.error(
-                "the attribute \(name.quoted) with \(value.quoted) is not supported here")
+                "the attribute \(name.quoted) with \(value.quoted) is not supported here",
+                .restricted)
         }
     }
 

@@ -21,7 +21,9 @@ struct QueryScanner {
     /// The next byte, without skipping anything.
     var current: Unicode.Scalar? { offset < text.count ? Unicode.Scalar(text[offset]) : nil }
 
-    func error(_ problem: String) -> SearchError { SearchError(at: offset, problem) }
+    func error(_ problem: String, _ kind: SearchError.Kind = .invalid) -> SearchError {
+        SearchError(at: offset, problem, kind)
+    }
 
     func expected(_ what: String) -> SearchError {
         let found: String =

@@ -139,7 +139,7 @@ package struct SearchRequest {
         case "DIALECT":
             dialect = try arguments.integer(for: option)
             guard dialect == 1 || dialect == 2 else {
-                throw SearchError("DIALECT \(dialect) is not supported; use 1 or 2")
+                throw SearchError("DIALECT \(dialect) is not supported; use 1 or 2", .restricted)
             }
         case "PARAMS":
             let words: [[UInt8]] = try arguments.list(for: option)
@@ -193,8 +193,9 @@ package struct SearchRequest {
             sort = (field.withoutAtSign, !arguments.take("ASC") && arguments.take("DESC"))
         case "LIMIT":
             let range: ClosedRange<Int> = 0...SearchLimits.results
-            let offset: Int = try arguments.integer(for: option, in: range)
-            page = offset..<offset + (try arguments.integer(for: option, in: range))
+            let offset: Int = try arguments.integer(for: option, in: range, excess: .invalid)
+            page =
+                offset..<offset + (try arguments.integer(for: option, in: range, excess: .invalid))
         default: return false
         }
         return true

@@ -23,14 +23,20 @@ struct Arguments {
         return word
     }
 
-    mutating func integer(for option: String, in range: ClosedRange<Int> = 0...Int.max) throws
+    /// - Parameter excess: The kind of the error for a number above the range.
+    mutating func integer(
+        for option: String, in range: ClosedRange<Int> = 0...Int.max,
+        excess: SearchError.Kind = .restricted
+    ) throws
         -> Int
     {
         let word: [UInt8] = try next(for: option)
-        guard word.count <= 20, let number = Int(word.string), range.contains(number) else {
+        let parsed: Int? = word.count <= 20 ? Int(word.string) : nil
+        guard let number = parsed, range.contains(number) else {
             let end: String = range.upperBound == .max ? "" : " to \(range.upperBound)"
             throw SearchError(
-                "\(option) needs an integer from \(range.lowerBound)\(end), not \(word.quoted)")
+                "\(option) needs an integer from \(range.lowerBound)\(end), not \(word.quoted)",
+                parsed ?? .min > range.upperBound ? excess : .invalid)
         }
         return number
     }
@@ -58,7 +64,8 @@ struct Arguments {
     mutating func takeLanguage() throws {
         let language: [UInt8] = try next(for: "LANGUAGE")
         guard language.keyword == "ENGLISH" else {
-            throw SearchError("the LANGUAGE \(language.quoted) is not supported; only English is")
+            throw SearchError(
+                "the LANGUAGE \(language.quoted) is not supported; only English is", .restricted)
         }
     }
 }

@@ -108,7 +108,8 @@ struct Field {
         case "VECTOR": kind = .vector(try VectorFormat(from: &arguments))
         default:
             throw SearchError(
-                "the field \(name.quoted) has the type \(type.quoted), which is not supported; use TAG, NUMERIC, GEO, TEXT or VECTOR"
+                "the field \(name.quoted) has the type \(type.quoted), which is not supported; use TAG, NUMERIC, GEO, TEXT or VECTOR",
+                .restricted
             )
         }
         while try takeOption(from: &arguments) {}

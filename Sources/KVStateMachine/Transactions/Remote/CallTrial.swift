@@ -39,7 +39,7 @@ struct CallTrial: StoreWork {
                 calls.withCall(at: run.time) { progress.executePart(of: $0, slice, on: &store) }
             }
             guard let replies else { return nil }
-            keep(replies.elements, of: calls.arguments, in: image)
+            keep(replies.elements, of: calls.arguments, in: image, store.semantics)
             questions.removeFirst()
             (self.run, progress) = (RepeatableRun(of: id, at: run.time), TransactionProgress(.part))
             steps -= 1 + replies.valueBytes / KVReply.overhead
@@ -48,9 +48,13 @@ struct CallTrial: StoreWork {
         return StepOutcome.prepared(participant).reply
     }
 
-    private mutating func keep(_ replies: [KVReply], of calls: [[UInt8]], in image: Int) {
+    private mutating func keep(
+        _ replies: [KVReply], of calls: [[UInt8]], in image: Int, _ semantics: Semantics
+    ) {
         for (call, reply) in zip(calls, replies) {
-            let answer: KeyOutline.Answer = KeyOutline.Answer(call: call, reply: reply)
+            let answer: KeyOutline.Answer = KeyOutline.Answer(
+                call: call, reply: reply,
+                isLimit: semantics.has(.atomicLimits) && reply.limitError(under: semantics) != nil)
             let fits: Bool =
                 answer.byteCount <= freeBytes && reply != .error(.replyGone)
                 && reply != .error(.replyTooLarge)

@@ -52,6 +52,8 @@ struct KeyOutline {
         let call: [UInt8]
         /// nil if it is too long to ship.
         let reply: KVReply?
+        /// True if the reply has a ``KVReply/limitError(under:)``. It is never set without ``StoreFeature/atomicLimits``.
+        var isLimit: Bool = false
 
         var byteCount: Int { call.count + (reply?.valueBytes ?? 0) + 16 }
     }
@@ -125,11 +127,17 @@ extension KeyOutline: WireCodable {
 
 extension KeyOutline.Answer: WireCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try self.init(call: reader.readCounted(), reply: reader.field())
+        let (call, flags): ([UInt8], (first: Bool, second: Bool)) = try (
+            reader.readCounted(), reader.flags()
+        )
+        let reply: KVReply? = flags.first ? try KVReply(from: &reader) : nil
+        self.init(
+            call: call, reply: flags.second ? reply?.markedAsLimit : reply, isLimit: flags.second)
     }
 
     func write(to writer: inout ByteWriter) {
         writer.write(counted: call)
-        writer.write(fields: reply)
+        writer.write(flags: reply != nil, isLimit)
+        reply?.write(to: &writer)
     }
 }

@@ -85,7 +85,7 @@ enum BloomChunks: CommandFamily {
                 guard let header = BloomHeader(data.bytes) else { throw .badFilterData }
                 layerCount = header.layers.count
                 if let problem = header.problem {
-                    throw KVError("\(KVError.badFilterData.message): \(problem)")
+                    throw KVError("\(KVError.badFilterData.message): ", problem)
                 }
                 BloomFilter.store(header: header.bytes, in: tree)
                 return nil

@@ -82,7 +82,7 @@ struct BloomParameters {
             expansion: UInt32(expansion))
         // Each layer has half the rate of the one before, so that all together stay below the chosen rate.
         if let problem = header.addLayer(Double(capacity), scales ? errorRate / 2 : errorRate) {
-            throw KVError("ERR could not create filter: \(problem)")
+            throw KVError("ERR could not create filter: ", problem)
         }
         return header
     }
@@ -93,7 +93,7 @@ extension BloomHeader {
     mutating func grow(itemCount: UInt64) throws(KVError) -> Layer {
         guard let last = layers.last, !options.contains(.nonScaling) else { throw .filterIsFull }
         if let problem = addLayer(Double(last.capacity) * Double(expansion), last.errorRate / 2) {
-            throw KVError("ERR problem inserting into filter: with another layer, \(problem)")
+            throw KVError("ERR problem inserting into filter: with another layer, ", problem)
         }
         layers[layers.count - 1].itemCount = itemCount
         return layers[layers.count - 1]
@@ -101,15 +101,17 @@ extension BloomHeader {
 
     /// Sizes a layer with the arithmetic of RedisBloom.
     /// - Returns: The problem that makes the header unusable, if any.
-    fileprivate mutating func addLayer(_ capacity: Double, _ errorRate: Double) -> String? {
-        guard errorRate > 0, capacity >= 1 else { return "the error rate or capacity would be 0" }
+    fileprivate mutating func addLayer(_ capacity: Double, _ errorRate: Double) -> BloomProblem? {
+        guard errorRate > 0, capacity >= 1 else {
+            return BloomProblem("the error rate or capacity would be 0")
+        }
         var layer: Layer = Layer()
         layer.errorRate = errorRate
         layer.bitsPerItem = -Maths.log(errorRate) / 0.480453013918201
         layer.hashCount = UInt64(Self.hashCount(bitsPerItem: layer.bitsPerItem))
         let needed: Double = capacity * layer.bitsPerItem
         guard needed <= 8 * Double(Self.maximumBytes), capacity < 0x1p46 else {
-            return "the filter has more than 4 GiB"
+            return .tooLarge
         }
         var bits: UInt64 = max(1, UInt64(needed))
         layer.capacity = UInt64(capacity)

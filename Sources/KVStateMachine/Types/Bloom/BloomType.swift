@@ -31,6 +31,10 @@ extension Keyspace {
 }
 
 extension KVError {
+    init(_ introduction: String, _ problem: BloomProblem) {
+        self.init(text: Array((introduction + problem.reason).utf8), isLimit: problem.isLimit)
+    }
+
     // Clients compare these with the texts of RedisBloom.
     static let noFilter: KVError = KVError("ERR not found")
     static let filterExists: KVError = KVError("ERR item exists")

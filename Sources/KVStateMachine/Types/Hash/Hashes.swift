@@ -5,7 +5,7 @@ internal import Raft
 enum HashCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
-            40, "hset", -4, [.denyoom, .fast], .hash, since: "2.0.0",
+            40, "hset", -4, [.denyoom, .fast, .unlimited], .hash, since: "2.0.0",
             "Set fields of a hash",
             syntax: "key field value [field value ...]", keys: .elements(of: 2), from: .collections,
             check: checkFields
@@ -19,7 +19,7 @@ enum HashCommands: CommandFamily {
             try keyspace.fields(of: call.key()).value(of: call.next())
         },
         .write(
-            42, "hdel", -3, .fast, .hash, since: "2.0.0", "Delete fields of a hash",
+            42, "hdel", -3, [.fast, .unlimited], .hash, since: "2.0.0", "Delete fields of a hash",
             syntax: "key field [field ...]",
             keys: .elements(of: 1), from: .collections
         ) { keyspace, call throws(KVError) in
@@ -46,7 +46,7 @@ enum HashCommands: CommandFamily {
             return .array(answers)
         },
         .write(
-            44, "hmset", -4, [.denyoom, .fast], .hash, since: "2.0.0",
+            44, "hmset", -4, [.denyoom, .fast, .unlimited], .hash, since: "2.0.0",
             "Set fields of a hash",
             syntax: "key field value [field value ...]", keys: .elements(of: 2), from: .collections,
             check: checkFields
@@ -77,21 +77,21 @@ enum HashCommands: CommandFamily {
         all(48, "hkeys", "Get all fields of a hash", .name).withTips(.unordered),
         all(49, "hvals", "Get all values of a hash", .value).withTips(.unordered),
         .write(
-            50, "hincrby", 4, [.denyoom, .fast], .hash, since: "2.0.0",
+            50, "hincrby", 4, [.denyoom, .fast, .unlimited], .hash, since: "2.0.0",
             "Add to the number stored at a field of a hash", syntax: "key field increment",
             from: .collections,
             check: afterField { call throws(KVError) in _ = try call.integer() }
         ) { keyspace, call throws(KVError) in try incrementField(&call, in: &keyspace) }.loading(
             .hashFields(hasValues: true)),
         .write(
-            51, "hincrbyfloat", 4, [.denyoom, .fast, .expands], .hash, since: "2.6.0",
+            51, "hincrbyfloat", 4, [.denyoom, .fast, .expands, .unlimited], .hash, since: "2.6.0",
             "Add to the decimal number stored at a field of a hash", syntax: "key field increment",
             from: .collections,
             check: afterField { call throws(KVError) in _ = try call.decimal() }
         ) { keyspace, call throws(KVError) in try incrementFieldByDecimal(&call, in: &keyspace) }
         .loading(.hashFields(hasValues: true)),
         .write(
-            52, "hsetnx", 4, [.denyoom, .fast], .hash, since: "2.0.0",
+            52, "hsetnx", 4, [.denyoom, .fast, .unlimited], .hash, since: "2.0.0",
             "Set a field of a hash if it does not exist", syntax: "key field value",
             from: .collections
         ) { keyspace, call throws(KVError) in

@@ -15,7 +15,7 @@ enum DocumentWrites: CommandFamily {
             let exists: Bool? = call.take("NX") ? false : call.take("XX") ? true : nil
             if call.take("FPHA") {
                 throw KVError(
-                    "ERR JSON.SET does not support FPHA; kvd keeps 64 bits of every number")
+                    limit: "ERR JSON.SET does not support FPHA; kvd keeps 64 bits of every number")
             }
             guard call.isEmpty else { throw KVError.syntax }
             return set(key, path, to: text, ifExists: exists, meter)

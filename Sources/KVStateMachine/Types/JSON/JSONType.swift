@@ -97,10 +97,14 @@ extension CommandCall {
 
 extension KVError {
     init(document error: any Error) {
-        if let error = error as? DocumentError {
-            self.init((error.isLimit ? "TOOLARGE " : "ERR ") + error.message)
-        } else {
+        guard let failure = error as? DocumentError else {
             self = error as? KVError ?? KVError("ERR \(error)")
+            return
+        }
+        switch failure.kind {
+        case .invalid: self.init("ERR " + failure.message)
+        case .tooLarge: self.init("TOOLARGE " + failure.message)
+        case .restricted: self.init(limit: "ERR " + failure.message)
         }
     }
 

@@ -33,7 +33,8 @@ struct TextRequest {
             } else if call.take("FORMAT") {
                 guard rules != .release3 else {
                     throw KVError(
-                        "ERR JSON.GET does not support FORMAT; write a member of that name as $.FORMAT"
+                        limit:
+                            "ERR JSON.GET does not support FORMAT; write a member of that name as $.FORMAT"
                     )
                 }
                 format = try ValueFormat(&call, textName: "STRING")

@@ -4,10 +4,10 @@ internal import Raft
 
 enum ListCommands: CommandFamily {
     static let all: [CommandSpec] = [
-        push(60, "lpush", since: "1.0.0", "Prepend elements to a list") {
+        push(60, "lpush", .unlimited, since: "1.0.0", "Prepend elements to a list") {
             keyspace, call throws(KVError) in try push(&call, at: .first, in: &keyspace)
         }.keyFlags("RW insert").loading(.listEnd(.first)),
-        push(61, "rpush", since: "1.0.0", "Append elements to a list") {
+        push(61, "rpush", .unlimited, since: "1.0.0", "Append elements to a list") {
             keyspace, call throws(KVError) in try push(&call, at: .last, in: &keyspace)
         }.keyFlags("RW insert").loading(.listEnd(.last)),
         push(62, "lpushx", since: "2.2.0", "Prepend elements to a list if it exists") {
@@ -74,7 +74,8 @@ enum ListCommands: CommandFamily {
             }
         }.keyFlags("RW update").loading(.listIndex),
         .longWrite(
-            70, "lrem", 4, [], .list, since: "1.0.0", "Remove elements of a list that have a value",
+            70, "lrem", 4, .unlimited, .list, since: "1.0.0",
+            "Remove elements of a list that have a value",
             syntax: "key count element",
             complexity: "O(N) where N is the number of elements.", from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.signedCount() }
@@ -85,7 +86,7 @@ enum ListCommands: CommandFamily {
                 keyspace.semantics)
         }.keyFlags("RW delete").loading(.listSearch),
         .write(
-            71, "ltrim", 4, [], .list, since: "1.0.0",
+            71, "ltrim", 4, .unlimited, .list, since: "1.0.0",
             "Trim a list to a range of indexes", syntax: "key start stop",
             complexity: "O(log(N)) where N is the number of elements.", from: .collections,
             check: afterKey { call throws(KVError) in
@@ -193,11 +194,12 @@ enum ListCommands: CommandFamily {
     }
 
     private static func push(
-        _ number: UInt16, _ name: StaticString, since: StaticString, _ summary: StaticString,
+        _ number: UInt16, _ name: StaticString, _ flags: CommandFlags = [], since: StaticString,
+        _ summary: StaticString,
         run: @escaping Write
     ) -> CommandSpec {
         .write(
-            number, name, -3, [.denyoom, .fast], .list, since: since, summary,
+            number, name, -3, flags.union([.denyoom, .fast]), .list, since: since, summary,
             syntax: "key element [element ...]",
             keys: .elements(of: 1, answersLast: true), from: .collections, run: run)
     }

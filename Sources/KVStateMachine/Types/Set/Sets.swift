@@ -5,7 +5,8 @@ internal import Raft
 enum SetCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
-            80, "sadd", -3, [.denyoom, .fast], .set, since: "1.0.0", "Add members to a set",
+            80, "sadd", -3, [.denyoom, .fast, .unlimited], .set, since: "1.0.0",
+            "Add members to a set",
             syntax: "key member [member ...]",
             keys: .elements(of: 1), from: .collections
         ) { keyspace, call throws(KVError) in
@@ -16,7 +17,7 @@ enum SetCommands: CommandFamily {
             }
         }.keyFlags("RW insert").loading(.setMembers),
         .write(
-            81, "srem", -3, .fast, .set, since: "1.0.0", "Remove members from a set",
+            81, "srem", -3, [.fast, .unlimited], .set, since: "1.0.0", "Remove members from a set",
             syntax: "key member [member ...]",
             keys: .elements(of: 1), from: .collections
         ) { keyspace, call throws(KVError) in try keyspace.removeElements(&call, .set) }.keyFlags(

@@ -15,6 +15,7 @@ enum GeoCommands: CommandFamily {
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try AddOptions(ofPlaces: &call)
+                if call.isEmpty, call.semantics.has(.release5Commands) { throw .syntax }
                 while !call.isEmpty { (_, _) = (try call.geoPoint(), call.next()) }
                 return .small
             }

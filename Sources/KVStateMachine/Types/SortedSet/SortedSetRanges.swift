@@ -38,11 +38,11 @@ enum SortedSetRangeCommands: CommandFamily {
             "Count the members in a lexicographical range", .name),
         remove(
             128, "zremrangebyrank", "2.0.0", "Remove members in a range of ranks",
-            syntax: "key start stop", .place
+            syntax: "key start stop", .place, .unlimited
         ).keyFlags("RW delete").loading(.rangeRemoval(by: .place)),
         remove(
             129, "zremrangebyscore", "1.2.0", "Remove members in a range of scores",
-            syntax: "key min max", .score
+            syntax: "key min max", .score, .unlimited
         ).keyFlags("RW delete").loading(.rangeRemoval(by: .score)),
         remove(
             130, "zremrangebylex", "2.8.9",
@@ -116,10 +116,10 @@ enum SortedSetRangeCommands: CommandFamily {
     private static func remove(
         _ number: UInt16, _ name: StaticString, _ since: StaticString, _ summary: StaticString,
         syntax: StaticString,
-        _ kind: MemberRange.Kind
+        _ kind: MemberRange.Kind, _ flags: CommandFlags = []
     ) -> CommandSpec {
         .longWrite(
-            number, name, 4, [], .sortedSet, since: since, summary, syntax: syntax,
+            number, name, 4, flags, .sortedSet, since: since, summary, syntax: syntax,
             complexity:
                 "O(log(N)*M) where N is the number of members, and M that of those removed.",
             from: .collections,

@@ -5,7 +5,7 @@ internal import Raft
 enum SortedSetCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .write(
-            100, "zadd", -4, [.denyoom, .fast], .sortedSet, since: "1.2.0",
+            100, "zadd", -4, [.denyoom, .fast, .unlimited], .sortedSet, since: "1.2.0",
             "Add members to a sorted set, or change their scores",
             syntax: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
             keys: .elements(of: 2), from: .collections,
@@ -22,7 +22,8 @@ enum SortedSetCommands: CommandFamily {
             "RW update"
         ).notifying(variants: [.incremented: ["zincr"]]).loading(.scores),
         .write(
-            101, "zrem", -3, .fast, .sortedSet, since: "1.2.0", "Remove members from a sorted set",
+            101, "zrem", -3, [.fast, .unlimited], .sortedSet, since: "1.2.0",
+            "Remove members from a sorted set",
             syntax: "key member [member ...]",
             keys: .elements(of: 1), from: .collections
         ) { keyspace, call throws(KVError) in try keyspace.removeElements(&call, .sortedSet) }
@@ -51,7 +52,7 @@ enum SortedSetCommands: CommandFamily {
             .reply(.integer(Int64(try keyspace.elements(of: call.key(), .sortedSet).count)))
         }.keyFlags(.inspect),
         .write(
-            105, "zincrby", 4, [.denyoom, .fast], .sortedSet, since: "1.2.0",
+            105, "zincrby", 4, [.denyoom, .fast, .unlimited], .sortedSet, since: "1.2.0",
             "Add to the score of a member", syntax: "key increment member", from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.double() }
         ) { keyspace, call throws(KVError) in

@@ -53,7 +53,7 @@ enum StreamGroupCommands: CommandFamily {
             .init("help", 2, "loading stale", .stream, from: .redis8Scripting)
         ),
         .write(
-            410, "xack", -4, .fast, .stream, since: "5.0.0",
+            410, "xack", -4, [.fast, .unlimited], .stream, since: "5.0.0",
             "Acknowledge entries of a consumer group", syntax: "key group id [id ...]",
             keys: .elements(of: 1, behind: 1), from: .streams,
             check: afterKey { call throws(KVError) in

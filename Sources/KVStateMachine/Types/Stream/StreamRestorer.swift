@@ -124,7 +124,9 @@ final class StreamRestorer {
     private static func checked(_ name: [UInt8]) throws(KVError) -> [UInt8] {
         guard name.count <= KVStore.maximumKeyBytes else {
             throw KVError(
-                "ERR Bad data format: it has a name of more than \(KVStore.maximumKeyBytes) bytes")
+                limit:
+                    "ERR Bad data format: it has a name of more than \(KVStore.maximumKeyBytes) bytes"
+            )
         }
         return name
     }
@@ -134,7 +136,8 @@ final class StreamRestorer {
         let byteCount: Int = fields.reduce(0) { $0 + $1.count + 5 }
         guard byteCount <= KVStore.maximumValueBytes else {
             throw KVError(
-                "ERR Bad data format: it has an entry of more than \(KVStore.maximumValueBytes) bytes"
+                limit:
+                    "ERR Bad data format: it has an entry of more than \(KVStore.maximumValueBytes) bytes"
             )
         }
         var value: [UInt8] = []

@@ -42,7 +42,8 @@ enum StreamCommands: CommandFamily {
             syntax: "key end start [COUNT count]",
             isReversed: true),
         .write(
-            404, "xdel", -3, .fast, .stream, since: "5.0.0", "Delete entries of a stream",
+            404, "xdel", -3, [.fast, .unlimited], .stream, since: "5.0.0",
+            "Delete entries of a stream",
             syntax: "key id [id ...]",
             keys: .elements(of: 1), from: .streams,
             check: afterKey { call throws(KVError) in _ = try call.entryIDs() }

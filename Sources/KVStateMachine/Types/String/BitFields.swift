@@ -81,7 +81,9 @@ extension CommandCall {
                 }
                 continue
             }
-            let (gets, sets) = (take("GET"), take("SET"))
+            let gets: Bool = take("GET")
+            // Earlier machine versions skip a `SET` that follows `GET`.
+            let sets: Bool = (!gets || semantics.lacks(.release5Commands)) && take("SET")
             guard gets || sets || take("INCRBY") else { throw .syntax }
             var field = try BitField(type: word(), offset: word(), overflow, semantics)
             if !gets {

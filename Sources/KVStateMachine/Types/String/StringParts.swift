@@ -53,7 +53,7 @@ enum StringPartCommands: CommandFamily {
         .pausingBetweenArguments.keyFlags("OW insert").overwriting.notifying("set").loading(
             .nothing),
         .write(
-            165, "incrbyfloat", 3, [.denyoom, .fast, .expands], .string, since: "2.6.0",
+            165, "incrbyfloat", 3, [.denyoom, .fast, .expands, .unlimited], .string, since: "2.6.0",
             "Add to the decimal number stored at a key", syntax: "key increment",
             from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.decimal() }

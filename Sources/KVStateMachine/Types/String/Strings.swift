@@ -9,7 +9,7 @@ enum StringCommands: CommandFamily {
             check: answersValues
         ) { value(of: $1.key(), in: $0) },
         .write(
-            2, "set", -3, .denyoom, .string, since: "1.0.0", "Set the value of a key",
+            2, "set", -3, [.denyoom, .unlimited], .string, since: "1.0.0", "Set the value of a key",
             syntax: """
                 key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] \
                 [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]
@@ -21,20 +21,20 @@ enum StringCommands: CommandFamily {
         .overwriting.notifying(variants: [.keptTTL: ["set"]])
         .loading(.oldStringIfRead),
         .write(
-            3, "setnx", 3, [.denyoom, .fast], .string, since: "1.0.0",
+            3, "setnx", 3, [.denyoom, .fast, .unlimited], .string, since: "1.0.0",
             "Set the value of a key that does not exist", syntax: "key value"
         ) {
             let reply = set($1.key(), $1.next(), SetArguments(condition: .ifAbsent), in: &$0)
             return .integer(reply == .ok ? 1 : 0)
         }.keyFlags("OW insert").notifying("set").loading(.nothing),
         .write(
-            4, "setex", 4, .denyoom, .string, since: "2.0.0",
+            4, "setex", 4, [.denyoom, .unlimited], .string, since: "2.0.0",
             "Set the value of a key and its time to live in seconds", syntax: "key seconds value",
             check: afterKey { call throws(KVError) in _ = try call.expiry(.seconds) }
         ) { keyspace, call throws(KVError) in try set(&call, expiresIn: .seconds, in: &keyspace) }
         .keyFlags(.overwrite).overwriting.notifying("set").loading(.nothing),
         .write(
-            5, "psetex", 4, .denyoom, .string, since: "2.6.0",
+            5, "psetex", 4, [.denyoom, .unlimited], .string, since: "2.6.0",
             "Set the value of a key and its time to live in milliseconds",
             syntax: "key milliseconds value",
             check: afterKey { call throws(KVError) in _ = try call.expiry(.milliseconds) }
@@ -65,7 +65,8 @@ enum StringCommands: CommandFamily {
             check: answersValues
         ) { keyspace, call throws(KVError) in try values(&call, in: keyspace) }.withTips(.byKey),
         .write(
-            8, "mset", -3, .denyoom, .string, since: "1.0.1", "Set the values of keys",
+            8, "mset", -3, [.denyoom, .unlimited], .string, since: "1.0.1",
+            "Set the values of keys",
             syntax: "key value [key value ...]",
             keys: .pairs
         ) { keyspace, call throws(KVError) in
@@ -95,24 +96,24 @@ enum StringCommands: CommandFamily {
                 entry.isString ? .integer(Int64(entry.valueLength)) : .error(.wrongType))
         }.keyFlags(.inspect).loading(.nothing),
         .write(
-            11, "incr", 2, [.denyoom, .fast], .string, since: "1.0.0",
+            11, "incr", 2, [.denyoom, .fast, .unlimited], .string, since: "1.0.0",
             "Add one to the number stored at a key", syntax: "key"
         ) { keyspace, call throws(KVError) in try increment(call.key(), by: 1, in: &keyspace) }
         .notifying("incrby"),
         .write(
-            12, "decr", 2, [.denyoom, .fast], .string, since: "1.0.0",
+            12, "decr", 2, [.denyoom, .fast, .unlimited], .string, since: "1.0.0",
             "Subtract one from the number stored at a key", syntax: "key"
         ) { keyspace, call throws(KVError) in try increment(call.key(), by: -1, in: &keyspace) }
         .notifying("incrby"),
         .write(
-            13, "incrby", 3, [.denyoom, .fast], .string, since: "1.0.0",
+            13, "incrby", 3, [.denyoom, .fast, .unlimited], .string, since: "1.0.0",
             "Add to the number stored at a key", syntax: "key increment",
             check: afterKey { call throws(KVError) in _ = try call.integer() }
         ) { keyspace, call throws(KVError) in
             try increment(call.key(), by: call.integer(), in: &keyspace)
         },
         .write(
-            14, "decrby", 3, [.denyoom, .fast], .string, since: "1.0.0",
+            14, "decrby", 3, [.denyoom, .fast, .unlimited], .string, since: "1.0.0",
             "Subtract from the number stored at a key", syntax: "key decrement",
             check: afterKey { call throws(KVError) in _ = try call.opposite() }
         ) { keyspace, call throws(KVError) in

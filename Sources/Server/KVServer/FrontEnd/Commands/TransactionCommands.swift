@@ -222,7 +222,7 @@ enum TransactionCommands {
             connection.transaction.append(
                 command.id, encoded.bytes, answerElements: command.answerElements)
         } catch {
-            if error.isOwnLimit { return error }
+            if error.isLimit { return error }
             // As in Redis, where a command checks its arguments only when it runs.
             _ = capture(on: connection) { connection.refuse(error) }
         }
