@@ -23,7 +23,8 @@ enum EncodingCommands: CommandFamily {
             // Members record different times, so only the gateway can answer, by asking all of them.
             if question == .idleTime, keyspace.semantics.has(.allEvictionPolicies) {
                 throw KVError(
-                    "ERR OBJECT IDLETIME is not available in a script or after a write in a transaction; send it by itself"
+                    limit:
+                        "ERR OBJECT IDLETIME is not available in a script or after a write in a transaction; send it by itself"
                 )
             }
             return switch question {

@@ -32,9 +32,9 @@ import Testing
     }
 
     @Test func `runs when it is queued in a transaction, until the first write`() {
-        let replies: String = client.call(
-            "MULTI", "OBJECT IDLETIME k", "SET k w", "OBJECT IDLETIME k", "EXEC")
-        #expect(replies.contains("*3|:12|+OK|") && !replies.hasSuffix(":12"))
+        #expect(
+            client.call("MULTI", "OBJECT IDLETIME k", "SET k w", "EXEC").hasSuffix("*2|:12|+OK"))
+        #expect(client.call("MULTI", "SET k x", "OBJECT IDLETIME k", "EXEC").contains("-EXECABORT"))
     }
 
     @Test func `fails in the log, where it was 0 before machine version 17`() throws {
