@@ -115,14 +115,14 @@ def kvcli(*words: object) -> tuple[float, int]:
 def compare_memory(name: str, member: Member, commands: Iterable[bytes], limit: float) -> None:
     """Loads into Valkey what the member holds, and compares their memory."""
     resident = settle(member.process.pid)
-    used = int(member.info("memory")["used_memory"])
+    used = int(member.info("memory")["used_memory_rss"])
     with systems.redis("valkey-server") as valkey:
         pipe(valkey.port, commands)
         theirs = settle(*valkey.pids)
     figures = f"{megabytes(resident)}, {resident / theirs:.2f} times Valkey's {megabytes(theirs)}"
     target(resident <= limit * theirs, f"{name}: {figures} (at most {limit})")
     share = used / resident
-    target(abs(share - 1) <= 0.1, f"{name}: used_memory is {share:.2f} of that (0.9 to 1.1)")
+    target(abs(share - 1) <= 0.1, f"{name}: used_memory_rss is {share:.2f} of that (0.9 to 1.1)")
 
 
 @dataclass

@@ -67,6 +67,9 @@
     /// Bytes that are free in partly used slabs. Large blocks cannot use them.
     var freeSlabBytes: Int { supply.takenCount * Slab.bytes - slabBlockBytes }
 
+    /// The empty slabs and large blocks that are kept for new values, in bytes.
+    var idleBytes: Int { supply.idleCount * Slab.bytes + idleLargeBytes }
+
     // MARK: - Sizes
 
     /// The size of the block for a positive number of bytes.

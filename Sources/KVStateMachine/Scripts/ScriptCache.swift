@@ -35,7 +35,9 @@ struct ScriptCache: Sendable {
     private var scriptOfName: [String: Script] = [:]
     private var nameOfText: [[UInt8]: String] = [:]
     private var uses: UInt64 = 0
-    private var size = 0
+    private(set) var size = 0
+    /// Not part of the state.
+    private(set) var evictedCount: Int = 0
     private let limit: Int
     /// The sums of the digests of the compiled scripts, and of their texts alone.
     private var compiledDigest: UInt64 = 0
@@ -146,6 +148,7 @@ struct ScriptCache: Sendable {
             let oldest = scriptOfName.min(by: { $0.value.lastUse < $1.value.lastUse })
         {
             remove(oldest.key)
+            evictedCount += 1
         }
     }
 

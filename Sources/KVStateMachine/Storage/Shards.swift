@@ -75,6 +75,36 @@
         return sum
     }
 
+    /// The figures of the hash tables and of the removed collections.
+    var upkeep: StoreUpkeep {
+        var sum: StoreUpkeep = StoreUpkeep()
+        for shard in indices {
+            let bytes: Int = unsafe base[shard].table.allocatedBytes
+            sum.tableBytes += bytes
+            guard unsafe base[shard].table.isMoving else { continue }
+            sum.resizingCount += 1
+            sum.resizingBytes += bytes
+        }
+        sum.deferredFreeCount = removedNodes.count
+        return sum
+    }
+
+    /// See ``KVStore/averageTTL(in:at:)``. It looks at a few evenly spaced positions of each heap.
+    func averageTTL(at now: Int64) -> Int {
+        var (sum, total): (Double, Int) = (0, 0)
+        for shard in indices {
+            let count: Int = unsafe base[shard].deadlines.count
+            let samples: Int = min(count, 8)
+            total += count
+            for sample in 0..<samples {
+                let position: Int = (2 * sample + 1) * count / (2 * samples)
+                let deadline: Int64 = unsafe base[shard].deadlines[position].deadline
+                sum += max(0, Double(deadline) - Double(now)) * Double(count) / Double(samples)
+            }
+        }
+        return total == 0 ? 0 : Int(min(sum / Double(total), 9e18).rounded())
+    }
+
     /// The memory that is retained only for a snapshot, in bytes.
     /// - Parameter isRemoved: True if the database was flushed, so that only the snapshot needs these shards.
     func captureBytes(isRemoved: Bool) -> Int {

@@ -6,6 +6,8 @@ struct Reclaimer {
     /// The compaction pass in progress.
     private var compaction: Compaction?
 
+    var isCompacting: Bool { compaction != nil }
+
     /// Whether there is memory to free or to return to the system, or an abandoned snapshot to clear.
     func hasWork(in databases: borrowing Databases, _ snapshot: IncrementalSnapshot?)
         -> Bool

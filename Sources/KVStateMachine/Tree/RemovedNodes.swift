@@ -10,6 +10,7 @@ final class RemovedNodes {
     static let bytesFreedAtOnce = 64 << 10
 
     var isEmpty: Bool { nodes.isEmpty }
+    var count: Int { nodes.count }
 
     /// Queues subtrees for deferred freeing. Small subtrees are not queued.
     func add(_ more: [TreeNode]) {

@@ -177,4 +177,7 @@ package struct ProcessDescription: Sendable {
     /// The longest step, in milliseconds, by which the time that clients see moves forward by itself.
     package var clockJumpLimit: Int64 = .max
     package var services = ProcessServices()
+    package var host: HostDescription = HostDescription()
+
+    var peerTraffic: PeerTraffic { services.peerTraffic?() ?? PeerTraffic() }
 }

@@ -63,6 +63,8 @@ struct ServerOptions: Equatable {
     /// Whether a leader answers reads by itself for a while, see `CoreOptions.usesLeases`.
     var usesLeases: Bool
     var parameters: ConfiguredParameters
+    /// The path of `--config`.
+    var configFile: String?
     var logLevel: Log.Level
     var logFormat: Log.Format
     /// Settings that work but should be corrected.
@@ -85,6 +87,7 @@ struct ServerOptions: Equatable {
     /// Reads and checks everything that was given.
     init(_ settings: Settings) throws(OptionsError) {
         warnings = settings.warnings
+        configFile = settings["config"]?.value
         tls = try TLSSettings(settings)
         let addresses = AddressReader(hasTLS: tls != nil)
         let join = settings["join"]

@@ -12,31 +12,23 @@ extension ProcessServices {
         services.releaseMemory = { Thread.spawn(name: "kvd-trim") { ProcessMemory.giveBack() } }
         services.warn = { Log.shared.write(.warning, $0) }
         services.usage = {
-            Usage(
-                process: cpuTime(in: "/proc/self/stat"),
-                callingThread: cpuTime(in: "/proc/thread-self/stat"),
-                peakResidentBytes: peakResidentBytes)
+            let process: [UInt64] = cpuTimes(in: "/proc/self/stat")
+            let thread: [UInt64] = cpuTimes(in: "/proc/thread-self/stat")
+            return Usage(
+                process: (process[0], process[1]), children: (process[2], process[3]),
+                callingThread: (thread[0], thread[1]),
+                peakResidentBytes: ProcFile.bytes(of: "VmHWM:", in: "/proc/self/status"))
         }
         return services
     }
 
-    /// Reads `utime` and `stime`, the 12th and 13th fields after the name. Linux counts them in hundredths of a second.
-    private static func cpuTime(in path: String) -> Usage.Time {
-        let rest: Substring = text(of: path).split(separator: ")").last ?? ""
-        let ticks: [UInt64] = rest.split(separator: " ").dropFirst(11).prefix(2).compactMap {
+    /// Reads `utime`, `stime`, `cutime` and `cstime` in microseconds. They are the 12th to 15th fields after the name,
+    /// in hundredths of a second.
+    private static func cpuTimes(in path: String) -> [UInt64] {
+        let rest: Substring = ProcFile.text(of: path).split(separator: ")").last ?? ""
+        let ticks: [UInt64] = rest.split(separator: " ").dropFirst(11).prefix(4).compactMap {
             UInt64($0)
         }
-        return ticks.count == 2 ? (ticks[0] * 10_000, ticks[1] * 10_000) : (0, 0)
-    }
-
-    private static var peakResidentBytes: Int {
-        let line: Substring? = text(of: "/proc/self/status").split(separator: "\n").first {
-            $0.hasPrefix("VmHWM:")
-        }
-        return (line.flatMap { Int($0.filter(\.isNumber)) } ?? 0) * 1024
-    }
-
-    private static func text(of path: String) -> String {
-        String(decoding: (try? Files.readAll(path, limit: 64 << 10)) ?? [], as: UTF8.self)
+        return ticks.count == 4 ? ticks.map { $0 * 10_000 } : [0, 0, 0, 0]
     }
 }

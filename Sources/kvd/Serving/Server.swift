@@ -209,6 +209,7 @@ final class Server: @unchecked Sendable {
             ports, ioThreads: threads.count, memory: memoryWatch?.memory,
             replicaCount: replicas?.replicaCount ?? 0)
         gateway.clientTraffic = replicas?.clientTraffic
+        gateway.process.services.peerTraffic = { [transport] in PeerTraffic(transport.metrics) }
         return gateway
     }
 

@@ -44,6 +44,7 @@ extension ServerOptions {
             Interval(nanoseconds: 3 * electionTimeout.nanoseconds))
         gateway.process.runID = SystemRandom.hexadecimal(byteCount: 20)
         gateway.process.services = .system
+        gateway.process.host = HostDescription(self, ports)
         gateway.process.residentBytes = { ProcessMemory.residentBytes }
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
         gateway.process.currentTime = {

@@ -63,7 +63,7 @@ import Testing
         let text = client.call("INFO keyspace")
         #expect(
             text.hasSuffix(
-                "# Keyspace|db0:keys=1,expires=0,avg_ttl=0|db4:keys=2,expires=1,avg_ttl=0|"))
+                "# Keyspace|db0:keys=1,expires=0,avg_ttl=0|db4:keys=2,expires=1,avg_ttl=9000|"))
         #expect(client.call("CLIENT INFO").contains(" db=4 "))
     }
 

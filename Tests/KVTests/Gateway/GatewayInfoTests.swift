@@ -81,7 +81,7 @@ import Testing
         let client = harness.connect()
         #expect(client.call("SET k v", "SET l w EX 10") == "+OK|+OK")
         let keyspace = client.call("INFO Keyspace")
-        #expect(keyspace == "$44|# Keyspace|db0:keys=2,expires=1,avg_ttl=0|")
+        #expect(keyspace == "$48|# Keyspace|db0:keys=2,expires=1,avg_ttl=10000|")
         #expect(client.call("MGET k l x") == "*3|$1|v|$1|w|$-1")
         #expect(client.call("INFO stats").contains("|keyspace_hits:2|keyspace_misses:1|"))
         let all = client.call("INFO")

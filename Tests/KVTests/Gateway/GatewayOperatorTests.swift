@@ -128,7 +128,7 @@ import Testing
     @Test func `INFO and MEMORY STATS work in a transaction`() {
         let reply = harness.connect().call(
             "MULTI", "SET a 1", "INFO cluster", "MEMORY STATS", "EXEC")
-        #expect(reply.contains("|*3|+OK|$30|# Cluster|cluster_enabled:0||*20|$14|peak.allocated|"))
+        #expect(reply.contains("|*3|+OK|$30|# Cluster|cluster_enabled:0||*68|$14|peak.allocated|"))
     }
 
     @Test func `the announced version follows the machine version`() {

@@ -13,6 +13,7 @@
 import argparse
 import hashlib
 import json
+import re
 
 import _harness  # noqa: F401
 import redis
@@ -133,10 +134,12 @@ def keyspace(cluster: Sharded) -> None:
     with cluster.proxy() as proxy:
         pipeline(proxy, [["FLUSHALL"], *(["SET", key, 1] for key in spread(cluster, "k"))])
         pipeline(proxy, [["SELECT", 1], ["SET", "k", 1, "EX", 1000]])
-    wanted = b"# Keyspace\r\ndb0:keys=3,expires=0,avg_ttl=0\r\ndb1:keys=1,expires=1,avg_ttl=0\r\n"
+    wanted = rb"# Keyspace\r\ndb0:keys=3,expires=0,avg_ttl=0\r\n"
+    wanted += rb"db1:keys=1,expires=1,avg_ttl=\d{6,7}\r\n"
     for member in cluster.members:
         with cluster.proxy(member) as proxy:
-            expect_reply(proxy, "INFO keyspace", wanted)
+            text = proxy.call("INFO", "keyspace")
+            expect(re.fullmatch(wanted, text), f"INFO keyspace is {text}")
     parts = [redis.Redis(m.host, m.client_port).info("keyspace") for m in cluster.members]
     expect_equal(sum(d["keys"] for part in parts for d in part.values()), 4, "the sum")
 

@@ -45,7 +45,7 @@ package final class BackEnd {
     private var statusBackoff: IdleBackoff = IdleBackoff(after: 10, factor: 4)
 
     /// The interval at which changes of other members' health are noticed. Heartbeats wake the loop for it.
-    private static var statusMilliseconds: UInt64 { 500 }
+    static var statusMilliseconds: UInt64 { 500 }
 
     init(
         _ options: GatewayOptions, node: any GroupNode, frontEnds: Int, counter: ConnectionCounter,
@@ -249,7 +249,8 @@ package final class BackEnd {
         member.learn(status)
         member.setHaltError(status.halt?.replyText, hasServed: hasServed)
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
-        operations.observe(status)
+        operations.saves.observe(status)
+        admin.info.sample(status)
         dataLimit.reconcile(status)
         admin.scriptLimits.reconcile(status)
         admin.clock.reconcile(status)

@@ -9,7 +9,7 @@ final class MemberState {
     unowned let node: any GroupNode
     var statistics = GatewayStatistics()
     var tracking = TrackingStatistics()
-    let diagnostics = Diagnostics()
+    let diagnostics: Diagnostics
     let indexes: IndexWatch = IndexWatch()
     /// The last entry whose changes and messages have been processed.
     var appliedIndex = LogIndex.zero
@@ -71,6 +71,7 @@ final class MemberState {
         self.counter = counter
         time = now
         startedAt = now.nanoseconds / 1_000_000
+        diagnostics = Diagnostics(at: now.nanoseconds / 1_000_000)
         view = MemberView(
             password: options.password, passwordAlias: options.passwordAlias,
             maximumClients: options.maximumClients, machineVersion: options.machineVersion)
@@ -90,6 +91,7 @@ final class MemberState {
     }
 
     var connectionCount: Int { counter.count }
+    var frontEnds: [FrontEndCounters] { counter.frontEnds }
 
     /// The time that clients see, in milliseconds.
     var clientTime: Int64 { isStandby ? logTime : clusterTime &- clock.lead }
@@ -232,9 +234,11 @@ final class MemberState {
         if let status, status.role == .leader {
             let others = topology(ledBy: status.member).members.filter { $0.id != status.member }
             let replicas = others.filter { !$0.isDown }.map { replica in
-                let match = status.followers.first { $0.member == replica.id }?.matchIndex
+                let follower: FollowerStatus? = status.followers.first { $0.member == replica.id }
                 return ReplicationRole.Replica(
-                    address: replica.replicaAddress, offset: min(offset, match?.rawValue ?? 0))
+                    address: replica.replicaAddress,
+                    offset: min(offset, follower?.matchIndex.rawValue ?? 0),
+                    lagSeconds: (follower?.silence.nanoseconds ?? 0) / 1_000_000_000)
             }
             return .master(offset: offset, replicas: replicas)
         }

@@ -7,6 +7,12 @@ internal import Synchronization
 final class ConnectionCounter: Sendable {
     private let open = Atomic<Int>(0)
     private let lastID = Atomic<UInt64>(0)
+    private let registered: Mutex<[FrontEndCounters]> = Mutex([])
+
+    /// The counters of the front ends, in the order in which those were created.
+    var frontEnds: [FrontEndCounters] { registered.withLock { $0 } }
+
+    func register(_ counters: FrontEndCounters) { registered.withLock { $0.append(counters) } }
 
     var count: Int { open.load(ordering: .acquiring) }
 

@@ -104,6 +104,8 @@ final class CommandParser {
         if commandCount > 0 {
             connection.context.outbox.count { $0.commandsProcessed += commandCount }
             connection.info.commandCount &+= commandCount
+            connection.info.pipelineCount &+= 1
+            connection.context.counters.pipelines.add(1)
         }
         if isPartial { connection.input.parser = parser } else { shared = parser }
         return offset

@@ -293,7 +293,21 @@ final class Connection {
         context.outbox.usage.heldBytes += new.heldBytes - usage.heldBytes
         context.outbox.usage.collectedBytes += new.collectedBytes - usage.collectedBytes
         context.outbox.usage.readAheadBytes += new.readAheadBytes - usage.readAheadBytes
+        if new.heldBytes + new.readAheadBytes > heldBytes
+            || new.collectedBytes != usage.collectedBytes
+        {
+            updateCounters()
+        }
         usage = new
+    }
+
+    @inline(never)
+    private func updateCounters() {
+        context.counters.largestInput.raise(to: input.unread.heldBytes + readAheadBytes)
+        context.counters.largestOutput.raise(to: replies.ownBytes)
+        info.roles.update(
+            subscribes: subscriptions.isActive, watchedKeys: transaction.watchedCount,
+            in: context.counters)
     }
 
     // MARK: Ending
@@ -339,6 +353,7 @@ final class Connection {
     func evict(_ reason: EvictionReason) {
         guard !socket.isEvicted else { return }
         warn("disconnecting a client", reason: reason)
+        if reason.isForUnreadOutput { context.counters.outputDisconnections.add(1) }
         beginClosing()
         socket.isEvicted = true
     }

@@ -54,6 +54,7 @@ struct SocketState {
     var interest = ConnectionInterest(reads: true, writes: false)
     /// What the back end was last told.
     var backlog = Backlog()
+    var readCount: Int = 0
     var receivedBytes = 0
     var sentBytes = 0
     var movedBytes: Int { receivedBytes + sentBytes }
@@ -120,6 +121,9 @@ struct ClientInfo {
     var libraryVersion = ""
     var lastCommand: CommandID?
     var commandCount: UInt64 = 0
+    /// How often the parser has started one or more of its commands.
+    var pipelineCount: UInt64 = 0
+    var roles: CountedRoles = CountedRoles()
     /// Set by `CLIENT NO-EVICT`, `NO-TOUCH` and `CAPA redirect`. They are shown, and have no other effect.
     var isNoEvict = false
     var isNoTouch = false

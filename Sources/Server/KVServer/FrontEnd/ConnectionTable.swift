@@ -33,6 +33,7 @@ final class ConnectionTable {
         let info = ClientInfo(id: clientID, address: address, connectedAt: context.now)
         let connection = Connection(id, info, context)
         slots[Int(id.index)] = connection
+        context.counters.connections.add(1)
         context.outbox.send(
             .notice(slot: id.index, .connected(generation: id.generation, clientID: clientID)),
             isUrgent: false)
@@ -61,5 +62,8 @@ final class ConnectionTable {
         slots[Int(id.index)] = nil
         free.append(ConnectionID(index: id.index, generation: id.generation &+ 1))
         counter.remove()
+        let counters: FrontEndCounters = connection.context.counters
+        counters.connections.add(-1)
+        connection.info.roles.update(subscribes: false, watchedKeys: 0, in: counters)
     }
 }

@@ -69,6 +69,7 @@ struct ConnectionWriter {
         connection.context.outbox.count { $0.outputBytes += UInt64(taken) }
         connection.socket.isFull = taken < offered
         connection.socket.sentBytes += taken
+        connection.context.counters.writes.add(1)
         for loan in connection.replies.takeReturnedLoans() {
             connection.returnLoan(loan)
         }

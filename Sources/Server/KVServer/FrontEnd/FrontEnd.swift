@@ -39,6 +39,7 @@ package final class FrontEnd {
         connections = ConnectionTable(counter: counter)
         parser = CommandParser(options)
         overflows = OverflowMonitor(pool, frontEnd: number)
+        counter.register(context.counters)
         beginIteration(now: now)
     }
 
@@ -87,6 +88,8 @@ package final class FrontEnd {
         context.outbox.count { $0.inputBytes += UInt64(bytes.count) }
         connection.info.lastActiveAt = context.now
         connection.socket.receivedBytes += bytes.count
+        connection.socket.readCount &+= 1
+        context.counters.reads.add(1)
         if let overflow = connection.overflow,
             overflow.inputBytes > 0 || overflow.readsAhead && !connection.acceptsInput
         {

@@ -10,6 +10,7 @@ final class FrontEndContext {
     let threadNumber: Int
     let commands = CommandTable()
     let meter = CommandMeter()
+    let counters: FrontEndCounters = FrontEndCounters()
     var outbox: RequestOutbox
     /// nil if the cluster cannot become sharded.
     var links: GroupLinks?

@@ -11,6 +11,8 @@ struct ClusterNodes {
         var slots: [SlotRange] = []
         /// nil if the node is a master.
         var master: MemberID?
+        /// The last log index that it is known to have; 0 if that is unknown.
+        var offset: UInt64 = 0
     }
 
     let nodes: [Node]
@@ -77,15 +79,9 @@ struct ClusterNodes {
         let (host, port): (KVReply, KVReply) = (.text(node.place.host), .number(node.place.port))
         let role: KVReply = .text(node.master == nil ? "master" : "replica")
         let health: KVReply = .text(node.place.isDown ? "fail" : "online")
-        guard isSharded else {
-            return .map([
-                "port": port, "id": id, "ip": host, "endpoint": host, "role": role,
-                "health": health,
-            ])
-        }
         return .map([
             "id": id, "port": port, "ip": host, "endpoint": host, "role": role,
-            "replication-offset": .integer(0), "health": health,
+            "replication-offset": .number(node.offset), "health": health,
         ])
     }
 

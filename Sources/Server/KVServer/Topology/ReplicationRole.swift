@@ -12,6 +12,8 @@ enum ReplicationRole {
     struct Replica {
         let address: HostAndPort
         let offset: UInt64
+        /// The time since the leader last heard from it.
+        var lagSeconds: UInt64 = 0
     }
 
     /// Only the leader lists replicas, and only those that it can reach.
@@ -43,26 +45,52 @@ enum ReplicationRole {
         }
     }
 
-    /// The fields of `INFO replication`.
-    var infoLines: [(name: String, value: String)] {
+    /// The fields of `INFO replication`. kvd has no `PSYNC`, so it has no backlog and no attempts to synchronize.
+    /// - Parameter leaderless: The periods in which the member has known no leader.
+    func infoLines(cluster: ClusterID?, leaderless: Trends.Periods, at now: UInt64)
+        -> InfoLines.Fields
+    {
+        var lines: InfoLines = InfoLines()
         switch self {
         case .master(let offset, let replicas):
-            var lines = [("role", "master"), ("connected_slaves", "\(replicas.count)")]
+            lines.add("role", "master")
+            lines.add("connected_slaves", replicas.count)
             for (number, replica) in replicas.enumerated() {
-                let address = "ip=\(replica.address.host),port=\(replica.address.port)"
-                lines.append(
-                    ("slave\(number)", "\(address),state=online,offset=\(replica.offset),lag=0"))
+                let address: String = "ip=\(replica.address.host),port=\(replica.address.port)"
+                let progress: String = "offset=\(replica.offset),lag=\(replica.lagSeconds)"
+                lines.add("slave\(number)", "\(address),state=online,\(progress),io-thread=0")
             }
-            return lines + [("master_repl_offset", "\(offset)")]
+            lines.add("master_repl_offset", offset)
         case .replica(let offset, let master, let isConnected):
-            return [
-                ("role", "slave"), ("master_host", master?.host ?? "?"),
-                ("master_port", "\(master?.port ?? 0)"),
-                ("master_link_status", isConnected ? "up" : "down"),
-                ("master_sync_in_progress", "0"), ("slave_repl_offset", "\(offset)"),
-                ("slave_read_only", "0"), ("connected_slaves", "0"),
-                ("master_repl_offset", "\(offset)"),
-            ]
+            let seconds: UInt64 = (now - leaderless.since) / 1000
+            lines.add("role", "slave")
+            lines.add("master_host", master?.host ?? "?")
+            lines.add("master_port", master?.port ?? 0)
+            lines.add("master_link_status", isConnected ? "up" : "down")
+            // A leader sends several heartbeats a second.
+            lines.add("master_last_io_seconds_ago", isConnected ? "0" : "-1")
+            lines.add(
+                isConnected ? "master_link_up_since_seconds" : "master_link_down_since_seconds",
+                isConnected != leaderless.isActive ? String(seconds) : isConnected ? "0" : "-1")
+            lines.add("total_disconnect_time_sec", leaderless.total(at: now) / 1000)
+            lines.add("slave_repl_offset", offset)
+            lines.add("slave_read_repl_offset", offset)
+            lines.add([("slave_priority", "100"), ("replica_announced", "1")])
+            lines.addZeros(
+                "master_sync_in_progress", "master_current_sync_attempts",
+                "master_total_sync_attempts", "master_client_io_thread",
+                "replica_full_sync_buffer_size", "replica_full_sync_buffer_peak", "slave_read_only",
+                "connected_slaves")
+            lines.add("master_repl_offset", offset)
         }
+        let none: String = String(repeating: "0", count: 40)
+        lines.add("master_failover_state", "no-failover")
+        lines.add("master_replid", String(((cluster?.description ?? "") + none).prefix(40)))
+        lines.add("master_replid2", none)
+        lines.add("second_repl_offset", "-1")
+        lines.addZeros(
+            "repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset",
+            "repl_backlog_histlen")
+        return lines.fields
     }
 }

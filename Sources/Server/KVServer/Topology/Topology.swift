@@ -25,6 +25,8 @@ struct Topology {
     private let local: MemberID?
     private let cluster: ClusterID?
     private let term: Term
+    /// The log indexes that members are known to have, the most exact first.
+    private let offsets: [(member: MemberID?, index: LogIndex)]
     private let downAfter: Interval
 
     /// - Parameter downAfter: After how long without a response the leader counts a connected follower as down.
@@ -41,6 +43,14 @@ struct Topology {
         local = status?.member
         cluster = status?.cluster
         term = status?.term ?? .zero
+        offsets =
+            [
+                (status?.member, status?.appliedIndex ?? .zero),
+                (leader, status?.commitIndex ?? .zero),
+            ]
+            + (status?.followers ?? []).map {
+                ($0.member, min($0.matchIndex, status?.appliedIndex ?? .zero))
+            }
         self.downAfter = downAfter
     }
 
@@ -89,7 +99,8 @@ struct Topology {
             place.isDown = !isMaster && member.isDown
             return ClusterNodes.Node(
                 place: place, slots: isMaster ? [KeySlot.all] : [],
-                master: isMaster ? nil : members[0].id)
+                master: isMaster ? nil : members[0].id,
+                offset: offsets.first { $0.member == member.id }?.index.rawValue ?? 0)
         }
         return ClusterNodes(
             nodes: nodes, local: local, cluster: cluster, epoch: "\(term)", isSharded: false)

@@ -11,13 +11,13 @@ final class AdminRequests {
     let survey: ClusterSurvey
     let clock: ClientClock
     let idleTimes: IdleTimes
+    let info: InfoReport
 
     private let member: MemberState
     private let reads: ReadBatcher
     private let dataLimit: DataLimit
     private let pubSub: PubSub
     private let blocked: BlockedClients
-    private let info: InfoReport
     private let operations: OperatorRequests
     private let cluster: ClusterRequests
     private var refusals = RefusalLog()
@@ -140,6 +140,7 @@ final class AdminRequests {
     func logRefusal(
         _ refusal: Refusal?, _ context: RefusalLog.Context, user: [UInt8], client: String
     ) {
+        member.diagnostics.count(refusal)
         refusals.add(refusal, context, user, client, at: member.now)
     }
 
@@ -208,7 +209,8 @@ final class AdminRequests {
         case .unused(let parameter, let value): unusedValues[parameter] = value
         case .keep: break
         case .resetStatistics:
-            member.diagnostics.statistics.reset()
+            member.diagnostics.reset(at: member.now)
+            for counters in member.frontEnds { counters.reset() }
             member.statistics = GatewayStatistics()
             member.groups?.resetStatistics()
             // As in Redis, the command itself counts.

@@ -44,12 +44,10 @@ struct ClusterRequests {
 
     /// `CLUSTER INFO`
     func describeCluster(_ ticket: Ticket) {
-        let text = """
-            cluster_enabled:1\r\ncluster_state:\(member.status?.leader == nil || member.isHalted ? "fail" : "ok")\r\n\
-            cluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n\
-            cluster_known_nodes:\(member.locate?().count ?? 0)\r\n\
-            cluster_size:1\r\ncluster_current_epoch:\(member.status?.term ?? .zero)\r\n
-            """
+        let text: String = ClusterInfo(
+            isUp: member.status?.leader != nil && !member.isHalted,
+            nodeCount: member.locate?().count ?? 0, epoch: "\(member.status?.term ?? .zero)"
+        ).text(member.options.process.peerTraffic)
         ticket.answer { $0.verbatim(text, to: &$1) }
     }
 

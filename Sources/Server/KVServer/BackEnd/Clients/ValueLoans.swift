@@ -24,6 +24,9 @@ final class ValueLoans {
 
     init(limit: Int) { self.limit = limit }
 
+    /// The bytes of the values that front ends are sending. A value counts once for each reply.
+    var lentBytes: Int { loans.values.reduce(0) { $0 + $1.value.count } }  // unordered: a sum
+
     /// Keeps a value alive until the client's front end returns it.
     func lend(_ value: LentValue, to client: Client) -> LentBytes {
         lastID += 1

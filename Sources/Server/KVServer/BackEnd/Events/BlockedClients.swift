@@ -45,7 +45,10 @@ final class BlockedClients {
     var count: Int { commands.count - uncounted }
     var isEmpty: Bool { commands.isEmpty }
 
-    var keyCounts: (all: Int, ofGroups: Int) { queues.keyCounts }
+    var waits: WaitCounts {
+        let keys: (all: Int, ofGroups: Int) = queues.keyCounts
+        return WaitCounts(timeouts: timeouts.count, keys: keys.all, keysOfGroups: keys.ofGroups)
+    }
 
     func contains(clientID: UInt64) -> Bool { commands[clientID] != nil }
 

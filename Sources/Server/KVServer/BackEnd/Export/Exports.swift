@@ -41,6 +41,7 @@ final class Exports {
                 ? RDBExport(functionsOf: store) : RDBExport(ofSnapshotIn: options.format)
             let transfer: ExportTransfer = ExportTransfer(export, ticket, member)
             transfers.append(transfer)
+            member.diagnostics.counts.exports += 1
             if options.coversAllGroups, !options.wantsOnlyFunctions, let admin = member.groups {
                 transfer.start(withGroupsOf: admin, in: options.format)
             } else {

@@ -50,6 +50,10 @@ struct CommandStatistics {
         errors = [:]
     }
 
+    func calls(of name: String) -> UInt64 {
+        CallID.named(name).map { figures[Int($0.index)].calls } ?? 0
+    }
+
     var commandLines: [(name: String, value: String)] {
         zip(CallID.names, figures).filter { $1.calls + $1.rejected > 0 }.map { name, figures in
             let mean: String = decimal(figures.microseconds, over: figures.calls, places: 2)

@@ -1,13 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
+
 /// Owns what the member has recorded about the commands of all front ends.
 final class Diagnostics {
+    /// The counters of rare events for `INFO stats`.
+    struct Counts {
+        /// The commands that have entered the slow log.
+        var slowCommands: UInt64 = 0
+        var slowMicroseconds: UInt64 = 0
+        var slowestMicroseconds: UInt64 = 0
+        var deniedLogins: UInt64 = 0
+        var deniedCommands: UInt64 = 0
+        var deniedKeys: UInt64 = 0
+        var deniedChannels: UInt64 = 0
+        /// The RDB files that `SYNC` has started.
+        var exports: UInt64 = 0
+    }
+
     var statistics = CommandStatistics()
     var slowLog = SlowLog()
     var latency = LatencyMonitor()
-    /// The number of processed commands at two recent times, in milliseconds on the monotonic clock.
-    private var older: (time: UInt64, commands: UInt64) = (0, 0)
-    private var newer: (time: UInt64, commands: UInt64) = (0, 0)
+    var counts: Counts = Counts()
+    var trends: Trends
+
+    /// - Parameter now: Milliseconds on the monotonic clock.
+    init(at now: UInt64) { trends = Trends(at: now) }
 
     /// - Parameter now: Cluster time in milliseconds.
     func add(_ report: CommandReport, at now: Int64) {
@@ -16,19 +34,28 @@ final class Diagnostics {
             latency.add(sample, at: now)
         }
         if !report.errors.isEmpty { statistics.add(errors: report.errors) }
-        for command in report.slowCommands { slowLog.add(command, at: now) }
+        for command in report.slowCommands {
+            slowLog.add(command, at: now)
+            counts.slowCommands += 1
+            counts.slowMicroseconds &+= command.microseconds
+            counts.slowestMicroseconds = max(counts.slowestMicroseconds, command.microseconds)
+        }
     }
 
-    /// Samples the number of processed commands, at most once a second.
-    func sample(commands: UInt64, at now: UInt64) {
-        guard now >= newer.time + 1000 || commands < newer.commands else { return }
-        older = commands < newer.commands || newer.time == 0 ? (now, commands) : newer
-        newer = (now, commands)
+    /// - Parameter refusal: nil for a failed authentication.
+    func count(_ refusal: Refusal?) {
+        switch refusal {
+        case nil: counts.deniedLogins += 1
+        case .command: counts.deniedCommands += 1
+        case .key, .option: counts.deniedKeys += 1
+        case .channel: counts.deniedChannels += 1
+        }
     }
 
-    /// The commands per second of the last one or two seconds.
-    func commandRate(commands: UInt64, at now: UInt64) -> UInt64 {
-        guard now > older.time, commands > older.commands else { return 0 }
-        return (commands - older.commands) * 1000 / (now - older.time)
+    /// For `CONFIG RESETSTAT`.
+    func reset(at now: UInt64) {
+        statistics.reset()
+        counts = Counts()
+        trends.reset(at: now)
     }
 }

@@ -82,19 +82,16 @@ final class OperatorRequests {
         waits.learn(items)
     }
 
-    func observe(_ status: NodeStatus) {
-        saves.observe(status)
-        member.diagnostics.sample(commands: member.statistics.commandsProcessed, at: member.now)
-    }
-
     private func answer(_ question: MemoryQuestion, _ ticket: Ticket) {
         var report: MemoryReport {
-            MemoryReport(
-                member.node.inspect { $0.statistics }, member.options.process,
-                clients: memory.heldBytes, limit: dataLimit.configured)
+            member.node.inspect { MemoryReport(member, $0, memory, dataLimit) }
         }
         switch question {
-        case .stats: ticket.answer { report.appendStatistics(with: $0, to: &$1) }
+        case .stats:
+            let databases: [DatabaseFigures] = member.node.inspect {
+                NodeFigures(member, $0).databases($0)
+            }
+            ticket.answer { report.appendStatistics(of: databases, with: $0, to: &$1) }
         case .doctor: ticket.answer { $0.verbatim(report.advice, to: &$1) }
         case .allocator: ticket.answer { $0.verbatim(report.allocatorText, to: &$1) }
         case .purge:

@@ -22,7 +22,13 @@ final class SaveRequests {
     private let member: MemberState
     private var requests: [Request] = []
     private var snapshotIndex: LogIndex?
-    private var hasFailed = false
+    /// The snapshots that have failed since the last one that succeeded.
+    private var failureCount: Int = 0
+    /// The snapshots since the member began to serve.
+    private var saveCount: Int = 0
+    /// When the snapshot in progress was first seen, and how long the last one took, in milliseconds.
+    private var startedAt: UInt64?
+    private var lastDuration: UInt64?
     /// The number of commands that wait for the replicas of data groups, and whether a `BGSAVE` waits for those commands.
     private var nodeSaveCount: Int = 0
     private var isNodeSaveQueued: Bool = false
@@ -42,14 +48,43 @@ final class SaveRequests {
     var infoLines: [(name: String, value: String)] {
         let isSaving: Bool =
             isWaiting || nodeSaveCount > 0 || member.status?.isTakingSnapshot == true
-        let (progress, outcome) = (isSaving ? "1" : "0", hasFailed ? "err" : "ok")
-        return [
-            ("rdb_bgsave_in_progress", progress), ("rdb_last_save_time", String(lastSave)),
-            ("rdb_last_bgsave_status", outcome), ("aof_rewrite_in_progress", progress),
-            ("aof_last_bgrewrite_status", outcome),
-            ("aof_last_write_status", member.status?.isDiskFull == true ? "err" : "ok"),
-            ("aof_current_size", String(member.status?.logBytes ?? 0)),
-        ]
+        let outcome: String = failureCount > 0 ? "err" : "ok"
+        let statuses: [NodeStatus] = ([member.status] + member.dataReports.map(\.status))
+            .compactMap { $0 }
+        let last: String = lastDuration.map { String($0 / 1000) } ?? "-1"
+        let current: String =
+            isSaving ? String((member.now - (startedAt ?? member.now)) / 1000) : "-1"
+        let unsaved: UInt64 = statuses.reduce(0) {
+            $0 + $1.appliedIndex.rawValue - min($1.appliedIndex, $1.snapshotIndex).rawValue
+        }
+        var lines: InfoLines = InfoLines()
+        lines.add("rdb_changes_since_last_save", unsaved)
+        lines.add("rdb_bgsave_in_progress", flag: isSaving)
+        lines.add("rdb_last_save_time", lastSave)
+        lines.add("rdb_last_bgsave_status", outcome)
+        lines.add("rdb_last_bgsave_time_sec", last)
+        lines.add("rdb_current_bgsave_time_sec", current)
+        lines.add("rdb_saves", saveCount)
+        lines.add("rdb_saves_consecutive_failures", failureCount)
+        lines.add("aof_rewrite_in_progress", flag: isSaving)
+        lines.add("aof_rewrite_scheduled", flag: isNodeSaveQueued)
+        lines.add("aof_pending_rewrite", flag: isNodeSaveQueued)
+        lines.add("aof_last_rewrite_time_sec", last)
+        lines.add("aof_current_rewrite_time_sec", current)
+        lines.add("aof_last_bgrewrite_status", outcome)
+        lines.add("aof_rewrites", saveCount)
+        lines.add("aof_rewrites_consecutive_failures", failureCount)
+        lines.add("aof_last_write_status", statuses.contains { $0.isDiskFull } ? "err" : "ok")
+        lines.add("aof_current_size", statuses.reduce(0) { $0 + $1.logBytes })
+        lines.add("aof_pending_bio_fsync", statuses.count { $0.durableIndex < $0.lastIndex })
+        // kvd never forks, skips no sync, and loads expired keys too.
+        lines.add("current_fork_perc", "0.00")
+        lines.addZeros(
+            "current_cow_size", "current_cow_size_age", "current_cow_peak",
+            "current_save_keys_processed", "current_save_keys_total", "rdb_last_cow_size",
+            "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size",
+            "aof_buffer_length", "aof_delayed_fsync", "rdb_last_load_keys_expired")
+        return lines.fields
     }
 
     /// Has a snapshot taken of everything that the member has applied, or waits for one that covers an earlier index.
@@ -108,7 +143,7 @@ final class SaveRequests {
     private func finishNodeSave(_ ticket: Ticket?, failed: GroupNumber?) {
         nodeSaveCount -= 1
         if let failed {
-            hasFailed = true
+            failureCount += 1
             ticket?.refuse(
                 "ERR the snapshot of group \(failed) failed: check kvcli group list, this node's log and its free disk space"
             )
@@ -135,7 +170,12 @@ final class SaveRequests {
     func release(_ index: LogIndex) { kept.removeAll { $0.index == index } }
 
     func observe(_ status: NodeStatus) {
+        defer { startedAt = status.isTakingSnapshot ? startedAt ?? member.now : nil }
         if status.snapshotIndex != snapshotIndex, member.view.isServing {
+            if snapshotIndex != nil {
+                saveCount += 1
+                lastDuration = member.now - (startedAt.take() ?? member.now)
+            }
             snapshotIndex = status.snapshotIndex
             kept.removeAll {
                 $0.index < status.snapshotIndex
@@ -161,7 +201,7 @@ final class SaveRequests {
                 noteSave()
                 request.completion?(status.snapshotIndex)
             } else if request.attempts > Self.maximumAttempts {
-                hasFailed = true
+                failureCount += 1
                 request.completion?(nil)
             } else {
                 requests.append(request)
@@ -173,6 +213,6 @@ final class SaveRequests {
 
     private func noteSave() {
         lastSave = member.clientTime / 1000
-        hasFailed = false
+        failureCount = 0
     }
 }

@@ -61,6 +61,19 @@ final class DataLimit {
     @inline(__always)
     var configured: Int? { own.map { min($0, others ?? .max) } ?? others }
 
+    /// The limit on this member's data, as `INFO` reports it; nil if there is none.
+    ///
+    /// In a sharded cluster, another node's setting bounds this node only if it holds all of this node's groups.
+    var reported: Int? {
+        guard configured != nil, let map = member.groups?.map, let id = member.status?.member
+        else { return configured }
+        let held: [ClusterMap.Group] = map.groups.filter { $0.replica(on: id) != nil }
+        let unrelated: [MemberID] = source.limits.data.members.filter { node in
+            node == id || held.contains { $0.replica(on: node) == nil }
+        }
+        return [own, source.limits.data.smallest(excluding: unrelated)].compactMap { $0 }.min()
+    }
+
     /// The limit on ``usedBytes``; nil if there is none.
     @inline(__always)
     var effective: Int? { shared == nil ? configured : shared?.data?.limit }

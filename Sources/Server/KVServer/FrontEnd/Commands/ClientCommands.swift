@@ -90,13 +90,14 @@ enum ClientCommands {
         return letters.isEmpty ? "N" : letters
     }
 
-    /// A line of `CLIENT LIST`, with those fields of Redis that have a meaning here.
+    /// A line of `CLIENT LIST`. `rbs` and `rbp` are 0, because a connection has no reply buffer of its own.
     static func description(of connection: Connection) -> String {
         let (info, now) = (connection.info, connection.context.now)
         let user = String(decoding: connection.login.user?.name ?? User.defaultName, as: UTF8.self)
         let subscriptions = connection.subscriptions
         let (socket, transaction) = (connection.socket, connection.transaction)
         let pendingBytes = connection.replies.pendingBytes
+        let lentBytes: Int = connection.replies.outputBytes - connection.replies.output.ownCount
         let events = (socket.interest.reads ? "r" : "") + (socket.interest.writes ? "w" : "")
         return """
             id=\(info.id) addr=\(info.address) laddr=\(info.socket.localAddress) \
@@ -108,14 +109,17 @@ enum ClientCommands {
             multi=\(transaction.queuedCount) watch=\(transaction.watchedCount) \
             qbuf=\(connection.input.unread.count) \
             qbuf-free=\(connection.input.unread.heldBytes - connection.input.unread.count) \
-            argv-mem=0 multi-mem=\(transaction.byteCount) \
-            obl=\(pendingBytes) oll=0 omem=\(pendingBytes) tot-mem=\(connection.heldBytes) \
+            argv-mem=0 multi-mem=\(transaction.byteCount) rbs=0 rbp=0 \
+            obl=\(pendingBytes) oll=0 omem=\(pendingBytes) omem-shared=\(lentBytes) \
+            tot-mem=\(connection.heldBytes) \
             events=\(events) owed=\(connection.replies.owedCount) \
             cmd=\(info.lastCommand?.name ?? "NULL") user=\(user) \
             redir=\(TrackingCommands.redirect(of: connection)) resp=\(connection.version.rawValue) \
             lib-name=\(info.libraryName) lib-ver=\(info.libraryVersion) \
             io-thread=\(connection.context.threadNumber) tot-net-in=\(socket.receivedBytes) \
-            tot-net-out=\(socket.sentBytes) tot-cmds=\(info.commandCount)
+            tot-net-out=\(socket.sentBytes) tot-cmds=\(info.commandCount) \
+            read-events=\(socket.readCount) avg-pipeline-len-sum=\(info.commandCount) \
+            avg-pipeline-len-cnt=\(info.pipelineCount)
             """
     }
 

@@ -87,7 +87,10 @@ enum DiscoveryCommands {
         case ("nodes", 2):
             return connection.answer { $0.verbatim(ClusterTopology(table).list.lines, to: &$1) }
         case ("info", 2):
-            return connection.answer { $0.verbatim(ClusterTopology(table).info, to: &$1) }
+            let peers: PeerTraffic = connection.context.options.process.peerTraffic
+            return connection.answer {
+                $0.verbatim(ClusterTopology(table).info.text(peers), to: &$1)
+            }
         case ("countkeysinslot", 3), ("getkeysinslot", 4):
             return SlotDispatcher.listSlot(arguments, on: connection, router)
         case _: return nil

@@ -340,8 +340,7 @@ final class GroupAdmin {
     func statistics(ofLeadersOnly: Bool) -> KVStore.Statistics? {
         guard map != nil else { return nil }
         var sum: KVStore.Statistics = KVStore.Statistics()
-        for report in switchboard.reports where !ofLeadersOnly || report.leader == switchboard.node
-        {
+        for report in ofLeadersOnly ? ledReports : reports {
             sum.keys += report.statistics.keys
             sum.keysWithDeadline += report.statistics.keysWithDeadline
             sum.payloadBytes += report.statistics.payloadBytes
@@ -356,7 +355,17 @@ final class GroupAdmin {
     /// The keys of the groups that this node leads; nil unless the cluster is sharded.
     var ledDatabases: [DatabaseFigures]? {
         map == nil
-            ? nil : reports.filter { $0.leader == switchboard.node }.flatMap(\.databases).totals
+            ? nil : ledReports.flatMap(\.databases).totals
+    }
+
+    var ledReports: [GroupReport] { reports.filter { $0.leader == switchboard.node } }
+
+    /// What this node's `--max-memory` counts, or would count; nil unless the cluster is sharded.
+    var usedMemory: Int? {
+        guard map != nil else { return nil }
+        let node: MemberID = switchboard.node
+        return switchboard.memory.read { $0.level(.data, on: node)?.used }
+            ?? statistics(ofLeadersOnly: false)?.datasetBytes
     }
 
     var counters: ReplicaCounters { switchboard.counters }

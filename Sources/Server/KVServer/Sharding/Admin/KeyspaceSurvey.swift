@@ -10,6 +10,8 @@ struct GroupKeyspace: Codable {
         let keys: Int
         let expires: Int
         let hashesWithExpiry: Int
+        /// In milliseconds. Nodes before release 0.5 do not send it.
+        let averageTTL: Int?
     }
 
     private var databases: [Database] = []
@@ -18,13 +20,13 @@ struct GroupKeyspace: Codable {
 
     init() {}
 
-    init(of store: borrowing KVStore) {
+    init(of store: borrowing KVStore, at now: Int64) {
         for space in store.keyspace {
             databases.append(
                 Database(
                     number: space.database, keys: space.keys, expires: space.keysWithDeadline,
-                    hashesWithExpiry: store.fieldExpiryStatistics(in: UInt8(space.database)).hashes)
-            )
+                    hashesWithExpiry: store.fieldExpiryStatistics(in: UInt8(space.database)).hashes,
+                    averageTTL: store.averageTTL(in: UInt8(space.database), at: now)))
         }
         coverage = store.slots.map { Self.coverage(of: $0.group, $0.owners) } ?? 0
     }
@@ -37,7 +39,9 @@ struct GroupKeyspace: Codable {
     static func measure(_ backEnd: BackEnd, _ answer: @escaping (KVReply?) -> Void) {
         guard backEnd.hasCaughtUp else { return answer(nil) }
         let member: MemberState = backEnd.member
-        let send: (borrowing KVStore) -> Void = { answer(.bytes(.encoding(GroupKeyspace(of: $0)))) }
+        let send: (borrowing KVStore) -> Void = {
+            answer(.bytes(.encoding(GroupKeyspace(of: $0, at: member.clusterTime))))
+        }
         guard member.status?.leader != nil else { return member.node.withStore(send) }
         member.node.read(NodeRead(consistency: .linearizable, timeout: .milliseconds(200))) {
             store, _ in
@@ -61,10 +65,14 @@ struct GroupKeyspace: Codable {
             let (keys, expires, hashes): (Int, Int, Int) = (
                 sum(\.keys), sum(\.expires), sum(\.hashesWithExpiry)
             )
+            let ttlSum: Double = databases.filter { $0.number == number }.reduce(0) {
+                $0 + Double($1.averageTTL ?? 0) * Double($1.expires)
+            }
+            let ttl: Int = Int(max(0, min(ttlSum / Double(max(1, expires)), 9e18)))
             // Older exporters skip a line that has `subexpiry`.
             let suffix: String = hashes == 0 ? "" : ",subexpiry=\(hashes)"
             return keys == 0
-                ? nil : ("db\(number)", "keys=\(keys),expires=\(expires),avg_ttl=0" + suffix)
+                ? nil : ("db\(number)", "keys=\(keys),expires=\(expires),avg_ttl=\(ttl)" + suffix)
         }
     }
 }

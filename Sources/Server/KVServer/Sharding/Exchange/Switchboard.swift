@@ -15,6 +15,8 @@ package struct GroupReport: Sendable {
     package var statistics: KVStore.Statistics = KVStore.Statistics()
     /// The clients that wait in a blocking command at this replica.
     var blockedCount: Int = 0
+    var waits: WaitCounts = WaitCounts()
+    var upkeep: StoreUpkeep = StoreUpkeep()
     /// The group's copy of the users, and the version of its definitions.
     var users: (table: UserTable, version: UInt64, era: UInt64) = (.empty, 0, 0)
     /// What the group's back end has counted, such as keyspace hits and rounds of writes.

@@ -107,19 +107,15 @@ struct ClusterTopology {
     }
 
     /// `CLUSTER INFO`
-    var info: String {
+    var info: ClusterInfo {
         let lost: Int = table.groups.filter { !table.isServing($0) }.reduce(0) {
             $0 + table.map.owners.count(of: $1.id)
         }
         // Clients refuse a cluster in the state `fail` altogether, but the other groups still serve.
-        let fields: KeyValuePairs<String, String> = [
-            "enabled": "1", "state": lost == 16_384 ? "fail" : "ok", "slots_assigned": "16384",
-            "slots_ok": "\(16_384 - lost)", "slots_pfail": "0", "slots_fail": "\(lost)",
-            "known_nodes": "\(list.nodes.count)",
-            "size": "\(list.nodes.count { !$0.slots.isEmpty })",
-            "current_epoch": "\(table.map.lastMove)", "my_epoch": "\(table.map.lastMove)",
-        ]
-        return fields.map { "cluster_\($0):\($1)\r\n" }.joined()
+        return ClusterInfo(
+            isUp: lost < 16_384, failedSlots: lost, nodeCount: list.nodes.count,
+            masterCount: list.nodes.count { !$0.slots.isEmpty }, epoch: "\(table.map.lastMove)",
+            moveCount: table.map.moves.count)
     }
 }
 

@@ -359,6 +359,10 @@ final class GroupService {
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
         report.databases = backEnd.member.node.inspect { $0.isSharded ? $0.keyspace : [] }
         report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion, $0.era) }
+        if backEnd.member.node.inspect({ $0.isSharded }) {
+            report.waits = backEnd.blocked.waits
+            report.upkeep = backEnd.member.node.inspect { $0.upkeep }
+        }
         report.transactions = resolver.statistics
         memory.publish()
         report.datasetLimit = memory.datasetLimit
