@@ -168,7 +168,8 @@ package struct CommandSpec: Sendable {
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
             operations, ShardCommands.all, OrderStamp.all, KeyLimitCommands.all,
-            ScriptSettingCommands.all, ClockCommands.all, GrowthBan.all, SearchCommands.all,
+            ScriptSettingCommands.all, ClockCommands.all, ScriptClock.all, GrowthBan.all,
+            SearchCommands.all,
             CrossGroupCommands.all, GuestCommands.all,
         ]).flatMap(\.self)
 }

@@ -61,6 +61,7 @@ package struct Keyspace: ~Copyable {
     /// Creates database 0 of ``FrozenKeys``. It shares the store's memory, and its clock stands still.
     init(freezing first: borrowing Keyspace) {
         (number, secret, clock) = (0, first.secret, first.clock.copy())
+        clock.readSalt = ValueDigest.seed(first.clock.readSalt, first.lookups.seed)
         (allocator, lookups, sortLimit) = (first.allocator, Lookups(), first.sortLimit)
         news = News()
         hook = WriteHook(news, allocator)

@@ -17,6 +17,11 @@ final class LogClock {
     var reportedVersion: MachineVersion = .first
     /// Set while commands of a ``CallRound`` run.
     @safe @exclusivity(unchecked) var repeatable: RepeatableRun?
+    /// The times that scripts read.
+    @safe @exclusivity(unchecked) var readings: MicrosecondClock = MicrosecondClock()
+    @safe @exclusivity(unchecked) var place: CommandPlace = CommandPlace()
+    /// Varies the random choices of reads outside the log. It is not part of the state.
+    @safe @exclusivity(unchecked) var readSalt: UInt64 = 0
 
     @inline(__always) var lead: Int64 { setting.lead }
 
@@ -39,31 +44,39 @@ final class LogClock {
 }
 
 extension LogClock {
-    /// Writes the time in 8 bytes, followed by the clock setting unless that is the default.
+    /// Writes the time in 8 bytes, followed by the clock setting and the latest reading unless both are the default.
     ///
     /// If a setting follows, the bits of the time are inverted. The setting is either a positive
-    /// ``ClockSetting/lead`` in 8 bytes, or a 0 and then `lead`, `skipped` and `offset`, in 8 bytes each.
+    /// ``ClockSetting/lead`` in 8 bytes, or a 0 and then `lead`, `skipped` and `offset`, in 8 bytes each. A -1 in place
+    /// of the 0 means that the latest of the ``readings`` comes last.
     func write(to writer: inout ByteWriter) {
-        guard setting != ClockSetting() else { return writer.write(time.milliseconds) }
+        let hasReading: Bool = readings != MicrosecondClock()
+        guard hasReading || setting != ClockSetting() else {
+            return writer.write(time.milliseconds)
+        }
         writer.write(~time.milliseconds)
-        guard !setting.hasOnlyLead else { return writer.write(lead) }
-        for number in [0, lead, setting.skipped, setting.offset] { writer.write(number) }
+        guard hasReading || !setting.hasOnlyLead else { return writer.write(lead) }
+        for number in [hasReading ? -1 : 0, lead, setting.skipped, setting.offset] {
+            writer.write(number)
+        }
+        if hasReading { readings.write(to: &writer) }
     }
 
     static func read(from reader: inout ByteReader) throws(DecodingFailure) -> (
-        time: Int64, setting: ClockSetting
+        time: Int64, setting: ClockSetting, readings: MicrosecondClock
     ) {
         let (start, time): (Int, Int64) = (reader.position, try reader.read())
-        guard time < 0 else { return (time, ClockSetting()) }
+        guard time < 0 else { return (time, ClockSetting(), MicrosecondClock()) }
         var setting: ClockSetting = ClockSetting(lead: try reader.read())
-        let isShort: Bool = setting.lead != 0
+        let (isShort, hasReading): (Bool, Bool) = (!(-1...0 ~= setting.lead), setting.lead == -1)
         if !isShort {
             setting = try ClockSetting(
                 lead: reader.read(), skipped: reader.read(), offset: reader.read())
         }
-        guard setting.isSound, setting.hasOnlyLead == isShort, setting.lead <= ~time else {
+        guard setting.isSound, hasReading || setting.hasOnlyLead == isShort, setting.lead <= ~time
+        else {
             throw DecodingFailure("a cluster time, not \(time)", at: start)
         }
-        return (~time, setting)
+        return (~time, setting, hasReading ? try reader.field() : MicrosecondClock())
     }
 }

@@ -11,7 +11,11 @@ package final class Lookups {
     /// Resets the hit and miss counts to an earlier value, to discard the lookups of an abandoned attempt.
     package func forget(since earlier: (hits: UInt64, misses: UInt64)) {
         unsafe count = earlier
+        abandonedCount &+= 1
     }
+
+    /// The number of attempts whose lookups were discarded. Reads that wait at the same time would otherwise draw alike.
+    @safe @exclusivity(unchecked) var abandonedCount: UInt64 = 0
 
     typealias Counters = (count: (hits: UInt64, misses: UInt64), passed: Int, handledBytes: Int)
 

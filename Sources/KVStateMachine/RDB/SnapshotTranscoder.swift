@@ -224,7 +224,8 @@ struct SnapshotTranscoder {
         throws(DecodingFailure)
     {
         let parts: UInt8 = try reader.read(UInt8.self) &- SnapshotCodec.format
-        let (now, clock): (Int64, ClockSetting) = try LogClock.read(from: &reader)
+        let (now, clock, _): (Int64, ClockSetting, MicrosecondClock) = try LogClock.read(
+            from: &reader)
         output.timeOffset = clock.lead
         _ = try reader.skip(parts & SnapshotCodec.secretInFormat == 0 ? 8 : 16)
         (self.parts, self.now, section) = (parts, now, .database(0))

@@ -23,6 +23,7 @@ final class ScriptMachine {
     private let fixedLimits: LuaLimits?
     private let hashSeed: UInt64
     /// The index of the newest log entry that ran a script, and the position of its latest script within that entry.
+    /// Unused from ``StoreFeature/independentCommands`` on.
     private var latest = (index: LogIndex.zero, place: UInt64(0))
 
     /// - Parameter secret: Keys the hashes of Lua's strings and tables, so that a client cannot choose colliding keys.
@@ -46,9 +47,8 @@ final class ScriptMachine {
     /// - Returns: The steps of starting that count against the transaction too.
     func start(
         _ program: Program, keyCount: Int, argumentCount: Int, from call: inout CommandCall,
-        at index: LogIndex, seed fixed: UInt64? = nil, spent: Int
+        seed random: UInt64, spent: Int
     ) -> Int {
-        let random = fixed ?? seed(at: index)
         switch program {
         case .script(let script):
             unsafe lua.start(
@@ -65,10 +65,18 @@ final class ScriptMachine {
         return lua.revision == .original ? 0 : max(0, lua.limits.steps - spent) - lua.stepsLeft
     }
 
-    /// The random seed for the next script. It differs for each script, and is the same on all members.
-    private func seed(at index: LogIndex) -> UInt64 {
+    /// Returns the seed of `math.random` for the next script. It differs for each script, and is the same on all members.
+    func nextSeed(in keyspace: borrowing Keyspace) -> UInt64 {
+        let (index, fixed): (LogIndex, UInt64?) = (
+            keyspace.clock.index, keyspace.clock.repeatable?.commandSeed
+        )
+        guard keyspace.semantics.lacks(.independentCommands) else {
+            // Groups have entries with the same index and time.
+            let group: UInt64 = UInt64(keyspace.sharding?.slots.group ?? 0)
+            return fixed ?? ValueDigest.seed(keyspace.commandSeed, group)
+        }
+        if let fixed { return fixed & 0xFFFF_FFFF }
         latest = (index, index == latest.index ? latest.place + 1 : 0)
-        return ValueDigest.folded(
-            index.rawValue ^ 0x9E37_79B9_7F4A_7C15, latest.place ^ 0xC2B2_AE3D_27D4_EB4F)
+        return ValueDigest.seed(index.rawValue, latest.place) & 0xFFFF_FFFF
     }
 }

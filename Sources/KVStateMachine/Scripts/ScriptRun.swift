@@ -236,8 +236,7 @@ struct ScriptRun: StoreWork {
         case .gateway(.operations(.wait)) where store.semantics.has(.release4Replies),
             .gateway(.operations(.waitForDisks)) where store.semantics.has(.release4Replies):
             return try MemberCalls.wait(Array(words))
-        case .gateway(let own):
-            return try answer(own, Array(words), at: store.now - store.clock.lead)
+        case .gateway(let own): return try answer(own, Array(words), in: &store)
         case .transaction: throw .notInScript
         case .read, .storeRead: store.news.noteScriptRead(command, Array(words))
         case .write, .longWrite, .storeWrite, .longStoreWrite:
@@ -245,7 +244,10 @@ struct ScriptRun: StoreWork {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")
             }
             // A script that has already written may continue, so that it is not stopped halfway.
-            guard rights.mayAddData || hasWritten || !command.addsData(under: store.semantics)
+            guard
+                rights.mayAddData || hasWritten || !command.addsData(under: store.semantics)
+                    || store.semantics.has(.independentCommands)
+                        && !command.makesDataGrow(with: words.dropFirst().first)
             else {
                 throw KVError(
                     "OOM command not allowed when used memory > 'maxmemory', or disks are full")
@@ -337,14 +339,12 @@ struct ScriptRun: StoreWork {
 
     /// Answers a command that the gateway handles when it is called outside a script.
     private mutating func answer(
-        _ command: GatewayCommand, _ words: [[UInt8]], at now: Int64
+        _ command: GatewayCommand, _ words: [[UInt8]], in store: inout KVStore
     ) throws(KVError) -> KVReply {
         switch command {
         case .ping where words.count == 1: return .marked(Array("PONG".utf8), .status)
         case .ping where words.count == 2, .echo: return .bytes(words[1])
-        case .time:
-            return .array(
-                [now / 1000, now % 1000 * 1000].map { .bytes(Array(String($0).utf8)) })
+        case .time: return store.takeScriptTime()
         case .select:
             guard let number = Int64(String(decoding: words[1], as: UTF8.self)) else {
                 throw .notAnInteger

@@ -117,7 +117,7 @@ enum ScriptCommands: CommandFamily {
                 store.scripting.settings.limits(at: store.now, within: store.limits))
             let startupSteps = machine.start(
                 script, keyCount: keyCount, argumentCount: wordCount - keyCount, from: &call,
-                at: store.index, seed: store.clock.repeatable?.commandSeed,
+                seed: machine.nextSeed(in: store.databases.first),
                 spent: store.scripting.transactionSteps ?? 0)
             store.lookups.handledBytes += startupSteps / ScriptRun.stepsOfMicrosecond * 1024
             return ScriptRun(

@@ -60,6 +60,7 @@ enum ClockCommands: CommandFamily {
             // The store's time now stands still until the leader has moved the log's time forward.
             new.skipped = max(new.skipped, store.clock.setting.skipped)
             store.clock.setting = new
+            store.clock.readings.followCorrection(to: store.clientTime)
             return .ok
         }.ofMembers
     ]

@@ -113,6 +113,7 @@ extension KVStore {
     mutating func arrive(at context: ApplyContext) {
         if clock.time < clock.storeTime(at: context.now) { advance(to: context.now) }
         clock.index = LogIndex(context.index.rawValue &+ revisionOffset)
+        clock.place = CommandPlace(offset: context.position.offset)
         guard clock.version != context.version else { return }
         clock.version = context.version
         search.followRules(of: context.version, in: databases.first)

@@ -107,6 +107,7 @@ extension KVStore {
         sum &+= limits.digest &+ (sharding?.digest ?? 0) &+ revisionOffset &+ search.digest
         sum &+= UInt64(bitPattern: region.stamp) &* 0x94D0_49BB_1331_11EB
         sum &+= subscribers.digest &+ clock.setting.digest
+        sum &+= UInt64(bitPattern: latestScriptTime) &* 0xC6A4_A793_5BD1_E995
         let time =
             UInt64(bitPattern: now) &* 0x9FB2_1C65_1E98_DF25 ^ index.rawValue
             &* 0xD6E8_FEB8_6659_FD93

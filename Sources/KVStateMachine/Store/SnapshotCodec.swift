@@ -203,8 +203,9 @@ enum SnapshotCodec {
         throws(DecodingFailure) -> UInt8
     {
         let parts: UInt8 = try reader.read() &- format
-        let (time, setting): (Int64, ClockSetting) = try LogClock.read(from: &reader)
-        store.clock.setting = setting
+        let (time, setting, readings): (Int64, ClockSetting, MicrosecondClock) = try LogClock.read(
+            from: &reader)
+        (store.clock.setting, store.clock.readings) = (setting, readings)
         store.clock.time = ClusterTime(milliseconds: time)
         store.clock.index = LogIndex(try reader.read())
         if parts & secretInFormat != 0 { store.replaceSecret(by: PlaceSecret(try reader.read())) }
@@ -333,7 +334,7 @@ extension KVStore {
     /// | bytes | |
     /// | --- | --- |
     /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit, 32 more for members' limits, 64 more if the store is sharded, 128 more for indexes; modulo 256 |
-    /// | … | the time and its ``ClockSetting`` (``LogClock/write(to:)``) |
+    /// | … | the time, its ``ClockSetting`` and the latest time that a script has read (``LogClock/write(to:)``) |
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
     /// | … | the keys of database 0 |

@@ -64,7 +64,9 @@ package struct Transaction: Sendable {
         if command.kind != .read { onlyReads = false }
         if command.isScripting { hasScripts = true }
         if command.spec.usesIndexes { usesIndexes = true }
-        if command.makesDataGrow { makesDataGrow = true }
+        if command.makesDataGrow(with: KVCommand(checked: ByteReader(bytes)).arguments.first) {
+            makesDataGrow = true
+        }
         if command.expands { expands = true }
     }
 }
@@ -253,6 +255,7 @@ struct TransactionProgress {
                 left -= 1
             case .command(var its):
                 its.isInTransaction = true
+                store.clock.place.item = UInt32(truncatingIfNeeded: call.position)
                 let workspace: Workspace? = store.sharding?.workspace
                 guard
                     workspace?.admit(&its, isStarting: work == nil && keys == nil, in: &store)

@@ -23,7 +23,7 @@ package enum ColdReads {
         let counters: Lookups.Counters = store.lookups.counters
         var found: KVAnswer?
         cache.hasUsedLoadedItem = false
-        cache.probe.seed = lease?.seed ?? counters.count.hits &+ counters.count.misses &<< 32
+        cache.probe.seed = lease?.seed ?? store.lookups.seed
         let isReady: Bool = cache.isReady(&lease) {
             guard command.spec.loads.isTrial else { return LoadPlan.probe(call, in: store) }
             var trial: CommandCall = call
@@ -36,6 +36,7 @@ package enum ColdReads {
         guard isReady else {
             lease?.seed = cache.probe.seed.take()
             store.lookups.counters = counters
+            store.lookups.abandonedCount &+= 1
             return nil
         }
         cache.probe.seed = nil

@@ -31,6 +31,9 @@ struct DecisionWork: StoreWork {
         }
         let time: Int64 = min(start ?? .max, store.now)
         repeatable = step.round == nil ? nil : RepeatableRun(of: step.id, at: time)
+        if let round = step.round { repeatable?.readings = round.readings }
+        // A script may have read the time in any group that has one of the keys.
+        for participant in step.participants { store.raiseScriptTime(to: participant.scriptTime) }
         commits = step.participants.map {
             TransactionStep.Commit(
                 marker: marker, slot: $0.slot, time: time.stepTime(shiftedBy: $0.offset - offset),
@@ -84,8 +87,10 @@ struct DecisionWork: StoreWork {
         (state.workspace, state.scriptSlots) = (nil, nil)
         let time: Int64 = repeatable?.time ?? store.now
         workspace.endRound(
-            step.round?.number ?? 0, at: time.stepTime(shiftedBy: -store.clock.setting.offset))
+            step.round?.number ?? 0, at: time.stepTime(shiftedBy: -store.clock.setting.offset),
+            repeatable?.readings ?? RoundReadings())
         workspace.export(to: &commits, from: &store)
+        for index in commits.indices { commits[index].scriptTime = store.latestScriptTime }
         if workspace.failure == nil { marker.note(.transactionBegan, in: store.news) }
         return reply
     }

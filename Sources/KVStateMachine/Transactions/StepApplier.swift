@@ -14,6 +14,7 @@ struct StepApplier {
         table.record(store.index.rawValue)
         switch step {
         case .prepare(let step):
+            store.clock.place.nonce = step.id.nonce
             if let earlier = step.predecessor {
                 guard !table.isDecided(earlier), table.unlock(earlier, in: &store.databases) != nil
                 else {
@@ -35,6 +36,8 @@ struct StepApplier {
                     ).reply)
             }
             step.marker.note(.transactionBegan, in: store.news)
+            store.clock.place.nonce = lock.id.nonce
+            store.raiseScriptTime(to: step.scriptTime)
             return CommitWork(step, lock, table)
         case .lock(let lock):
             return FinishedWork(
@@ -156,7 +159,8 @@ struct StepApplier {
         return StepOutcome.prepared(
             TransactionStep.Participant(
                 group: state.slots.group, slot: lock.slot, preparedAt: store.logIndex.rawValue,
-                images: images, offset: store.clock.setting.offset)
+                images: images, offset: store.clock.setting.offset,
+                scriptTime: store.latestScriptTime)
         ).reply
     }
 

@@ -87,19 +87,24 @@ extension TransactionStep.Participant: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
         (group, slot) = try (reader.read(), reader.read())
         let index: UInt64 = try reader.read()
-        (preparedAt, images) = (index & ~Self.hasOffset, try reader.field())
+        (preparedAt, images) = (index & ~(Self.hasOffset | Self.hasScriptTime), try reader.field())
         offset = index & Self.hasOffset == 0 ? 0 : try reader.read()
         guard ClockSetting.range.contains(offset) else {
             throw DecodingFailure("the offset of a clock", at: reader.position)
         }
+        scriptTime = index & Self.hasScriptTime == 0 ? 0 : try reader.reading()
     }
 
-    /// This bit of the log index says that the offset follows.
+    // These bits of the log index say which properties follow.
     private static var hasOffset: UInt64 { 1 << 63 }
+    private static var hasScriptTime: UInt64 { 1 << 62 }
 
     package func write(to writer: inout ByteWriter) {
-        writer.write(fields: group, slot, preparedAt | (offset == 0 ? 0 : Self.hasOffset), images)
+        let flags: UInt64 =
+            (offset == 0 ? 0 : Self.hasOffset) | (scriptTime == 0 ? 0 : Self.hasScriptTime)
+        writer.write(fields: group, slot, preparedAt | flags, images)
         if offset != 0 { writer.write(offset) }
+        if scriptTime != 0 { writer.write(scriptTime) }
     }
 }
 
@@ -108,13 +113,16 @@ extension TransactionStep.Commit: WireCodable {
         try self.init(
             marker: reader.field(), slot: reader.read(), time: reader.time(),
             results: reader.field(), replays: reader.transaction())
-        (isRecovery, hasRounds) = try reader.flags()
+        let hasScriptTime: Bool
+        (isRecovery, hasRounds, hasScriptTime) = try reader.threeFlags()
+        if hasScriptTime { scriptTime = try reader.reading() }
     }
 
     package func write(to writer: inout ByteWriter) {
         writer.write(fields: marker, slot, time, results)
         writer.write(command: replays)
-        writer.write(flags: isRecovery, hasRounds)
+        writer.write(flags: isRecovery, hasRounds, scriptTime != 0)
+        if scriptTime != 0 { writer.write(scriptTime) }
     }
 }
 

@@ -135,6 +135,7 @@ package struct TransactionPlan {
         let part: Part = parts[index]
         var round: CallRound? = round
         round?.questions.removeAll { owners[$0.key] != index }
+        round?.readings = RoundReadings()
         return .prepare(
             TransactionStep.Prepare(
                 id: id, waits: waits,
@@ -158,7 +159,9 @@ package struct TransactionPlan {
                 id: id, waits: waits, part: parts[0].logged, participants: participants,
                 layout: needsLayout ? layout : ReplyLayout(isBlock: false), identity: identity,
                 digest: digest(for: identity), refusal: nil,
-                round: round.map { CallRound(number: $0.number, time: $0.time) },
+                round: round.map {
+                    CallRound(number: $0.number, time: $0.time, readings: $0.readings)
+                },
                 isBatch: hints.isBatch && hasScripts,
                 requests: hints.hasRemoteCalls ? hints.requests : nil))
     }
@@ -368,7 +371,7 @@ package struct TransactionPlan {
             Part(
                 group: part.group,
                 keys: [part.firstKey, DatabaseKey(allOf: 0, slots: map.slots(of: part.group))],
-                makesDataGrow: part.pieces.contains(where: \.id.makesDataGrow),
+                makesDataGrow: part.pieces.contains(where: \.makesDataGrow),
                 expands: part.pieces.contains(where: \.id.expands), pieces: part.pieces)
         }
         for (part, condition) in bulk.watches { parts[part].conditions.append(condition) }
@@ -379,7 +382,7 @@ package struct TransactionPlan {
         pieceBytes += piece.byteCount + 16
         guard pieceBytes <= TransactionLimits.commandBytes else { throw .transactionTooLarge }
         parts[index].pieces.append(piece)
-        if piece.id.makesDataGrow, !piece.id.lacksRoom { parts[index].makesDataGrow = true }
+        if piece.makesDataGrow, !piece.id.lacksRoom { parts[index].makesDataGrow = true }
         if piece.id.expands { parts[index].expands = true }
         return UInt16(index)
     }

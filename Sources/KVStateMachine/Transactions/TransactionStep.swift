@@ -87,6 +87,8 @@ package enum TransactionStep: Sendable {
         var images: [KeyImage]
         /// Its ``ClockSetting/offset``. The home converts all times from and to the participant's clock.
         var offset: Int64 = 0
+        /// Its ``KVStore/latestScriptTime``.
+        var scriptTime: Int64 = 0
     }
 
     package struct Commit: Sendable {
@@ -101,6 +103,8 @@ package enum TransactionStep: Sendable {
         package var isRecovery: Bool = false
         /// True if the replays come from a ``CallRound``. They then run before the results are installed.
         var hasRounds: Bool = false
+        /// The home's ``KVStore/latestScriptTime`` after its commands; 0 if they cannot have read the time.
+        var scriptTime: Int64 = 0
     }
 
     package static var number: UInt16 { 650 }

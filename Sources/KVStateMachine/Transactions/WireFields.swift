@@ -13,9 +13,9 @@ extension ByteWriter {
         for key in keys { key.write(to: &self) }
     }
 
-    /// Writes two flags in one byte. If the second is false, the byte equals the encoding of the first as a `Bool`.
-    mutating func write(flags first: Bool, _ second: Bool) {
-        write(UInt8((first ? 1 : 0) | (second ? 2 : 0)))
+    /// Writes flags in one byte. If the others are false, the byte equals the encoding of the first as a `Bool`.
+    mutating func write(flags first: Bool, _ second: Bool, _ third: Bool = false) {
+        write(UInt8(first ? 1 : 0) | UInt8(second ? 2 : 0) | UInt8(third ? 4 : 0))
     }
 
     mutating func write(command: KVCommand) {
@@ -48,6 +48,12 @@ extension ByteReader {
         let byte: UInt8 = try read()
         guard byte < 4 else { throw DecodingFailure("two flags", at: position) }
         return (byte & 1 != 0, byte & 2 != 0)
+    }
+
+    mutating func threeFlags() throws(DecodingFailure) -> (Bool, Bool, Bool) {
+        let byte: UInt8 = try read()
+        guard byte < 8 else { throw DecodingFailure("three flags", at: position) }
+        return (byte & 1 != 0, byte & 2 != 0, byte & 4 != 0)
     }
 
     mutating func key() throws(DecodingFailure) -> DatabaseKey { try DatabaseKey(from: &self) }

@@ -51,11 +51,13 @@ final class Workspace {
     var keyCount: Int { order.count }
 
     /// Asks for another round if a reply was guessed. Any other failure may then come from a wrong guess.
-    func endRound(_ number: UInt8, at time: Int64) {
+    func endRound(_ number: UInt8, at time: Int64, _ readings: RoundReadings) {
         guard recorder?.remote.hasGuessed == true else { return }
         failure = .needsRound(
             CallRound(
-                number: number &+ 1, time: time, questions: order.compactMap { $0.remote?.question }
+                number: number &+ 1, time: time,
+                questions: order.compactMap { $0.remote?.question },
+                readings: readings.rewound
             ))
     }
 

@@ -121,6 +121,17 @@ import Testing
         #expect(harness.connect().call("TIME") == "*2|$10|1700000000|$6|123000")
     }
 
+    @Test func `time increases within a millisecond, in order with the times of scripts`() {
+        harness.wall = 1_700_000_000_123
+        harness.turn()
+        let script = "EVAL \"return redis.call('TIME')\" 0"
+        harness.node.applier.versions.machine = harness.machineVersion
+        let expected = (123000...123004).map { "*2|$10|1700000000|$6|\($0)" }
+        #expect(
+            harness.connect().call("TIME", "TIME", script, "TIME", script)
+                == expected.joined(separator: "|"))
+    }
+
     @Test func `the hash names the applied index and sixteen digits`() {
         let client = harness.connect()
         let before = client.call("KV.HASH")

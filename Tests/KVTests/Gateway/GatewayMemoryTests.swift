@@ -317,6 +317,19 @@ import Testing
         #expect(client.call("INFO memory").contains("|used_memory_dataset:665|maxmemory:1000|"))
     }
 
+    @Test func `consumers and groups can be removed at the limit, but not added`() {
+        let harness = GatewayHarness()
+        harness.node.applier.versions.machine = harness.machineVersion
+        let client = harness.connect()
+        #expect(client.call("XGROUP CREATE s g 0 MKSTREAM", "CONFIG SET maxmemory 1") == "+OK|+OK")
+        #expect(
+            client.call("XGROUP CREATE s h 0", "XGROUP CREATECONSUMER s g c")
+                == "\(refusal)|\(refusal)")
+        #expect(client.call("XGROUP SETID s g 0") == "+OK")
+        #expect(client.call("MULTI", "xgroup delconsumer s g c", "EXEC") == "+OK|+QUEUED|*1|:0")
+        #expect(client.call("EVAL return(redis.call(unpack(ARGV))) 0 XGROUP DESTROY s g") == ":1")
+    }
+
     @Test func `CONFIG SET changes it while the member runs`() {
         let harness = GatewayHarness()
         let client = harness.connect()

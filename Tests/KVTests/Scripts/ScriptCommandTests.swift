@@ -97,7 +97,8 @@ extension StoreBench {
         #expect(kv.store.answer(try KVCommand("GET k".words, database: 3)) == .text("there"))
     }
 
-    @Test func `time is the entry's, and random numbers differ each time, alike on all members`()
+    @Test
+    func `time starts at the entry's, and random numbers differ each time, alike on all members`()
         throws
     {
         #expect(try kv.eval("return redis.call('TIME')") == .array([.text("1000"), .text("0")]))
@@ -105,8 +106,6 @@ extension StoreBench {
         _ = try other.eval("return redis.call('TIME')")
         for bench in [kv, other] {
             for number in 0..<50 { try bench.run("SADD s \(number)") }
-            // As in one entry.
-            bench.countsEntries = false
         }
         let drawing = "return {math.random(1e9), redis.call('SRANDMEMBER', 's')}"
         let first = try kv.eval(drawing)

@@ -69,6 +69,9 @@ def plain_scores(reply):
 def normal(command, reply):
     """A reply without what may differ between two correct servers."""
     name, reply = command[0], without_cached_count(reply)
+    if isinstance(reply, str) and reply.startswith("-OOM "):
+        # kvd adds an explanation to the text of Redis.
+        return reply.partition("'maxmemory'")[0]
     if name in TIMES:
         return rounded(reply)
     if name.startswith(("Z", "BZ")):

@@ -72,7 +72,7 @@ extension LuaMachine {
         case .rad: result = x * (Double.pi / 180)
         case .random: result = 0
         case .randomseed:
-            random = Random(seed: UInt64(truncatingIfNeeded: Self.integer(x)))
+            random = Random(seed: UInt64(UInt32(truncatingIfNeeded: Self.integer(x))))
             return .results(0)
         case .sin: result = Maths.sin(x)
         case .sinh: result = Maths.sinh(x)

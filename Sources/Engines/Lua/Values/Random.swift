@@ -4,7 +4,8 @@
 struct Random: BitwiseCopyable {
     private var state: UInt64
 
-    init(seed: UInt64) { state = (seed & 0xFFFF_FFFF) << 16 | 0x330E }
+    /// Uses the low 48 bits of the seed. A seed of 32 bits starts the same sequence as `srand48`.
+    init(seed: UInt64) { state = (seed & 0xFFFF_FFFF) << 16 | (0x330E ^ seed >> 32 & 0xFFFF) }
 
     /// A number from 0 up to, but not including, 1.
     mutating func next() -> Double {

@@ -19,6 +19,8 @@ package struct CallRound: Sendable {
     /// The time of round 0 on the directory's clock, at which the later rounds run too.
     var time: Int64 = 0
     var questions: [Question] = []
+    /// The replies to `TIME` in the earlier rounds. Only the home gets them.
+    var readings: RoundReadings = RoundReadings()
 
     /// From this round on, each key with a question is shipped. After twice as many rounds, all keys are.
     static var limit: UInt8 { 16 }
@@ -52,11 +54,18 @@ extension TransactionStep.Prepare {
 
 extension CallRound: WireCodable {
     package init(from reader: inout ByteReader) throws(DecodingFailure) {
-        try self.init(number: reader.read(), time: reader.time(), questions: reader.field())
+        let head: UInt8 = try reader.read()
+        try self.init(
+            number: head & ~Self.hasReadings, time: reader.time(), questions: reader.field())
+        if head & Self.hasReadings != 0 { readings = try reader.field() }
     }
 
+    /// This bit of the number says that the readings follow the questions.
+    private static var hasReadings: UInt8 { 0x80 }
+
     package func write(to writer: inout ByteWriter) {
-        writer.write(fields: number, time, questions)
+        writer.write(fields: number | (readings.isEmpty ? 0 : Self.hasReadings), time, questions)
+        if !readings.isEmpty { readings.write(to: &writer) }
     }
 }
 

@@ -5,6 +5,7 @@ import Raft
 /// Gives a block of commands the same time and the same random numbers, in whichever log entry it runs.
 final class RepeatableRun {
     let time: Int64
+    var readings: RoundReadings = RoundReadings()
     private let seed: UInt64
     private var commandCount: UInt64 = 0
     /// The number of `SPOP` commands so far for each key. Never iterated.
@@ -42,7 +43,5 @@ final class RepeatableRun {
             ~popCounts[DatabaseKey(key.bytes.bytes, in: call.command.database), default: 0])
     }
 
-    private func mixed(_ count: UInt64) -> UInt64 {
-        ValueDigest.folded(seed ^ 0x9E37_79B9_7F4A_7C15, count ^ 0xC2B2_AE3D_27D4_EB4F)
-    }
+    private func mixed(_ count: UInt64) -> UInt64 { ValueDigest.seed(seed, count) }
 }

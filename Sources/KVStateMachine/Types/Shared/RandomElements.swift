@@ -93,25 +93,6 @@ enum RandomElements {
     }
 }
 
-extension Keyspace {
-    /// Returns the generator for a command's random choices.
-    ///
-    /// For a logged command, the seed depends only on replicated state, so all members choose alike. A read outside the
-    /// log gets a different seed each time.
-    func generator(for call: CommandCall, _ key: Key) -> SplitMix64 {
-        let lookups = unsafe lookups.count
-        var seed =
-            call.isLogged
-            ? clock.index.rawValue ^ shards[key.hash].digest ^ UInt64(call.turn) << 32
-            : lookups.hits &+ lookups.misses &<< 32
-        if let run = clock.repeatable { seed = run.seed(for: call, key) }
-        if !call.isLogged, let fixed = allocator.cache?.probe.seed { seed = fixed }
-        return SplitMix64(
-            seed: ValueDigest.folded(
-                seed ^ 0x9E37_79B9_7F4A_7C15, key.hash.rawValue ^ 0xC2B2_AE3D_27D4_EB4F))
-    }
-}
-
 extension SplitMix64 {
     mutating func place(below count: Int) -> Int { Int(next(below: UInt64(count))) }
 }

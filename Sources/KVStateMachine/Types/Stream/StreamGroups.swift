@@ -5,7 +5,7 @@ internal import Raft
 enum StreamGroupCommands: CommandFamily {
     static let all: [CommandSpec] = [
         .longWrite(
-            409, "xgroup", -2, .denyoom, .stream, since: "5.0.0",
+            CommandID.xgroupNumber, "xgroup", -2, .denyoom, .stream, since: "5.0.0",
             "Manage the consumer groups of a stream",
             syntax: """
                 CREATE key group id|$ [MKSTREAM] [ENTRIESREAD count]

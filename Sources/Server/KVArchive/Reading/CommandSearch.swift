@@ -94,7 +94,7 @@ struct LoggedCommand {
         guard depth > 0,
             ![
                 "kv.order", "kv.directory", "kv.move", "kv.define", "kv.endsession",
-                "kv.subscribers", "kv.clocklead", "kv.cachescript",
+                "kv.subscribers", "kv.clocklead", "kv.cachescript", "kv.timefloor",
             ]
             .contains(name)
         else {

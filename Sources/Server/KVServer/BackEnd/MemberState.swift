@@ -40,6 +40,8 @@ final class MemberState {
     /// The store's setting, and its time when that was applied.
     private(set) var clock: ClockSetting = ClockSetting()
     private var clockSetAt: Int64 = 0
+    /// The latest reply to `TIME` in microseconds, until it is logged before the member's next script.
+    var unloggedReading: Int64?
     /// True while the disks have no free space for more data.
     private(set) var refusesGrowth = false
     /// This machine's wall clock at the start of the iteration, in milliseconds.
@@ -185,6 +187,7 @@ final class MemberState {
         let version = max(status.machineVersion ?? .first, options.machineVersion)
         node.withStore {
             $0.report(activeVersion: version)
+            $0.saltReads(member: UInt64(status.member.rawValue), startedAt: startedAt)
             hasUnloggedWork = $0.hasUnloggedWork
         }
         let isLeader = status.role == .leader

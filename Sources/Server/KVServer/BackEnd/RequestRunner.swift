@@ -237,9 +237,13 @@ final class RequestRunner {
             }
         case .export(let options, let consistency): exports.begin(options, consistency, ticket)
         case .admin(let request):
-            if case .time = request, member.awaitsCorrection {
-                inFlight.awaitRelease(client)
-                return .wait
+            if case .time = request {
+                // The connection's earlier scripts have to read the time first.
+                guard client.writes.count == 0 else { return .wait }
+                guard !member.awaitsCorrection else {
+                    inFlight.awaitRelease(client)
+                    return .wait
+                }
             }
             admin.start(request, ticket)
         }

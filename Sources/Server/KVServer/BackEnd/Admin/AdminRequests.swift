@@ -48,10 +48,7 @@ final class AdminRequests {
 
     func start(_ request: AdminRequest, _ ticket: Ticket) {
         switch request {
-        case .time:
-            let now = member.clientTime
-            ticket.answer(
-                words: [String(now / 1000), String(now % 1000 * 1000)].map { Array($0.utf8) })
+        case .time: ticket.answer(words: MicrosecondClock.words(of: clock.takeReading()))
         case .info(let sections, let view): describe(sections, for: view, ticket)
         case .idleTime(let key): idleTimes.find(for: key, ticket)
         case .stateHash: findStateHash(ticket)

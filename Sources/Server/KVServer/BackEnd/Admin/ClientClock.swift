@@ -21,6 +21,7 @@ final class ClientClock {
     private var behindSince: UInt64?
     /// Until when `KV.CLOCK CORRECT` lets the log follow at once.
     private var forcedUntil: UInt64 = 0
+    private var readings: MicrosecondClock = MicrosecondClock()
 
     /// Clocks agree if they differ by at most this many milliseconds.
     static var tolerance: Int64 { 10_000 }
@@ -64,6 +65,23 @@ final class ClientClock {
         }
         setting.lead = wanted - setting.skipped
         propose(setting)
+    }
+
+    /// Returns the time for a `TIME` outside scripts, in microseconds.
+    ///
+    /// It is later than the member's earlier ones, and than those of the scripts that it has applied.
+    func takeReading() -> Int64 {
+        let now: Int64 = member.clientTime
+        guard member.view.supports(StoreFeature.independentCommands.version) else {
+            return now &* 1000
+        }
+        readings.followCorrection(to: now)
+        readings.raise(to: member.node.inspect { $0.latestScriptTime }, at: now)
+        // The fraction comes from the member's own clock, so that members seldom give the same reading.
+        let reading: Int64 = readings.next(
+            at: now, plus: Int64(member.time.nanoseconds / 1000 % 1000))
+        member.unloggedReading = reading
+        return reading
     }
 
     /// Answers `KV.CLOCK CORRECT`.

@@ -19,7 +19,7 @@ struct LoggedReads {
         "srandmember", "hrandfield", "zrandmember", "randomkey",
     ].compactMap { CommandID(named: Array($0.utf8))?.spec.number }
 
-    /// True for the reads that would all choose the same element within one log entry.
+    /// True for the reads that would all choose the same element within one log entry, before ``StoreFeature/independentCommands``.
     static func isRandom(_ id: CommandID) -> Bool { randomReads.contains(id.spec.number) }
 
     init(at time: Int64) { self.time = time }

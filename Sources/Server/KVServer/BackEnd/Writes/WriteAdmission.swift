@@ -156,6 +156,9 @@ final class WriteAdmission {
                 unsafe $0.expectedScriptTime(of: command.id, arguments)
             }
             guard writes.scripts.admits(client) else { return .wait }
+            if let reading = member.unloggedReading.take() {
+                writes.append(own: ScriptClock.command(after: reading))
+            }
         }
         if command.hasScripts || command.id.spec.number == TransactionStep.number {
             subscribers.prepareForScript()

@@ -65,7 +65,8 @@ enum DataCommands {
             if case .read = id.kind { connection.consistency } else { nil }
         return LogCommand(
             id: id, readConsistency: consistency,
-            makesDataGrow: id.makesDataGrow, expands: id.expands,
+            makesDataGrow: id.makesDataGrow(with: arguments.all(from: 1).first),
+            expands: id.expands,
             hasScripts: id.isScripting && answer.elementCount != nil,
             answerElements: answer.elementCount)
 

@@ -148,7 +148,8 @@ enum TransactionCommands {
             return reject(id, ErrorText.tooMuchCollected, on: connection)
         }
         // A script that stays alone in its transaction may be about to free memory, so `EXEC` decides.
-        if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit,
+        if id.kind == .write, connection.context.load.isOverDataLimit,
+            id.makesDataGrow(with: arguments.all(from: 1).first),
             !id.isScript || connection.transaction.commands.count > 0,
             connection.router.map({ isGroupFull(of: connection, $0.links) }) != false
         {
