@@ -167,7 +167,9 @@ package struct CommandCall {
         let first = rest.position
         // A long head must not be repeated so often that it takes longer than the elements.
         var left = semantics.lacks(.boundedWork) ? steps : max(steps, head / 64)
-        while left > 0, !rest.isEmpty {
+        // Only the first part is used in place. It includes a long value among a few short ones, to avoid a copy.
+        let reach: Int = head > 0 && start <= head && arguments.isLong ? endOfNearLongValue : 0
+        while left > 0 || rest.position < reach, !rest.isEmpty {
             for _ in 0..<max(keys.argumentsPerElement, keys.step) where !rest.isEmpty {
                 left -= rest.next().count / Self.bytesPerStep
             }
@@ -179,6 +181,14 @@ package struct CommandCall {
         if isWhole { return with(arguments[range], body) }
         let bytes = unsafe Array(arguments[0..<head].buffer) + Array(arguments[range].buffer)
         return unsafe bytes.withUnsafeBytes { unsafe with(ByteView($0), body) }
+    }
+
+    /// The offset after the last long value among the first 1,024 arguments; 0 if there is none.
+    private var endOfNearLongValue: Int {
+        var (rest, end): (CommandCall, Int) = (self, 0)
+        rest.position = 0
+        for _ in 0..<1024 where !rest.isEmpty && rest.next().isLong { end = rest.position }
+        return end
     }
 
     private func with<Result>(
@@ -228,7 +238,8 @@ package struct CommandCall {
             at += Self.lengthBytes
             count += 1
             guard length <= arguments.count - at,
-                length <= KVStore.maximumKeyBytes || command.limit(ofArgument: count) >= length
+                length <= KVStore.maximumKeyBytes
+                    || command.limit(ofArgument: count, .current) >= length
             else { return false }
             at += length
         }

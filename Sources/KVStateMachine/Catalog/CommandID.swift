@@ -171,11 +171,18 @@ package import Raft
     }
 
     /// The maximum length in bytes of the argument at `index`, counted from 1.
-    func limit(ofArgument index: Int) -> Int {
+    func limit(ofArgument index: Int, _ semantics: Semantics) -> Int {
         // These arguments are commands, which the size of a log entry bounds. Release 0.2.0 could commit one that is a little
         // longer than `maximumCommandBytes`.
         if kind == .transaction || spec.number == SlotEnvelope.number { return .max }
         if spec.number == TransactionStep.number { return KVStore.maximumCommandBytes }
-        return spec.keys.contains(index) ? KVStore.maximumKeyBytes : KVStore.maximumValueBytes
+        if spec.keys.contains(index) { return KVStore.maximumKeyBytes }
+        return takesLargeValues ? semantics.maximumValueBytes : KVStore.maximumValueBytes
+    }
+
+    /// False for the commands of documents, filters, indexes, Pub/Sub and administration, which keep the original limit.
+    private var takesLargeValues: Bool {
+        [.string, .list, .set, .hash, .sortedSet, .stream].contains(spec.group) || isScript
+            || name == "restore"
     }
 }

@@ -27,6 +27,12 @@ public struct KVCommand: Sendable {
 
     static let numberBytes = 2
 
+    /// The size of the encoded command.
+    var byteCount: Int { reader.remaining }
+
+    /// True if an argument may be a long value.
+    var mayHaveLongValues: Bool { byteCount > LongValues.threshold }
+
     /// True if the command is a read. It is false for a transaction, even a read-only one.
     var isRead: Bool { command.kind == .read }
 
@@ -173,17 +179,19 @@ public struct KVCommand: Sendable {
             throw .wrongArity(command)
         }
         let start = writer.bytes.count
+        var semantics: Semantics { version.map(Semantics.init) ?? .current }
         try unsafe writer.write(upTo: numberBytes + extent) { free throws(KVError) in
             unsafe free.storeBytes(of: command.logged.littleEndian, as: UInt16.self)
             var at = numberBytes
             for index in 1..<max(1, count) {
                 let bytes = unsafe argument(index)
                 if bytes.count > KVStore.maximumKeyBytes {
-                    let limit = command.limit(ofArgument: index)
+                    let limit = command.limit(ofArgument: index, semantics)
                     guard bytes.count <= limit else { throw .tooLarge(limit: limit) }
                 }
                 at = unsafe CommandCall.write(bytes, to: free, at: at)
-                guard at <= KVStore.maximumCommandBytes else { throw .commandTooLarge }
+                guard at <= KVStore.maximumCommandBytes || at <= semantics.maximumCommandBytes
+                else { throw semantics.commandTooLarge }
             }
             return at
         }
@@ -210,6 +218,10 @@ public struct KVCommand: Sendable {
         let command = command
         return command.isLong(reader.remaining, steps: steps) || command.kind == .transaction
     }
+
+    /// True if the command ``isLong(_:)``, or its arguments have to be prepared.
+    @inline(__always)
+    func needsSlices(_ steps: Int) -> Bool { isLong(steps) || mayHaveLongValues }
 
     /// Calls `body` with a call of this command at the time `now`.
     @inline(__always)

@@ -13,7 +13,7 @@ enum DumpCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
             let payload: PayloadEncoder = try PayloadEncoder(
-                entry, at: call.now, lead: keyspace.clock.lead)
+                entry, at: call.now, lead: keyspace.clock.lead, keyspace.semantics(of: call))
             return .inParts(in: keyspace) { _, steps in
                 payload.proceed(&steps).map(KVAnswer.reply)
             } isReady: {

@@ -215,8 +215,8 @@ struct SortedElements {
             resultBytes += value?.count ?? 0
             results.append(value.map(result) ?? .reply(.null))
             resultCount += 1
-            guard resultBytes <= KVStore.maximumReplyBytes || column < patterns.count - 1 else {
-                throw .replyTooLarge
+            guard resultBytes <= semantics.maximumReplyBytes || column < patterns.count - 1 else {
+                throw semantics.replyTooLarge
             }
         }
         return true
@@ -226,7 +226,7 @@ struct SortedElements {
     private func result(_ value: ByteView) -> KVAnswer {
         guard let arena else { return .value(value) }
         // The command is about to fail.
-        guard resultBytes <= KVStore.maximumReplyBytes else { return .reply(.null) }
+        guard resultBytes <= semantics.maximumReplyBytes else { return .reply(.null) }
         guard options.target == nil else { return .value(value) }
         guard isTiered else { return .value(arena.copy(value)) }
         if isLogged { arena.count(value.count + 2 * KVReply.overhead) }

@@ -75,7 +75,7 @@ extension Keyspace {
     /// A copy of a string, as a reply.
     static func reply(_ entry: Entry?) -> KVReply {
         guard let entry else { return .null }
-        return .bytes(entry.value.bytes)
+        return .bytes(entry.longBytes ?? entry.value.bytes)
     }
 
     /// Visits the keys from `start` on, including expired ones, until `body` returns false.

@@ -52,8 +52,8 @@ package final class DetachedTransaction: DetachedRead {
     private func finishItem(with reply: KVReply) {
         guard let item = items.popLast() else { return }
         let total: Int = replyBytes + reply.valueBytes
-        let fits: Bool = total <= KVStore.maximumReplyBytes
-        replies[item.index] = fits ? reply : .error(.replyTooLarge)
+        let fits: Bool = total <= Semantics.current.maximumReplyBytes
+        replies[item.index] = fits ? reply : .error(Semantics.current.replyTooLarge)
         (replyBytes, itemStart) = (fits ? total : replyBytes, nil)
     }
 }

@@ -41,6 +41,7 @@
     @safe @exclusivity(unchecked) var nodeBytes = 0
     /// Trees reach the record of their edits through here, so that they need no reference of their own.
     let treeEdits: TreeEdits = TreeEdits()
+    let longValues: LongValues = LongValues()
 
     /// The cache whose values take blocks of this allocator; nil if all values stay in memory.
     @safe @exclusivity(unchecked) var cache: ValueCache? {

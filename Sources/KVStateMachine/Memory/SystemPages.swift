@@ -24,6 +24,11 @@ enum SystemPages {
         unsafe cpages_discard(start, bytes)
     }
 
+    /// Asks for huge pages for an allocation that is large enough to have its own mapping.
+    @unsafe static func preferHuge(_ start: UnsafeMutableRawPointer, _ bytes: Int) {
+        if bytes > LongValues.threshold { unsafe cpages_prefer_huge(start, bytes) }
+    }
+
     /// Allocates an uninitialized array, which is mapped if it is large.
     @unsafe static func allocate<Item>(_: Item.Type, count: Int) -> UnsafeMutablePointer<Item> {
         let bytes = count * MemoryLayout<Item>.stride

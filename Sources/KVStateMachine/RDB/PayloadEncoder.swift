@@ -11,18 +11,32 @@ final class PayloadEncoder {
     private var takenCount: Int = 0
     /// nil once the value is in `output`.
     private var collection: (encoder: any CollectionEncoder, elements: Elements)?
+    /// The rest of a long string, which has yet to go into `output`.
+    private var long: ArraySlice<UInt8> = []
+    private let semantics: Semantics
 
-    init(_ entry: Entry, at now: Int64, lead: Int64 = 0) throws(KVError) {
+    init(_ entry: Entry, at now: Int64, lead: Int64 = 0, _ semantics: Semantics = .current)
+        throws(KVError)
+    {
+        self.semantics = semantics
         contentBytes = entry.contentBytes
         output.timeOffset = lead
         guard !entry.isString else {
             output.beginValue(.string, of: nil)
+            if let bytes = entry.longBytes {
+                output.write(count: bytes.count)
+                long = bytes[...]
+                payload = LongValues.array(capacity: bytes.count + 32)
+                return
+            }
             output.write(string: entry.value)
             output.endPayload()
             return
         }
         // The encoding is rarely less than a quarter of the elements' size, and trying would block writes for too long.
-        guard contentBytes <= 4 * KVStore.maximumReplyBytes else { throw .replyTooLarge }
+        guard contentBytes <= semantics.maximumReplyBytes + 3 * KVStore.maximumReplyBytes else {
+            throw semantics.replyTooLarge
+        }
         let elements: Elements = entry.elements
         let layout: CollectionLayout = CollectionLayout(
             type: entry.type, mainBytes: elements.byteCount,
@@ -61,8 +75,16 @@ final class PayloadEncoder {
 
     /// - Returns: The reply, once it is complete.
     func proceed(_ steps: inout Int) -> KVReply? {
+        while !long.isEmpty {
+            guard output.move(to: &payload, &steps), steps > 0 else { return nil }
+            output.write(raw: long.prefix(64 << 10))
+            long = long.dropFirst(64 << 10)
+            if long.isEmpty { output.endPayload() }
+        }
         while let (encoder, elements) = collection {
-            guard byteCount <= KVStore.maximumReplyBytes else { return .error(.replyTooLarge) }
+            guard byteCount <= semantics.maximumReplyBytes else {
+                return .error(semantics.replyTooLarge)
+            }
             guard steps > 0 else { return nil }
             switch encoder.need {
             case .element(let position): feed(encoder, elements, from: position, &steps)
@@ -92,7 +114,7 @@ final class PayloadEncoder {
                 elements.type.layout == .orderedPairs ? 64 : Semantics.bytesPerStep
             steps -= 1 + element.bytes.count / bytesPerStep
             return steps > 0 && encoder.need == .element(next)
-                && byteCount <= KVStore.maximumReplyBytes
+                && byteCount <= semantics.maximumReplyBytes
         }
     }
 

@@ -20,15 +20,21 @@ final class RestoreWork: LongWork {
     /// The limit on the restored size. Compression and shared field names let a short payload expand to far more.
     static let maximumBytes: Int = 256 << 20
     private static let elementBytes: Int = 16
+    /// What long elements add to ``maximumBytes``.
+    private var longBytes: Int = 0
+    /// The limit on the decoder's work, which counts a byte up to three times.
+    private let maximumWork: Int
 
     init(_ key: [UInt8], deadline: Int64?, payload: [UInt8], _ semantics: Semantics) throws(KVError)
     {
         let limits: RDBLimits = RDBLimits(
-            stringBytes: KVStore.maximumValueBytes, packedBytes: KVStore.maximumValueBytes,
+            stringBytes: semantics.maximumValueBytes, packedBytes: semantics.maximumEntryBytes,
             entryFields: KVStore.maximumUnslicedArguments / 2,
             allowsDocuments: semantics.has(.json),
             filterBytes: semantics.has(.bloomFilters) ? 2 * KVStore.maximumValueBytes : 0
         )
+        maximumWork =
+            Self.maximumBytes + (semantics.has(.largeValues) ? 3 * KVStore.largestValueBytes : 0)
         self.key = key
         self.deadline = deadline
         do throws(RDBError) { decoder = try RDBPayloadDecoder(payload, limits: limits) } catch {
@@ -63,9 +69,13 @@ final class RestoreWork: LongWork {
                 restoredBytes += element.byteCount + Self.elementBytes * element.stringCount
                 restoredBytes += restorer?.extraBytes(for: element) ?? 0
                 steps -= element.steps + (decoder.work + restoredBytes - before) / 1024
-                guard max(restoredBytes, decoder.work) <= Self.maximumBytes else {
+                if keyspace.semantics.has(.largeValues), element.byteCount > LongValues.threshold {
+                    longBytes = min(longBytes + element.byteCount, KVStore.largestValueBytes)
+                }
+                guard restoredBytes <= Self.maximumBytes + longBytes, decoder.work <= maximumWork
+                else {
                     throw KVError(
-                        "TOOLARGE the restored value exceeds the limit of \(Self.maximumBytes) bytes; write it in parts"
+                        "TOOLARGE the restored value exceeds the limit of \(Self.maximumBytes + longBytes) bytes; write it in parts"
                     )
                 }
                 try add(element, in: keyspace)
@@ -88,9 +98,13 @@ final class RestoreWork: LongWork {
         case .progress: break
         case .unsupported(let reason): throw KVError(limit: "ERR Bad data format: \(reason)")
         case .string(let bytes): string = bytes
+        case .document(let text) where text.count > KVStore.maximumValueBytes:
+            throw .tooLarge(limit: KVStore.maximumValueBytes)
         case .listItem, .setMember, .scoredMember, .field, .stream, .document, .filter:
             for descriptor in DataType.descriptors where restorer == nil {
                 restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
+                (restorer as? StreamRestorer)?.maximumEntryBytes =
+                    keyspace.semantics.maximumEntryBytes
             }
             try restorer?.add(element.inStoreTime(of: keyspace), at: keyspace.now)
         }
@@ -110,7 +124,10 @@ final class RestoreWork: LongWork {
                 keyspace.replace(key, with: tree, deadline: deadline)
             } else {
                 keyspace.remove(key)
-                string?.withView { keyspace.store(key, at: nil, $0, deadline: deadline) }
+                let values: LongValues = keyspace.allocator.longValues
+                values.offering(string ?? []) {
+                    keyspace.store(key, at: nil, $0, deadline: deadline)
+                }
             }
         }
         return .ok

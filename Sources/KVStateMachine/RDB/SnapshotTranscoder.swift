@@ -46,6 +46,8 @@ struct SnapshotTranscoder {
     private var preamble: SnapshotPreamble = SnapshotPreamble()
     private var section: Section = .preamble
     private var collection: OpenCollection?
+    /// The bytes of a long string that have yet to be copied.
+    private var longStringBytes: Int = 0
     /// Set at a key whose type the RDB format cannot hold.
     private var refusal: KVError?
     /// Flags for the optional sections that the snapshot has, taken from its first byte.
@@ -87,6 +89,14 @@ struct SnapshotTranscoder {
                     window.position = collection.start + collection.layout.byteCount
                     self.collection = nil
                 }
+            } else if longStringBytes > 0 {
+                let part: [UInt8] = window.withBytes {
+                    $0[0..<min($0.count, longStringBytes)].bytes
+                }
+                guard !part.isEmpty else { return try more() }
+                output.write(raw: part[...])
+                window.position += part.count
+                longStringBytes -= part.count
             } else if case .rest = section {
                 // The RDB file gets its end only after the node has verified the snapshot.
                 window.skipToFurthest()
@@ -246,7 +256,14 @@ struct SnapshotTranscoder {
         let key: RDBKey = RDBKey(try reader.readCounted(), expiry: deadline)
         let isSkipped: Bool = skipsKeys || deadline.map { $0 <= now } ?? false
         guard flags >= 2 else {
-            let value: Range<Int> = try reader.readCountedRange()
+            let length: Int = Int(try reader.read(UInt32.self))
+            guard length <= LongValues.threshold else {
+                guard !isSkipped else { return window.position += length }
+                output.beginValue(.string, of: key)
+                output.write(count: length)
+                return longStringBytes = length
+            }
+            let value: Range<Int> = try reader.skip(length)
             guard !isSkipped else { return }
             output.beginValue(.string, of: key)
             return unsafe reader.withBytes(in: value) { unsafe output.write(string: $0) }

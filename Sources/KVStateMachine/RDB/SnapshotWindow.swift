@@ -21,7 +21,7 @@ struct SnapshotWindow {
     private var requestedBytes: Int = 0
 
     /// More than the longest record, which is a field and its value.
-    private static let longestRecord: Int = 3 * KVStore.maximumValueBytes
+    private static let longestRecord: Int = 2 * Semantics.current.maximumCommandBytes
 
     init(partBytes: Int) {
         self.partBytes = partBytes

@@ -63,22 +63,16 @@ extension KVError {
     package static let noDatabase = KVError("ERR DB index is out of range")
     /// The source and the destination of a move or a copy are the same.
     static let sameDatabase = KVError("ERR source and destination objects are the same")
-    /// A command has more bytes than fit a log entry.
-    package static let commandTooLarge = KVError(
-        "TOOLARGE command exceeds the limit of \(KVStore.maximumCommandBytes) bytes; split it into smaller commands"
-    )
+    /// A command has more bytes than ``KVStore/maximumCommandBytes``.
+    package static let commandTooLarge: KVError = commandExceeds(KVStore.maximumCommandBytes)
     /// Matching a pattern was aborted, because it needed too many comparisons.
     static let patternTooLong = KVError(
         limit: "ERR pattern is too expensive to match; use a shorter or simpler pattern")
-    /// The reply exceeds the size limit for replies.
-    package static let replyTooLarge = KVError(
-        "TOOLARGE reply exceeds the limit of \(KVStore.maximumReplyBytes) bytes; request fewer elements"
-    )
+    /// The reply has more bytes than ``KVStore/maximumReplyBytes``.
+    package static let replyTooLarge: KVError = replyExceeds(KVStore.maximumReplyBytes)
     /// A command was executed, but its reply was dropped because the replies of its transaction or script are too
     /// large.
-    static let replyGone = KVError(
-        "REPLYGONE the command was executed, but its reply was dropped: the replies of a transaction or script are limited to \(KVStore.maximumReplyBytes) bytes"
-    )
+    static let replyGone: KVError = replyDropped(above: KVStore.maximumReplyBytes)
     /// The memory limit is reached. The text omits "not executed", because a script may have written before it fails.
     package static let outOfMemory = KVError(
         limit: "OOM command not allowed when used memory > 'maxmemory'")
@@ -86,6 +80,24 @@ extension KVError {
     /// A logged read has no memory for its reply, because the value grew between proposing and applying the read.
     package static let noRoomForAnswer = KVError(
         limit: "BUSY not enough memory for the reply, try again later; not executed")
+
+    package static func commandExceeds(_ limit: Int) -> KVError {
+        KVError(
+            "TOOLARGE command exceeds the limit of \(limit) bytes; split it into smaller commands"
+        )
+    }
+
+    package static func replyExceeds(_ limit: Int) -> KVError {
+        KVError(
+            "TOOLARGE reply exceeds the limit of \(limit) bytes; request fewer elements"
+        )
+    }
+
+    package static func replyDropped(above limit: Int) -> KVError {
+        KVError(
+            "REPLYGONE the command was executed, but its reply was dropped: the replies of a transaction or script are limited to \(limit) bytes"
+        )
+    }
 
     /// A key or another argument exceeds its size limit.
     package static func tooLarge(limit: Int) -> KVError {

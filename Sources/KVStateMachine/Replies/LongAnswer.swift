@@ -129,7 +129,7 @@ extension KVAnswer {
     ) -> KVAnswer {
         var found: [KVReply] = []
         var left = places
-        var room = KVStore.maximumReplyBytes
+        var room = semantics.maximumReplyBytes
         return .inParts(in: keyspace) { _, steps in
             while !left.isEmpty, found.count < most {
                 guard steps > 0 else { return nil }
@@ -146,7 +146,7 @@ extension KVAnswer {
                     return found.count < most && room >= 0 && byteSteps < steps
                 }
                 steps -= (end - left.lowerBound) * stepsEach + byteSteps
-                guard room >= 0 else { return .reply(.error(.replyTooLarge)) }
+                guard room >= 0 else { return .reply(.error(semantics.replyTooLarge)) }
                 left = next..<left.upperBound
             }
             return .reply(finish(found))

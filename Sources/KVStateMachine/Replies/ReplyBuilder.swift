@@ -96,7 +96,7 @@ final class ReplyBuilder {
             let done = levels.removeLast()
             add(done.grouping.map { .grouped(done.replies, $0) } ?? .array(done.replies))
         }
-        return room < 0 ? .error(.replyTooLarge) : result
+        return room < 0 ? .error(semantics.replyTooLarge) : result
     }
 
     /// - Returns: How many bytes were copied.

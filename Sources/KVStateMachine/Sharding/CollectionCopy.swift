@@ -15,6 +15,8 @@ final class CollectionCopy {
     /// The index ranges to remove from the previous version, highest first. The insertions follow them.
     private var removals: [Range<Int>] = []
     private var insertions: ArraySlice<Range<Int>> = []
+    /// The rest of a long element with which the last record ends.
+    private var lacking: ArraySlice<UInt8> = []
 
     /// Smaller collections are sent as a whole.
     private static var minimumBytes: Int { 32 << 10 }
@@ -39,13 +41,28 @@ final class CollectionCopy {
 
     var byteCount: Int { tree.root.extent.bytes }
 
-    var isSent: Bool { removals.isEmpty && insertions.isEmpty }
+    var isSent: Bool { removals.isEmpty && insertions.isEmpty && lacking.isEmpty }
+
+    /// The number of bytes that complete the last record. They must follow before any other record.
+    var lackingBytes: Int { lacking.count }
+
+    func writeLacking(byteCount: Int, to writer: inout ByteWriter) {
+        writer.bytes += lacking.prefix(max(1, byteCount))
+        lacking = lacking.count > max(1, byteCount) ? lacking.dropFirst(max(1, byteCount)) : []
+    }
+
+    /// Writes an element, or leaves a long one for ``writeLacking(byteCount:to:)``.
+    private func write(_ element: Element, to writer: inout ByteWriter) {
+        guard element.bytes.isLong else { return unsafe writer.write(raw: element.bytes.buffer) }
+        lacking = tree.allocator.longValues.array(of: element.bytes).bytes[...]
+    }
 
     /// Writes the key with its first element only, as in a snapshot. The others follow as edits.
     func writeStart(of entry: Entry, to writer: inout ByteWriter) {
-        let count: Int = tree.elements.byteCount(of: 0..<1)
-        entry.write(0..<count, to: &writer)
-        writer.overwrite(UInt64(count), at: writer.bytes.count - count - 8)
+        let first: Element = tree.elements.element(at: 0)
+        entry.writeHead(to: &writer)
+        writer.overwrite(UInt64(first.bytes.count), at: writer.bytes.count - 8)
+        write(first, to: &writer)
         insertions = [1..<tree.count]
     }
 
@@ -73,6 +90,7 @@ final class CollectionCopy {
 
     /// Tells a probe which elements the next edits will need, for about `byteCount` bytes of edits.
     func requireEdits(byteCount: Int) {
+        guard lacking.isEmpty else { return }
         for range in insertions.prefix(16) where !range.isEmpty {
             let end: Int = tree.elements.end(ofBytes: 2 * byteCount, from: range.lowerBound)
             tree.elements.require(range.lowerBound..<min(end, range.upperBound))
@@ -100,9 +118,9 @@ final class CollectionCopy {
         let end: Int = writer.bytes.count + byteCount
         if !range.isEmpty {
             tree.elements.visit(range) { element in
-                unsafe writer.write(raw: element.bytes.buffer)
+                write(element, to: &writer)
                 range.removeFirst()
-                return writer.bytes.count < end
+                return writer.bytes.count < end && lacking.isEmpty
             }
         }
         if !range.isEmpty { insertions.insert(range, at: insertions.startIndex) }

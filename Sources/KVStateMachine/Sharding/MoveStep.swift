@@ -163,7 +163,7 @@ struct SlotDeletion: StoreWork {
                 slots.removeFirst()
                 continue
             }
-            steps -= 1 + position.entry.allocatedBytes / Shard.bytesFreedPerStep
+            steps -= 1 + position.entry.memoryBytes / Shard.bytesFreedPerStep
             store.databases.first.remove(key, at: position, .slotDeparture)
         }
         return .ok

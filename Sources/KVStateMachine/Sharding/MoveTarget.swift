@@ -22,6 +22,7 @@ struct MoveTarget {
         unsafe state.partialRecord.append(contentsOf: chunk.buffer)
         do throws(DecodingFailure) {
             try stageRecords(in: &store)
+            reserveForLongRecord()
         } catch {
             try discard(id, from: &store)
             throw KVError("ERR a chunk of the move is damaged: expected \(error.expected)")
@@ -109,8 +110,20 @@ struct MoveTarget {
     func clear(_ store: inout KVStore) {
         store.databases.flush(Databases.staging)
         store.search.endMove()
+        store.allocator.cache?.growingAddress = 0
         state.partialRecord = []
         state.incomingRetries = []
+    }
+
+    /// Makes space for the rest of a record with a long element, because growing the array would copy it repeatedly.
+    private func reserveForLongRecord() {
+        guard state.partialRecord.count >= SlotExport.headerBytes else { return }
+        let length: UInt64 = state.partialRecord.withView { $0.load(UInt64.self, at: 1) }
+        guard length > LongValues.threshold else { return }
+        let limit: Int = Semantics.current.maximumCommandBytes
+        // The last chunk may also have the next records.
+        state.partialRecord.reserveCapacity(
+            min(Int(clamping: length), limit) + LongValues.threshold)
     }
 
     /// Stages the complete records at the start of ``ShardState/partialRecord``. ``SlotExport`` describes them.
@@ -151,7 +164,7 @@ struct MoveTarget {
         var reader: ByteReader = record
         switch kind {
         case .key: try SnapshotCodec.skipToKey(&reader)
-        case .edit: break
+        case .edit, .append: break
         case .removal, .database, .retries: return nil
         }
         return try reader.readCounted()
@@ -163,6 +176,7 @@ struct MoveTarget {
         switch kind {
         case .key: try SnapshotCodec.stageKey(from: &record, into: &shards)
         case .edit: try CollectionCopy.applyEdit(from: &record, to: &shards)
+        case .append: try LongStringCopy.applyPart(from: &record, to: &shards)
         case .removal:
             let (slot, position): (UInt16, UInt64) = (try record.read(), try record.read())
             while let (at, hash) = shards.find(in: slot, at: position) {

@@ -21,6 +21,8 @@ package final class SlotExport {
         case edit = 4
         /// The number of the database that moves, in 1 byte. It is the first record, and absent for database 0.
         case database = 5
+        /// See ``LongStringCopy``. Only a store with ``StoreFeature/largeValues`` can have a long string to send.
+        case append = 6
     }
 
     struct Location: Hashable, Comparable {
@@ -32,7 +34,7 @@ package final class SlotExport {
         }
     }
 
-    /// The rest of a long string, or of a hash with field TTLs, which is written from a copy.
+    /// The rest of a string or hash with field TTLs that exceeds a chunk, which is written from a copy.
     private struct LongValue {
         var head: [UInt8]
         let copy: Entry
@@ -56,6 +58,7 @@ package final class SlotExport {
     private var next: Location?
     private var isFinal: Bool = false
     private var longValues: [LongValue] = []
+    private var longStrings: [LongStringCopy] = []
     private var collections: [Location: CollectionCopy] = [:]
     /// The collection whose edits are being sent.
     private var edited: CollectionCopy?
@@ -98,7 +101,7 @@ package final class SlotExport {
     }
 
     /// True while a key's value needs further chunks. No other record may come in between.
-    private var isWithinKey: Bool { edited != nil || !longValues.isEmpty }
+    private var isWithinKey: Bool { edited != nil || !longValues.isEmpty || !longStrings.isEmpty }
 
     /// Starts another pass.
     /// - Parameter isFinal: True if the slots are frozen. The pass then ends with the retry records.
@@ -150,7 +153,14 @@ package final class SlotExport {
                 }
                 if changed == nil { changes?.unsent = next }
             }
-            if !longValues.isEmpty { writeLongValue(byteCount) }
+            if !longValues.isEmpty {
+                writeLongValue(byteCount)
+            } else if !longStrings.isEmpty {
+                record(.append) { [copy = longStrings[0]] in
+                    copy.writePart(byteCount * 7 / 8, to: &$0)
+                }
+                if longStrings[0].isSent { longStrings.removeFirst() }
+            }
             if let edited, edited.byteCount <= editableBytes { writeEdits(byteCount * 7 / 8) }
         } while keysLeft > 0 && next != nil && !isWithinKey
             && output.bytes.count < byteCount * 7 / 8
@@ -253,14 +263,20 @@ package final class SlotExport {
             digest &-= old
         } else {
             if let old { remove(location, old) }
-            record(.key) { copy.writeStart(of: entry, to: &$0) }
+            record(.key, of: copy) { copy.writeStart(of: entry, to: &$0) }
         }
         (collections[location], edited) = (copy, copy)
     }
 
     private func writeEdits(_ byteCount: Int) {
         while let copy = edited, output.bytes.count <= byteCount {
-            record(.edit) { copy.writeEdit(byteCount: byteCount - $0.bytes.count, to: &$0) }
+            if copy.lackingBytes > 0 {
+                copy.writeLacking(byteCount: byteCount, to: &output)
+            } else {
+                record(.edit, of: copy) {
+                    copy.writeEdit(byteCount: byteCount - $0.bytes.count, to: &$0)
+                }
+            }
             if copy.isSent { edited = nil }
         }
     }
@@ -277,6 +293,10 @@ package final class SlotExport {
     private func write(_ entry: Entry, _ byteCount: Int) {
         let length: Int = entry.contentBytes
         guard length > byteCount else { return record(.key) { entry.write(0..<length, to: &$0) } }
+        if let copy = LongStringCopy(entry) {
+            record(.key) { copy.writeStart(of: entry, to: &$0) }
+            return longStrings.append(copy)
+        }
         var head: ByteWriter = ByteWriter()
         Self.record(.key, lacking: length - 1, to: &head) { entry.write(0..<1, to: &$0) }
         let copy = Entry(entry, key: entry.key, revision: 0, canExpire: false, in: allocator)
@@ -294,19 +314,22 @@ package final class SlotExport {
         }
     }
 
-    private func record(_ kind: RecordKind, _ write: (inout ByteWriter) -> Void) {
-        Self.record(kind, lacking: 0, to: &output, write)
+    /// - Parameter copy: The collection that `write` is about. It may leave a long element to be written later.
+    private func record(
+        _ kind: RecordKind, of copy: CollectionCopy? = nil, _ write: (inout ByteWriter) -> Void
+    ) {
+        Self.record(kind, lacking: copy?.lackingBytes ?? 0, to: &output, write)
     }
 
     /// - Parameter lacking: The number of bytes of the record that the caller writes later.
     private static func record(
-        _ kind: RecordKind, lacking: Int, to writer: inout ByteWriter,
+        _ kind: RecordKind, lacking: @autoclosure () -> Int, to writer: inout ByteWriter,
         _ write: (inout ByteWriter) -> Void
     ) {
         writer.write(kind.rawValue)
         writer.write(UInt64(0))
         let start: Int = writer.bytes.count
         write(&writer)
-        writer.overwrite(UInt64(writer.bytes.count - start + lacking), at: start - 8)
+        writer.overwrite(UInt64(writer.bytes.count - start + lacking()), at: start - 8)
     }
 }

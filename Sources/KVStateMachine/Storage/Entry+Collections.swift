@@ -47,6 +47,11 @@ extension Entry {
                 key: key, other.type, at: address, digest: other.header.pointee.digest,
                 isUnsorted: other.header.pointee[.isUnsorted], revision: revision,
                 canExpire: canExpire, in: cache)
+        } else if let bytes = other.longBytes {
+            self.init(
+                key: key, long: bytes, digest: unsafe other.header.pointee.digest,
+                revision: revision, in: allocator)
+            if isEvictable, other.isEvictable { cell.shareAddress(of: other.cell) }
         } else {
             let value = other.value
             self.init(

@@ -6,7 +6,8 @@ internal import Raft
 /// A key and its value in one block: a header of 20 bytes, the key, the value, and some free space.
 ///
 /// An entry that can expire has 12 more bytes before the header: its deadline, and its index in the ``DeadlineHeap``. In a store
-/// with a ``ValueCache``, most entries have a ``ValueCell`` in place of the value.
+/// with a ``ValueCache``, most entries have a ``ValueCell`` in place of the value. A long string has a reference to an array
+/// there: see ``isLong``.
 ///
 /// This type is a handle, so copies refer to the same entry. The code that removes an entry from its table frees it
 /// exactly once. After that, only a ``LentValue`` may use the handle. Only ``Shard`` creates and frees entries.
@@ -41,7 +42,7 @@ internal import Raft
     /// Makes an entry without a deadline.
     /// - Parameters:
     ///   - more: Bytes to append to `value`.
-    ///   - room: The capacity for the value in bytes. It is at least the value's length, and at most 1 MiB more.
+    ///   - room: The capacity for the value in bytes. It is at least the value's length.
     ///   - digest: The value's digest, if known.
     ///   - canExpire: Whether the entry needs space for a deadline.
     ///   - isInline: Whether the value must stay in the entry, however long it is.
@@ -52,6 +53,12 @@ internal import Raft
     ) {
         let count = value.count + (more?.count ?? 0)
         precondition(room >= count, "room of \(room) bytes for \(count)")
+        guard count <= LongValues.threshold else {
+            self.init(
+                key: key, joining: value, more, room: room, revision: revision, digest: digest,
+                isInline: isInline, in: allocator)
+            return
+        }
         let isEvictable: Bool = count >= allocator.smallestEvictable && !isInline
         self.init(
             key: key, length: count, space: isEvictable ? ValueCell.byteCount : room,
@@ -70,13 +77,32 @@ internal import Raft
         key: ByteView, _ type: DataType, at address: ValueAddress, digest: ValueDigest,
         isUnsorted: Bool, revision: UInt32, canExpire: Bool, in cache: ValueCache
     ) {
-        self.init(
-            key: key, length: Int(address.length), space: ValueCell.byteCount, revision: revision,
-            canExpire: canExpire, isEvictable: true, in: cache.allocator)
+        let length: Int = Int(address.length)
+        if length > LongValues.threshold {
+            self.init(
+                key: key, longLength: length, revision: revision, isEvictable: true,
+                in: cache.allocator)
+        } else {
+            self.init(
+                key: key, length: length, space: ValueCell.byteCount, revision: revision,
+                canExpire: canExpire, isEvictable: true, in: cache.allocator)
+        }
         unsafe header.pointee.digest = digest
         unsafe header.pointee[.isUnsorted] = isUnsorted
         setType(type)
         cell.initialize(cold: address, in: cache)
+    }
+
+    /// Makes the entry of a long string, whose array or cell the caller has to initialize.
+    init(
+        key: ByteView, longLength: Int, revision: UInt32, isEvictable: Bool,
+        in allocator: SlabAllocator
+    ) {
+        self.init(
+            key: key, length: Int(Self.lengthBits),
+            space: Self.longLengthBytes + (isEvictable ? ValueCell.byteCount : Self.arrayBytes),
+            revision: revision, canExpire: true, isEvictable: isEvictable, in: allocator)
+        self.longLength = longLength
     }
 
     /// Allocates the block, and writes the header and the key.
@@ -104,7 +130,7 @@ internal import Raft
         if unsafe header.pointee.valueLength & Self.isLent != 0 {
             unsafe header.pointee.valueLength |= Self.isGivenUp
         } else {
-            if isEvictable { cell.free() }
+            if isEvictable { cell.free() } else if isLong { unsafe array.deinitialize(count: 1) }
             unsafe allocator.free(block, allocatedBytes)
         }
     }
@@ -134,7 +160,9 @@ internal import Raft
     /// The value, which is loaded first if it is cold: see ``ValueCache/load(_:)``.
     @inline(__always)
     var value: ByteView {
-        isEvictable ? cell.value : unsafe ByteView(UnsafeRawPointer(valueStart), count: valueLength)
+        if isEvictable { return cell.value }
+        return isLong
+            ? longValue : unsafe ByteView(UnsafeRawPointer(valueStart), count: lengthField)
     }
 
     @inline(__always)
@@ -169,19 +197,28 @@ internal import Raft
         unsafe header.pointee.valueLength |= UInt32(type.number - 1) << Self.typeShift
     }
 
-    var valueLength: Int {
-        unsafe Int(header.pointee.valueLength & Self.lengthBits)
-    }
+    @inline(__always)
+    var valueLength: Int { isLong ? longLength : lengthField }
+
+    /// True for a string above ``LongValues/threshold``, whose length field has all bits set.
+    @inline(__always)
+    var isLong: Bool { lengthField == Int(Self.lengthBits) }
+
+    @inline(__always)
+    private var lengthField: Int { unsafe Int(header.pointee.valueLength & Self.lengthBits) }
 
     /// Prefetches the first 128 bytes, which cover a short entry.
     @inline(__always)
     func prefetch() { unsafe cchecksum_prefetch(header, 128) }
 
-    /// Negative for a cold value.
+    /// Negative for a cold value or a long string.
     private var valueCapacity: Int {
-        if isEvictable { return cell.capacity }
-        return unsafe allocatedBytes &- prefixBytes &- Self.headerBytes
-            &- Int(header.pointee.keyLength)
+        if isLong { return -1 }
+        let capacity: Int =
+            unsafe isEvictable
+            ? cell.capacity
+            : allocatedBytes &- prefixBytes &- Self.headerBytes &- Int(header.pointee.keyLength)
+        return min(capacity, LongValues.threshold)
     }
 
     /// Bytes of key and value.
@@ -189,6 +226,10 @@ internal import Raft
 
     /// Bytes of memory, as asked of the allocator.
     var allocatedBytes: Int { unsafe header.pointee.blockBytes }
+
+    /// Bytes of memory, including a long string unless the ``ValueCache`` counts that.
+    @inline(__always)
+    var memoryBytes: Int { isLong && !isEvictable ? allocatedBytes + longLength : allocatedBytes }
 
     /// The low 32 bits of the index of the log entry that last changed the key. See ``Keyspace/revision(of:)``.
     var revision: UInt32 {
@@ -218,7 +259,7 @@ internal import Raft
     }
 
     /// True if the value may be changed in place: it is not lent to a client, and no snapshot still needs it.
-    private func isChangeable(in epoch: Epoch) -> Bool {
+    func isChangeable(in epoch: Epoch) -> Bool {
         unsafe header.pointee.valueLength & (Self.isLent | Self.epochBit) == epoch.bit
     }
 
@@ -252,8 +293,13 @@ internal import Raft
     /// Appends to the value in place. Returns false if the bytes do not fit, or a client or a snapshot needs the old
     /// value.
     func append(_ bytes: ByteView, in epoch: Epoch) -> Bool {
+        guard isChangeable(in: epoch) else { return false }
+        guard !isLong else {
+            append(toLong: bytes)
+            return true
+        }
         let length = valueLength
-        guard isChangeable(in: epoch), bytes.count <= valueCapacity - length else { return false }
+        guard bytes.count <= valueCapacity - length else { return false }
         unsafe header.pointee.digest.reopen(value)
         unsafe (changingValue + length).copyMemory(from: bytes)
         setValueLength(length + bytes.count)
@@ -283,7 +329,7 @@ internal import Raft
 
     /// The start of a value that is in memory and is about to change.
     @unsafe private var changingValue: UnsafeMutableRawPointer {
-        unsafe isEvictable ? cell.beginChange() : valueStart
+        unsafe isLong ? beginLongChange() : isEvictable ? cell.beginChange() : valueStart
     }
 
     @unsafe var block: UnsafeMutableRawPointer {

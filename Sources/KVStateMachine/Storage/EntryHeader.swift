@@ -4,7 +4,7 @@
 struct EntryHeader: BitwiseCopyable {
     /// Two halves, so that the header needs an alignment of only 4 bytes.
     private var digestHalves: (low: UInt32, high: UInt32) = (0, 0)
-    /// The value's length, which is at most 32 MiB, and flags in the top bits.
+    /// The value's length in 26 bits, unless it ``Entry/isLong``, and flags in the top bits.
     ///
     /// From bit 31 down: the value is lent; the store has released the lent entry; the epoch; the type in three bits.
     var valueLength: UInt32

@@ -44,7 +44,7 @@ extension Shard {
         if kept == nil { kept = KeyTable(table.secret) }
         kept?.moveSome()
         kept?.insert(entry, hash: hash)
-        keptBytes += entry.allocatedBytes
+        keptBytes += entry.memoryBytes
     }
 
     /// Writes the entries that predate the snapshot, in (place, key) order.
@@ -64,7 +64,7 @@ extension Shard {
             let isWritten = write(next.entry, &place, &steps, to: &writer)
             place.move(to: next.entry, at: next.place)
             guard isWritten else { return false }
-            steps -= next.entry.allocatedBytes / Self.bytesFreedPerStep
+            steps -= next.entry.memoryBytes / Self.bytesFreedPerStep
             freeKept(next.entry, at: next.place)
         }
         precondition(olderCount == 0, "\(olderCount) entries are neither in the table nor kept")
@@ -132,7 +132,7 @@ extension Shard {
             preconditionFailure("a kept entry at \(place) cannot be found")
         }
         kept?.remove(at: position, shrinks: false)
-        keptBytes -= entry.allocatedBytes
+        keptBytes -= entry.memoryBytes
         olderCount -= 1
         entry.free(into: removedNodes, allocator)
     }
@@ -146,7 +146,7 @@ extension Shard {
                 entry.epoch != epoch && entry.isDigestRight,
                 "what is kept at \(place) has changed")
             count += 1
-            bytes += entry.allocatedBytes
+            bytes += entry.memoryBytes
         }
         precondition(count == olderCount, "\(count) entries are older, not \(olderCount)")
         precondition(bytes == keptBytes, "\(bytes) bytes are kept, not \(keptBytes)")

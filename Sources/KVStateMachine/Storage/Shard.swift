@@ -115,17 +115,19 @@ struct Shard: ~Copyable {
     }
 
     /// Appends bytes to a value.
-    ///
-    /// A reallocation reserves as much again, up to 1 MiB, so that n appends copy O(n) bytes.
+    /// - Parameter finalLength: The length that the value is going to reach, if that is known.
     mutating func append(
-        at position: KeyTable.Position, _ hash: KeyHash, _ bytes: ByteView, revision: UInt32
+        at position: KeyTable.Position, _ hash: KeyHash, _ bytes: ByteView, revision: UInt32,
+        finalLength: Int = 0
     ) {
         var entry = position.entry
         subtract(entry, hash)
         if !entry.append(bytes, in: epoch) {
             let length = entry.valueLength + bytes.count
+            let room: Int = Entry.room(forGrowing: length)
             let other = Entry(
-                key: entry.key, value: entry.value, bytes, room: length + min(length, 1 << 20),
+                key: entry.key, value: entry.value, bytes,
+                room: length > LongValues.threshold ? max(finalLength, room) : room,
                 revision: revision, canExpire: entry.hasDeadline, in: allocator)
             replace(at: position, hash, with: other)
             entry = other
@@ -255,9 +257,9 @@ struct Shard: ~Copyable {
     mutating func freeLast(_ steps: inout Int) -> Bool {
         while steps > 0 {
             let live = table.popLast()
-            if let live { entryBytes -= live.allocatedBytes + (live.tree?.countedBytes ?? 0) }
+            if let live { entryBytes -= live.memoryBytes + (live.tree?.countedBytes ?? 0) }
             guard let entry = live ?? kept?.popLast() else { return removedNodes.free(&steps) }
-            steps -= 1 + entry.allocatedBytes / Self.bytesFreedPerStep
+            steps -= 1 + entry.memoryBytes / Self.bytesFreedPerStep
             entry.free(into: removedNodes, allocator)
         }
         return false
@@ -281,7 +283,7 @@ struct Shard: ~Copyable {
         digest &+= entry.stateDigest(hash)
         payloadBytes += entry.payloadBytes
         keyBytes += KeyCost.bytes(of: entry)
-        entryBytes += entry.allocatedBytes
+        entryBytes += entry.memoryBytes
         if entry.isTree { countNodes(of: entry, 1) }
     }
 
@@ -290,7 +292,7 @@ struct Shard: ~Copyable {
         digest &-= entry.stateDigest(hash)
         payloadBytes -= entry.payloadBytes
         keyBytes -= KeyCost.bytes(of: entry)
-        entryBytes -= entry.allocatedBytes
+        entryBytes -= entry.memoryBytes
         if entry.isTree { countNodes(of: entry, -1) }
     }
 
@@ -337,7 +339,7 @@ extension Shard {
             sums.digest &+= entry.stateDigest(key.hash)
             let nodeBytes = entry.tree?.checkInvariants() ?? 0
             sums.payload += entry.payloadBytes + nodeBytes
-            sums.memory += entry.allocatedBytes + nodeBytes
+            sums.memory += entry.memoryBytes + nodeBytes
         }
         precondition(count == table.count, "\(count) keys counted as \(table.count)")
         precondition(expiring == deadlines.count, "\(expiring) deadlines, not \(deadlines.count)")

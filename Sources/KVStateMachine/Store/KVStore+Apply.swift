@@ -55,7 +55,7 @@ extension KVStore {
             unsafe Self.beforeCommand?(copy command)
         #endif
         news.begin(command)
-        guard command.isLong(context.steps) else {
+        guard command.needsSlices(context.steps) else {
             arrive(at: context)
             if allocator.isTiered, !command.withCall(at: now, { isReady(for: $0) }) {
                 begun = BegunCommand(WaitingCommand(copy command), isScripting: command.isScripting)
@@ -228,6 +228,6 @@ extension KVStore {
             if isTooLong(answer) { return .replyTooLarge }
             return answerRoom.take(answer) ? nil : .noRoomForAnswer
         }
-        return answer.valueBytes > Self.maximumReplyBytes ? .replyTooLarge : nil
+        return answer.valueBytes > semantics.maximumReplyBytes ? semantics.replyTooLarge : nil
     }
 }

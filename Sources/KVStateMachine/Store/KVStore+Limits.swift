@@ -57,7 +57,28 @@ extension Semantics {
         has(.largeValues) ? KVStore.largestValueBytes + (1 << 20) : KVStore.maximumCommandBytes
     }
 
+    /// The fields and values of a stream entry together.
+    var maximumEntryBytes: Int { has(.largeValues) ? maximumCommandBytes : maximumValueBytes }
+
     var maximumReplyBytes: Int {
         KVStore.maximumReplyBytes + (has(.largeValues) ? KVStore.largestValueBytes : 0)
+    }
+
+    var commandTooLarge: KVError { .commandExceeds(maximumCommandBytes) }
+    var replyTooLarge: KVError { .replyExceeds(maximumReplyBytes) }
+    var replyGone: KVError { .replyDropped(above: maximumReplyBytes) }
+}
+
+extension KVReply {
+    /// True if this is the error for a reply that exceeds the limit of any machine version.
+    package var isTooLarge: Bool {
+        guard case .error(let error) = self else { return false }
+        return error == .replyTooLarge || error == Semantics.current.replyTooLarge
+    }
+
+    /// True if this is the error for a reply that was dropped under any machine version.
+    var isGone: Bool {
+        guard case .error(let error) = self else { return false }
+        return error == .replyGone || error == Semantics.current.replyGone
     }
 }

@@ -20,7 +20,7 @@ struct KeysProgress {
         guard let reply = replyOfPart(of: call, steps, on: &store, isInTransaction) else {
             return nil
         }
-        let answer = add(reply, isLast: call.command.spec.keys.answersLast)
+        let answer = add(reply, isLast: call.command.spec.keys.answersLast, store.semantics)
         if case .error = answer {} else if position < call.arguments.count { return nil }
         store.databases.read(call.command.database) { keyspace in
             keyspace.hook.endCommand(watchedKey, in: keyspace) { _ in Change.Cause(call.command) }
@@ -71,7 +71,7 @@ struct KeysProgress {
     }
 
     /// - Returns: The combined reply of all parts so far.
-    private mutating func add(_ reply: KVReply, isLast: Bool) -> KVReply {
+    private mutating func add(_ reply: KVReply, isLast: Bool, _ semantics: Semantics) -> KVReply {
         switch reply {
         case .integer(let number):
             sum = isLast ? number : sum + number
@@ -79,7 +79,8 @@ struct KeysProgress {
         case .array(let replies):
             list += replies
             for case .bytes(let bytes) in replies { listBytes += bytes.count }
-            return listBytes > KVStore.maximumReplyBytes ? .error(.replyTooLarge) : .array(list)
+            return listBytes > semantics.maximumReplyBytes
+                ? .error(semantics.replyTooLarge) : .array(list)
         case .ok, .null, .bytes, .type, .error, .unmet, .grouped, .double, .noArray,
             .published, .marked, .boolean:
             return reply

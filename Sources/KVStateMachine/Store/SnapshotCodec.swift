@@ -290,11 +290,13 @@ enum SnapshotCodec {
             } else {
                 try PackedTree(restoringFields: &reader, type, hashFlags, in: allocator)
             }
-        let value = tree == nil ? try reader.readCountedRange() : key
-        guard value.count <= KVStore.maximumValueBytes else {
+        let length: Int = tree == nil ? Int(try reader.read(UInt32.self)) : 0
+        guard length <= KVStore.largestValueBytes else {
             throw DecodingFailure(
-                "a key and a value, not \(key.count) and \(value.count) bytes", at: start)
+                "a key and a value, not \(key.count) and \(length) bytes", at: start)
         }
+        let long: [UInt8]? = length > LongValues.threshold ? try reader.read(count: length) : nil
+        let value: Range<Int> = tree == nil && long == nil ? try reader.skip(length) : key
         // The reader may be a window on a file, so no range may span a collection.
         let place: KeyPlace? = unsafe reader.withBytes(in: key) { bytes in
             let new = unsafe Key(ByteView(bytes))
@@ -306,6 +308,10 @@ enum SnapshotCodec {
             }
             if let tree {
                 shards[new.hash].store(tree, new, at: nil, deadline: deadline, revision: revision)
+            } else if let long {
+                allocator.longValues.offering(long) {
+                    shards[new.hash].insert(new, value: $0, deadline: deadline, revision: revision)
+                }
             } else {
                 unsafe reader.withBytes(in: value) {
                     unsafe shards[new.hash].insert(

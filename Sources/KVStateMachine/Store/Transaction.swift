@@ -220,7 +220,7 @@ struct TransactionProgress {
         // replies.
         if hasDroppedReply, reply.isError, scope != .whole, store.semantics.has(.transactionBatches)
         {
-            return .replyTooLarge
+            return store.semantics.replyTooLarge
         }
         if hasDroppedReply, command.kind == .read { return nil }
         // Version 16 goes by the text, and a script can return any text.
@@ -262,9 +262,10 @@ struct TransactionProgress {
                         ?? true
                 else { return .null }
                 left -= 1 + its.arguments.count / Self.argumentBytesPerStep
-                if readBytes > KVStore.maximumReplyBytes, its.command.kind == .read {
-                    _ = workspace?.finish(with: .error(.replyTooLarge))
-                    replies.append(store.semantics.worded(.error(.replyTooLarge)))
+                if readBytes > store.semantics.maximumReplyBytes, its.command.kind == .read {
+                    let refusal: KVReply = .error(store.semantics.replyTooLarge)
+                    _ = workspace?.finish(with: refusal)
+                    replies.append(store.semantics.worded(refusal))
                 } else {
                     guard let reply = execute(&its, steps, on: &store) else { return nil }
                     left -= store.lookups.takeHandledSteps()
@@ -312,15 +313,16 @@ struct TransactionProgress {
             "'\(command.name)' is declared unlimited, but has replied \(reply)")
         // The slicing decides whether an oversized read is refused before it is copied or only here. Both must count
         // alike.
-        let isRefused = command.kind == .read && reply == .error(.replyTooLarge)
-        let bytes = isRefused ? KVStore.maximumReplyBytes + 1 : reply.valueBytes
+        let isRefused = command.kind == .read && reply.isTooLarge
+        let bytes = isRefused ? semantics.maximumReplyBytes + 1 : reply.valueBytes
         readBytes += bytes
-        guard readBytes > KVStore.maximumReplyBytes, command.kind == .read || bytes > 0 else {
+        guard readBytes > semantics.maximumReplyBytes, command.kind == .read || bytes > 0 else {
             return replies.append(command.isScripting ? reply : semantics.worded(reply))
         }
         if command.kind != .read { hasDroppedReply = true }
         // A read can be reported as refused, because it has changed nothing. A write has run, and only loses its reply.
         replies.append(
-            semantics.worded(.error(command.kind == .read ? .replyTooLarge : .replyGone)))
+            semantics.worded(
+                .error(command.kind == .read ? semantics.replyTooLarge : semantics.replyGone)))
     }
 }

@@ -165,14 +165,16 @@ struct TransactionReading {
         isQuery = usesIndexes
         guard let long else { return answer }
         valueBytes += long.valueBytes
-        guard valueBytes <= KVStore.maximumReplyBytes else { return .reply(.error(.replyTooLarge)) }
+        guard valueBytes <= Semantics.current.maximumReplyBytes else {
+            return .reply(.error(Semantics.current.replyTooLarge))
+        }
         values = long
         return nil
     }
 
     private mutating func add(_ answer: KVAnswer) {
         valueBytes += answer.valueBytes
-        let isTooLarge: Bool = valueBytes > KVStore.maximumReplyBytes
-        answers.append(isTooLarge ? .reply(.error(.replyTooLarge)) : answer)
+        let isTooLarge: Bool = valueBytes > Semantics.current.maximumReplyBytes
+        answers.append(isTooLarge ? .reply(.error(Semantics.current.replyTooLarge)) : answer)
     }
 }

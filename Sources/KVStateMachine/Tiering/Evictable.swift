@@ -67,6 +67,9 @@ struct CacheSlot: BitwiseCopyable {
     /// True while the value is being sent to a client directly from the store's memory.
     var isLent: Bool { match({ $0.entry.isLent }, { _ in false }) }
 
+    /// The address of a value's entry; nil for a run.
+    var entryAddress: UInt? { match({ $0.entry.address }, { _ in nil }) }
+
     /// Whether an item that is in memory is one of some ``PinnedValues``.
     func isAmong(_ pages: Set<UInt>) -> Bool {
         match({ pages.contains($0.pageAddress) }, { _ in false })

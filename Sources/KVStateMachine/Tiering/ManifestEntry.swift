@@ -139,7 +139,8 @@ enum ManifestEntry {
         let makeEntry: (ByteView) -> Entry
         if form == .cell {
             let address: ValueAddress = try cache.files.readAddress(from: &reader)
-            guard address.length == length, length <= KVStore.maximumValueBytes else {
+            let limit: Int = head.type == .string ? KVStore.largestValueBytes : LongValues.threshold
+            guard address.length == length, length <= limit else {
                 throw failure
             }
             makeEntry = {

@@ -7,8 +7,8 @@
 enum Placeholder {
     /// Zeros for a string of any length. The mapped pages are never written, so they take no memory.
     @safe nonisolated(unsafe) private static let zeroPages: ByteView = unsafe ByteView(
-        UnsafeRawPointer(SystemPages.map(KVStore.maximumValueBytes)),
-        count: KVStore.maximumValueBytes)
+        UnsafeRawPointer(SystemPages.map(KVStore.largestValueBytes)),
+        count: KVStore.largestValueBytes)
 
     /// A one-element page for each layout, indexed by its raw value.
     ///

@@ -2,7 +2,7 @@
 
 // The functions with which a probe declares the runs that a command will use.
 extension Elements {
-    /// The most bytes of one collection that are loaded for a command in advance. It equals the limit on a reply.
+    /// The most bytes of one collection that are loaded for a command in advance. See ``KVStore/isTooLong(_:)``.
     private static var maximumRequiredBytes: Int { KVStore.maximumReplyBytes }
 
     /// Calls `body` with each run that overlaps a range of element indexes, and with the index of its first element.

@@ -181,6 +181,10 @@ internal import Raft
         let node: TreeNode = unsafe node
         let isShortened: Bool = unsafe cache.shortensFirstKeys
         if !isRoot { keep(FirstKey(ofPage: node.firstKey, node.type, isShortened: isShortened)) }
+        if node.branches.count == 1, case let page = node.branches[0].node.page, page.isLong {
+            stored = unsafe cache.files.append(node.allocator.longValues.array(of: page).bytes)
+            return stored
+        }
         stored = unsafe cache.files.append { writer in
             for branch in node.branches {
                 unsafe writer.bytes.append(contentsOf: branch.node.page.buffer)
@@ -201,8 +205,13 @@ internal import Raft
     func install(_ bytes: [UInt8]?) {
         let node: TreeNode = unsafe node
         let elements: [UInt8] = bytes ?? Placeholder.elements(of: node.type, node.extent)
-        unsafe elements.withUnsafeBytes {
-            node.setPages(Self.pages(of: unsafe ByteView($0), like: node))
+        if node.extent.count == 1, elements.count > LongValues.threshold {
+            let page: TreeNode = node.allocator.longValues.offering(elements) {
+                TreeNode(node.type, page: $0, node.extent, in: node.allocator)
+            }
+            node.setPages([TreeNode.Branch(page)])
+        } else {
+            elements.withView { node.setPages(Self.pages(of: $0, like: node)) }
         }
         (isCold, slot) = (false, CacheSlot())
         unsafe cache.coldBytes -= node.extent.bytes

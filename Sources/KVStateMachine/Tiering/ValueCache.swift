@@ -42,6 +42,8 @@ internal import Raft
     @safe @exclusivity(unchecked) var gate: ApplyGate = ApplyGate()
     @safe @exclusivity(unchecked) var workingSet: WorkingSet = WorkingSet()
     var compaction: ValueCompaction?
+    /// The ``Entry/address`` of a string that a move is appending to, or 0. Evicting it would rewrite it for each part.
+    var growingAddress: UInt = 0
     /// The store's revision at the latest command.
     @safe @exclusivity(unchecked) var revision: UInt32 = 0
     /// The names of the large collections in which damage has been found. Never iterated.
@@ -225,7 +227,9 @@ internal import Raft
             prefetchAhead()
             let item: Evictable = ring[hand]
             let slot: CacheSlot = item.slot
-            let isPinned: Bool = item.isLent || !pages.isEmpty && item.isAmong(pages)
+            let isPinned: Bool =
+                item.isLent || !pages.isEmpty && item.isAmong(pages)
+                || growingAddress != 0 && item.entryAddress == growingAddress
             if isPinned || slot.lease != 0 && leases.isActive(slot.lease) {
                 heldCount += 1
                 continue

@@ -11,7 +11,7 @@ internal import Raft
 ///
 /// The entry does not move when its value is loaded or evicted, so tables, heaps and snapshots are not affected.
 @safe struct ValueCell {
-    /// The start of the block of a value that is in memory. The value follows.
+    /// The start of the block of a value that is in memory. The value follows, or the array of a long string.
     @safe private struct Block {
         let cache: Unmanaged<ValueCache>
         var slot: CacheSlot
@@ -101,6 +101,23 @@ internal import Raft
         return unsafe allocate(room, in: cache)
     }
 
+    func initialize(long bytes: [UInt8], in allocator: SlabAllocator) {
+        unsafe initialize(room: Entry.arrayBytes, in: allocator).initializeMemory(
+            as: [UInt8].self, to: bytes)
+        count(longBytes: bytes.count)
+    }
+
+    /// Counts memory of a long string's array as cached.
+    private func count(longBytes: Int) {
+        cache.cachedBytes += longBytes
+        cache.allocator.nodeBytes += longBytes
+    }
+
+    /// Only for a long string that is in memory.
+    @unsafe var array: UnsafeMutablePointer<[UInt8]> {
+        unsafe (target + Self.headerBytes).assumingMemoryBound(to: [UInt8].self)
+    }
+
     func initialize(cold address: ValueAddress, in cache: ValueCache) {
         self.address = address
         link(to: cache, tag: Self.coldTag)
@@ -120,6 +137,10 @@ internal import Raft
 
     private func freeBlock(in cache: ValueCache) {
         let bytes: Int = unsafe Int(block.pointee.byteCount)
+        if entry.isLong {
+            unsafe array.deinitialize(count: 1)
+            count(longBytes: -entry.valueLength)
+        }
         cache.remove(.value(self), bytes: bytes)
         unsafe cache.allocator.free(target, bytes)
     }
@@ -156,6 +177,12 @@ internal import Raft
         // Prefetch, so that the CPU cache misses for the block's header and for the value overlap.
         prefetch(bytes: min(entry.valueLength, 512))
         unsafe block.pointee.slot.noteUse(in: block.pointee.cache)
+        return residentBytes
+    }
+
+    @inline(__always)
+    private var residentBytes: ByteView {
+        if entry.isLong { return entry.longValue }
         return unsafe ByteView(
             UnsafeRawPointer(target + Self.headerBytes), count: entry.valueLength)
     }
@@ -184,17 +211,23 @@ internal import Raft
         return unsafe target + Self.headerBytes
     }
 
+    /// The same for a long string.
+    func beginChange(growingBy count: Int) {
+        _ = unsafe beginChange()
+        self.count(longBytes: count)
+    }
+
     // MARK: Moving
 
     func store() -> ValueAddress {
         if let address { return address }
-        let value: ByteView = unsafe ByteView(
-            UnsafeRawPointer(target + Self.headerBytes), count: entry.valueLength)
+        let value: ByteView = residentBytes
         unsafe entry.header.pointee[.isUnsorted] =
             entry.type.layout == .fields && !Elements(entry.type, page: value).isSortedByHash
-        let stored: ValueAddress = cache.files.append {
-            unsafe $0.bytes.append(contentsOf: value.buffer)
-        }
+        let stored: ValueAddress =
+            unsafe entry.isLong
+            ? cache.files.append(array.pointee)
+            : cache.files.append { unsafe $0.bytes.append(contentsOf: value.buffer) }
         address = stored
         return stored
     }
@@ -213,6 +246,11 @@ internal import Raft
         guard bytes != nil || entry.isString else { return }
         let cache: ValueCache = cache
         cache.coldBytes -= entry.valueLength
+        guard !entry.isLong else {
+            unsafe allocate(Entry.arrayBytes, in: cache).initializeMemory(
+                as: [UInt8].self, to: bytes ?? Placeholder.zeros(entry.valueLength).bytes)
+            return count(longBytes: entry.valueLength)
+        }
         let start: UnsafeMutableRawPointer = unsafe allocate(entry.valueLength, in: cache)
         guard let bytes else {
             return unsafe start.copyMemory(from: Placeholder.zeros(entry.valueLength))

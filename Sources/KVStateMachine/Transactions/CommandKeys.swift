@@ -195,7 +195,5 @@ extension KVCommand {
     /// The command as it stands in the log.
     package var encoded: [UInt8] { .wire(self) }
 
-    var byteCount: Int { withCall(at: 0) { Self.numberBytes + $0.arguments.count } }
-
     var arguments: [[UInt8]] { withCall(at: 0) { $0.allArguments.map(\.bytes) } }
 }

@@ -261,18 +261,21 @@ struct ElementKey {
     }
 
     /// Calls `body` with the bytes of an element that has this key.
-    /// - Parameter value: The element's value in a hash or a stream.
+    /// - Parameters:
+    ///   - value: The element's value in a hash or a stream.
+    ///   - tree: The tree that is going to store the element. It then takes over a long element without copying it.
     @inline(__always)
     func withElement<Result>(
-        _ type: DataType, _ value: ByteView = .empty, _ body: (ByteView) -> Result
+        _ type: DataType, _ value: ByteView = .empty, for tree: PackedTree? = nil,
+        _ body: (ByteView) -> Result
     ) -> Result {
         switch type.layout {
-        case .sequence: return Self.join(0, 0, name, nil, body)
-        case .names: return Self.join(word, Element.hashBytes, name, nil, body)
-        case .fields: return Self.join(word, Element.hashBytes, name, value, body)
+        case .sequence: return Self.join(0, 0, name, nil, tree, body)
+        case .names: return Self.join(word, Element.hashBytes, name, nil, tree, body)
+        case .fields: return Self.join(word, Element.hashBytes, name, value, tree, body)
         case .scores:
-            return Self.join(word, Self.keptBytes(ofOrdered: word), .empty, name, body)
-        case .orderedPairs: return Self.join(0, 0, name, value, body)
+            return Self.join(word, Self.keptBytes(ofOrdered: word), .empty, name, tree, body)
+        case .orderedPairs: return Self.join(0, 0, name, value, tree, body)
         case .bytes: preconditionFailure("an element of a string")
         }
     }
@@ -283,12 +286,12 @@ struct ElementKey {
     ///   - second: nil if there is only one run.
     private static func join<Result>(
         _ head: UInt64, _ headBytes: Int, _ first: ByteView, _ second: ByteView?,
-        _ body: (ByteView) -> Result
+        _ tree: PackedTree?, _ body: (ByteView) -> Result
     ) -> Result {
         let firstCount = headBytes + first.count
         var count = lengthBytes(firstCount) + firstCount
         if let second { count += lengthBytes(second.count) + second.count }
-        return unsafe withUnsafeTemporaryAllocation(byteCount: count, alignment: 1) { free in
+        @inline(__always) func fill(_ free: UnsafeMutableRawBufferPointer) {
             var at = unsafe writeLength(firstCount, to: free, at: 0)
             for index in 0..<headBytes {
                 unsafe free[at + index] = UInt8(truncatingIfNeeded: head >> UInt64(56 - 8 * index))
@@ -298,6 +301,14 @@ struct ElementKey {
                 at = unsafe writeLength(second.count, to: free, at: at)
                 at = unsafe write(second, to: free, at: at)
             }
+        }
+        if count > LongValues.threshold, let values = tree?.allocator.longValues {
+            var bytes: [UInt8] = values.takeSpare(capacity: count)
+            unsafe bytes.append(count: count, fill)
+            return values.offering(bytes, body)
+        }
+        return unsafe withUnsafeTemporaryAllocation(byteCount: count, alignment: 1) { free in
+            unsafe fill(free)
             return unsafe body(ByteView(UnsafeRawBufferPointer(free)))
         }
     }

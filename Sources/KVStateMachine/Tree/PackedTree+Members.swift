@@ -13,7 +13,9 @@ extension PackedTree {
         let key = type.key(of: name)
         let (place, old) = elements.search(key)
         if old != nil, type.layout == .names { return false }
-        key.withElement(type, value) { write($0, at: place, replacing: old?.bytes.count) }
+        key.withElement(type, value, for: self) {
+            write($0, at: place, replacing: old?.bytes.count)
+        }
         return old == nil
     }
 
@@ -70,7 +72,7 @@ extension PackedTree {
     /// - Complexity: O(log n).
     func setScore(of name: ByteView, from old: Double?, to score: Double, slot: IndexSlot? = nil) {
         let key = ElementKey(score: ElementKey.ordered(score), name)
-        key.withElement(type) { element in
+        key.withElement(type, for: self) { element in
             if let old {
                 let place = elements.search(
                     ElementKey(score: ElementKey.ordered(old), name)
@@ -81,7 +83,7 @@ extension PackedTree {
         }
         if let secondary, let slot {
             key.withScore { score in
-                slot.key.withElement(secondary.type, score) {
+                slot.key.withElement(secondary.type, score, for: secondary) {
                     secondary.write($0, at: slot.index, replacing: slot.oldBytes)
                 }
             }

@@ -88,7 +88,7 @@ struct ElementLoader {
 
     private static let chunkBytes = 32 << 10
     /// More than an element with a name and a value of the largest size.
-    private static let largestChunkBytes = 2 * KVStore.maximumValueBytes
+    private static let largestChunkBytes = 2 * Semantics.current.maximumCommandBytes
 
     init(_ type: DataType, byteCount: Int, checks: Checks = .all, in allocator: SlabAllocator) {
         self.type = type
@@ -190,7 +190,7 @@ extension ByteView {
         guard !isLong || offset + 5 <= count else { return nil }
         let run = run(at: offset)
         guard run.upperBound <= count,
-            run.count <= KVStore.maximumValueBytes + ExpiringFields.deadlineBytes,
+            run.count <= Semantics.current.maximumEntryBytes,
             isLong == (run.count >= 255)
         else { return nil }
         return run

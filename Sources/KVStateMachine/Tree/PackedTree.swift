@@ -93,11 +93,15 @@ extension PackedTree {
                 ? node.insert(element, its, at: place, most: TreeNode.lonePageBytes)
                 : Self.insert(element, its, at: place, in: node, &copied)
         }
-        if !more.isEmpty {
-            root = TreeNode(
-                type, above: ([root] + more).map(TreeNode.Branch.init)[...], in: allocator)
-        }
+        if !more.isEmpty { addLevel(beside: more) }
         finishChange(copied)
+    }
+
+    /// Puts a new root above the old one and its new siblings.
+    private func addLevel(beside more: [TreeNode]) {
+        root = TreeNode(type, above: ([root] + more).map(TreeNode.Branch.init)[...], in: allocator)
+        guard root.run != nil, let runs = root.changing(root.splitAroundLongPages) else { return }
+        addLevel(beside: runs)
     }
 
     /// - Returns: The new siblings that follow `node` if it had to be split; otherwise none.

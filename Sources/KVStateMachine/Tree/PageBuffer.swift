@@ -3,6 +3,8 @@
 /// The bytes of one page, in a block that is little larger than they are.
 ///
 /// The owner passes the same allocator to every call, and calls ``free(in:)`` at the end.
+///
+/// A long element is alone in its page, whose block is then an immutable array in ``LongValues``.
 @safe struct PageBuffer {
     /// Nil if the capacity is 0.
     private var block: UnsafeMutableRawPointer?
@@ -22,11 +24,33 @@
     }
 
     func free(in allocator: SlabAllocator) {
+        guard !isLong else { return release(in: allocator) }
         if let block = unsafe block { unsafe allocator.free(block, capacity) }
+    }
+
+    private var isLong: Bool { count > LongValues.threshold }
+
+    @inline(never)
+    private func release(in allocator: SlabAllocator) {
+        allocator.longValues.release(bytes)
+        allocator.nodeBytes -= count
+    }
+
+    /// Replaces all bytes of the page, if the old or the new ones are a long element.
+    @inline(never)
+    private mutating func replaceLong(with new: ByteView, in allocator: SlabAllocator) {
+        free(in: allocator)
+        self = PageBuffer()
+        guard new.isLong else { return replace(0..<0, with: new, limit: 0, in: allocator) }
+        unsafe block = UnsafeMutableRawPointer(
+            mutating: allocator.longValues.retain(new).buffer.baseAddress)
+        (capacity32, count32) = (UInt32(new.count), UInt32(new.count))
+        allocator.nodeBytes += new.count
     }
 
     /// Moves the bytes to the smallest block that also has space for `spare` more.
     mutating func fit(spare: Int = 0, in allocator: SlabAllocator) {
+        guard count + spare <= LongValues.threshold else { return }
         let wanted = Self.blockBytes(for: count + spare)
         if wanted != capacity { reallocate(wanted, replacing: count..<count, by: 0, in: allocator) }
     }
@@ -40,6 +64,11 @@
         _ range: Range<Int>, with new: ByteView, limit: Int, in allocator: SlabAllocator
     ) {
         let total = count - range.count + new.count
+        guard max(count, total) <= LongValues.threshold else {
+            if range.isEmpty, new.count == 0 { return }
+            precondition(range.count == count, "a long element shares its page")
+            return replaceLong(with: new, in: allocator)
+        }
         if total > capacity || total < count && capacity > 512 && total < capacity / 2 {
             // A page that grows at one end usually keeps growing until it is full.
             let isAtEnd = range.isEmpty && (range.lowerBound == 0 || range.lowerBound == count)

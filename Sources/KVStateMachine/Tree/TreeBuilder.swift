@@ -31,7 +31,10 @@ struct TreeBuilder {
     private mutating func add(_ node: TreeNode, level: Int) {
         if level == levels.count { levels.append([]) }
         let isRun: Bool = level == 0 && maximumRunBytes != .max
-        if isRun ? runBytes >= maximumRunBytes : levels[level].count == TreeNode.fanout {
+        // A long page gets a run of its own.
+        let endsRun: Bool =
+            runBytes >= maximumRunBytes || runBytes > 0 && node.extent.bytes > LongValues.threshold
+        if isRun ? endsRun : levels[level].count == TreeNode.fanout {
             closeNode(above: level)
         }
         if level == 0 { runBytes += node.extent.bytes }

@@ -183,12 +183,30 @@ extension TreeNode {
         branches = Branch.joined(
             branches[...index], more.map(Branch.init)[...], branches[(index + 1)...])
         defer { sumUp() }
+        if run != nil, let rest = splitAroundLongPages() { return rest }
         guard run?.isTooLarge ?? (branches.count > Self.fanout) else { return [] }
         let half = run?.splitIndex(afterInsertingAt: index, more.count) ?? branches.count / 2
         let next = TreeNode(type, above: branches[half...], in: allocator)
         if let run { next.run?.follow(run, isSplitOff: true) }
         branches = Branch.joined(branches[..<half])
         return [next]
+    }
+
+    /// Gives each long page a run of its own, which goes to disk and comes back without being copied.
+    /// - Returns: The new runs that follow this one; nil if it has no long page.
+    func splitAroundLongPages() -> [TreeNode]? {
+        func isLong(_ branch: Branch) -> Bool { branch.extent.bytes > LongValues.threshold }
+        guard branches.contains(where: isLong) else { return nil }
+        let ends: [Int] = (1...branches.count).filter {
+            $0 == branches.count || isLong(branches[$0 - 1]) || isLong(branches[$0])
+        }
+        let rest: [TreeNode] = zip(ends, ends.dropFirst()).map {
+            TreeNode(type, above: branches[$0..<$1], in: allocator)
+        }
+        if let run { for next in rest { next.run?.follow(run, isSplitOff: true) } }
+        branches = Branch.joined(branches[..<ends[0]])
+        sumUp()
+        return rest
     }
 
     func removeBranch(_ index: Int) -> TreeNode { branches.remove(at: index).node }
@@ -349,7 +367,7 @@ extension TreeNode {
         return next
     }
 
-    /// Moves all elements to a new page without copying them, because a single element may have 32 MiB.
+    /// Moves all elements to a new page without copying them, because a single element may be long.
     private func moveAll() -> TreeNode {
         let next = TreeNode(type, in: allocator)
         (next.buffer, next.extent) = (buffer, extent)

@@ -33,19 +33,21 @@ extension KVError {
     static func stringTooLong(_ length: Int64, _ semantics: Semantics) -> KVError {
         beyondString(
             "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
-            isOwn: (0...redisValueBytes).contains(length) && semantics.has(.scriptRollback))
+            isOwn: (0...redisValueBytes).contains(length), semantics)
     }
 
     /// The error for a bit offset that is not a number, or lies beyond the longest allowed string.
     static func bitOffset(_ offset: Int64?, _ semantics: Semantics) -> KVError {
         beyondString(
             "ERR bit offset is not an integer or out of range",
-            isOwn: (0..<8 * redisValueBytes).contains(offset ?? -1)
-                && semantics.has(.scriptRollback))
+            isOwn: (0..<8 * redisValueBytes).contains(offset ?? -1), semantics)
     }
 
-    private static func beyondString(_ text: String, isOwn: Bool) -> KVError {
-        guard isOwn else { return KVError(text) }
+    private static func beyondString(_ text: String, isOwn: Bool, _ semantics: Semantics) -> KVError
+    {
+        guard isOwn, semantics.has(.scriptRollback), semantics.lacks(.largeValues) else {
+            return KVError(text)
+        }
         return KVError(limit: "\(text): a string has at most \(KVStore.maximumValueBytes) bytes")
     }
 

@@ -23,6 +23,8 @@ struct ValueBuffer {
     /// How many of the oldest complete chunks are being written to disk.
     private var writingCount: Int = 0
 
+    private static var valueBytesLimit: Int { 1 << 31 }
+
     var unwrittenBytes: Int { appendedBytes - durableBytes }
 
     var isWriting: Bool { writingCount > 0 }
@@ -41,13 +43,20 @@ struct ValueBuffer {
         if start == 0 { filling.bytes.reserveCapacity(chunkBytes + chunkBytes / 8) }
         fill(&filling)
         let range: Range<Int> = start..<filling.bytes.count
-        precondition((1..<1 << 28).contains(range.count), "a value of \(range.count) bytes")
+        precondition(
+            (1..<Self.valueBytesLimit).contains(range.count), "a value of \(range.count) bytes")
         appendedBytes += range.count
         let address: ValueAddress = ValueAddress(
             file: file, offset: UInt32(offset + start), length: UInt32(range.count),
             checksum: CRC32C.checksum(filling.bytes, in: range))
         if range.upperBound >= chunkBytes { closeChunk() }
         return address
+    }
+
+    /// Appends a value as a chunk of its own, which shares its array.
+    mutating func append(whole bytes: [UInt8], newFile: () -> UInt32) -> ValueAddress {
+        closeChunk()
+        return append(chunkBytes: 0, newFile: newFile) { $0.bytes = bytes }
     }
 
     /// Completes the current chunk, so that the next write includes everything that has been appended.
@@ -75,6 +84,7 @@ struct ValueBuffer {
                 $0.file == address.file && $0.offset <= range.lowerBound
             })
         else { return nil }
+        if range.count == chunk.bytes.count { return chunk.bytes }
         return Array(chunk.bytes[range.lowerBound - chunk.offset..<range.upperBound - chunk.offset])
     }
 

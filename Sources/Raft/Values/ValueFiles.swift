@@ -79,7 +79,7 @@ public final class ValueFiles {
     // MARK: Writing
 
     /// Stores a value in a value file. You can drop it from memory at once, and read it again at any time.
-    /// - Parameter fill: Appends the value: at least one byte, and less than 256 MiB. It must not
+    /// - Parameter fill: Appends the value: at least one byte, and less than 2 GiB. It must not
     ///   call this object.
     /// - Returns: The value's address, which is retained once.
     public func append(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
@@ -89,15 +89,30 @@ public final class ValueFiles {
     }
 
     /// Stores a value in a value file. You can drop it from memory at once, and read it again at any time.
-    /// - Parameter bytes: At least one byte, and less than 256 MiB. Keep empty values in memory.
+    /// - Parameter bytes: At least one byte, and less than 2 GiB. Keep empty values in memory.
     /// - Returns: The value's address, which is retained once.
     public func append(_ bytes: [UInt8]) -> ValueAddress {
-        append { $0.bytes.append(contentsOf: bytes) }
+        pace.earn(2 * bytes.count)
+        return store(bytes)
     }
 
+    private func store(_ bytes: [UInt8]) -> ValueAddress {
+        guard bytes.count > Self.longestCopiedValue else {
+            return store { $0.bytes.append(contentsOf: bytes) }
+        }
+        return record(buffer.append(whole: bytes, newFile: owner.directory.takeNumber))
+    }
+
+    /// The write buffer shares the array of a longer value, because copying it would block the event loop.
+    private static var longestCopiedValue: Int { 8 << 20 }
+
     private func store(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
-        let address: ValueAddress = buffer.append(
-            chunkBytes: share.chunkBytes, newFile: owner.directory.takeNumber, fill)
+        record(
+            buffer.append(chunkBytes: share.chunkBytes, newFile: owner.directory.takeNumber, fill))
+    }
+
+    /// Accounts for a value that has entered the write buffer.
+    private func record(_ address: ValueAddress) -> ValueAddress {
         ledger.grow(address.file, by: Int(address.length))
         ledger.count(address, 1)
         let limit: Int = min(
@@ -271,7 +286,7 @@ public final class ValueFiles {
         pace.spend(bytes.count)
         statistics.compactedBytes += UInt64(bytes.count)
         ledger.count(address, -1)
-        return store { $0.bytes.append(contentsOf: bytes) }
+        return store(bytes)
     }
 
     /// Tells the member that the compaction pass is over: all addresses have been visited and all moves have finished.

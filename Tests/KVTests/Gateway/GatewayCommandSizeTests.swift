@@ -2,12 +2,14 @@
 
 import KVServer
 import KVStateMachine
+import Raft
 import Testing
 
 @Suite struct GatewayCommandSizeTests {
     let harness = GatewayHarness { $0.maximumCollectedBytes = 2000 }
 
     @Test func `the caller's name counts towards the size of a script call`() {
+        harness.machineVersion = MachineVersion(16)
         let client = harness.user("+@all ~k")
         let size = (KVStore.maximumCommandBytes - 30) / 2
         let half = "$\(size)\r\n".bytes + [UInt8](repeating: 0, count: size) + "\r\n".bytes

@@ -97,9 +97,15 @@ import Testing
 }
 
 @Suite struct `The door of the store` {
-    private func refusal(_ words: [[UInt8]]) -> String? {
+    private func refusal(_ words: [[UInt8]], in version: MachineVersion? = nil) -> String? {
         do throws(KVError) {
-            _ = try KVCommand(words)
+            var writer = ByteWriter()
+            if let id = CommandID(named: words[0]), let version {
+                let arguments = Array(words.dropFirst())
+                _ = try KVCommand.encode(id, arguments, at: 0, version: version, to: &writer)
+            } else {
+                _ = try KVCommand(words)
+            }
             return nil
         } catch {
             return error.message
@@ -113,12 +119,13 @@ import Testing
         let tooLongForValue = "TOOLARGE value exceeds the limit of 33554432 bytes"
         #expect(refusal(["SET".bytes, key, value]) == nil)
         #expect(refusal(["SET".bytes, key + [1], []]) == tooLongForKey)
-        #expect(refusal(["SET".bytes, key, value + [1]]) == tooLongForValue)
+        #expect(
+            refusal(["SET".bytes, key, value + [1]], in: MachineVersion(16)) == tooLongForValue)
         #expect(refusal(["MSET".bytes, key, key + [1], key + [1], key]) == tooLongForKey)
         #expect(refusal(["GET".bytes, key + [1]]) == tooLongForKey)
         #expect(refusal(["DEL".bytes, key, key + [1]]) == tooLongForKey)
         #expect(
-            refusal(["MSET".bytes, key, value, key, value])
+            refusal(["MSET".bytes, key, value, key, value], in: MachineVersion(16))
                 == "TOOLARGE command exceeds the limit of 66060288 bytes; split it into smaller commands"
         )
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import Raft
 import Testing
 
 @Suite struct `Commands of the store` {
@@ -122,6 +123,7 @@ import Testing
     }
 
     @Test func `APPEND beyond its limit is refused and changes nothing`() throws {
+        kv.version = MachineVersion(16)
         let most = Int64(KVStore.maximumValueBytes)
         try kv.run("SET k", [UInt8](repeating: 1, count: KVStore.maximumValueBytes - 2))
         #expect(
@@ -146,8 +148,8 @@ import Testing
         let large = [UInt8](repeating: 1, count: 30 << 20)
         try kv.run("SET k", large)
         #expect(
-            try kv.ask("MGET k k k").text
-                == "TOOLARGE reply exceeds the limit of 67108864 bytes; request fewer elements")
+            try kv.ask("MGET" + String(repeating: " k", count: 20)).text
+                == "TOOLARGE reply exceeds the limit of 603979776 bytes; request fewer elements")
     }
 }
 

@@ -88,6 +88,7 @@ import Testing
         throws
     {
         let kv = StoreBench()
+        kv.version = MachineVersion(16)
         let value = [UInt8](repeating: 1, count: KVStore.maximumValueBytes)
         try kv.run("SET k", value)
         let command = try Self.transaction("GET k", "INCR n", "GET k", "GET k", "INCR n")
@@ -100,9 +101,11 @@ import Testing
         let isRight =
             kv.apply(command)
             == .array([.bytes(value), .integer(1), .bytes(value), refusal, .integer(2)])
+        // Outside the log, the limit is that of the newest version.
+        let reads = try Self.transaction("MGET" + String(repeating: " k", count: 19), "STRLEN k")
         let isRightBesideTheLog =
-            kv.store.answer(try Self.transaction("GET k", "GET k", "GET k"))
-            == .array([.bytes(value), .bytes(value), refusal])
+            kv.store.answer(reads)
+            == .array([.error(.replyExceeds(576 << 20)), .integer(Int64(value.count))])
         #expect(isRight && isRightBesideTheLog)
     }
 
@@ -111,6 +114,7 @@ import Testing
         arguments: ["SMEMBERS s", "SRANDMEMBER s 1", "HGETALL h", "HVALS h", "LRANGE l 0 -1"])
     func `elements count towards that as strings do`(line: String) throws {
         let kv = StoreBench()
+        kv.version = MachineVersion(16)
         let value = [UInt8](repeating: 1, count: 30 << 20)
         try kv.run("SADD s", value)
         try kv.run("HSET h f", value)
@@ -136,6 +140,7 @@ import Testing
         throws
     {
         let kv = StoreBench()
+        kv.version = MachineVersion(16)
         let value = [UInt8](repeating: 1, count: KVStore.maximumValueBytes)
         try kv.run("SET k", value)
         let command = try Self.transaction(

@@ -34,8 +34,6 @@ struct RollbackTests {
         "redis.call('GET', 'long')", "return redis.pcall('GET', 'long')",
         "local _, e = pcall(redis.call, 'GET', 'long') error('failed: ' .. e)",
         "coroutine.wrap(function() return ('x'):rep(1e6) end)()",
-        "redis.call('SETRANGE', 's', 40e6, 'x')", "redis.call('SETBIT', 's', 2^31, 1)",
-        "redis.call('BITFIELD', 's', 'SET', 'u8', '#40000000', 1)",
         "redis.call('SET', ('k'):rep(70000), 1)", "redis.call('SRANDMEMBER', 's', -2e6)",
         "redis.call('JSON.SET', 'j', '$', ('1'):rep(1100))",
         "redis.call('JSON.SET', 'j', '$', '[]') redis.call('JSON.GET', 'j', '$[?(@=~\"a{2000}\")]')",
@@ -46,6 +44,15 @@ struct RollbackTests {
         let reply = try kv.script("redis.call('SET', 'k', 1) " + ending)
         #expect(reply.isRollback, "\(reply)")
         #expect(try kv.get("k") == .null)
+    }
+
+    @Test(arguments: [
+        "redis.call('SETRANGE', 's', 40e6, 'x')", "redis.call('SETBIT', 's', 2^31, 1)",
+        "redis.call('BITFIELD', 's', 'SET', 'u8', '#40000000', 1)",
+    ])
+    func `in version 16, a string above 32 MiB is such a limit`(ending: String) throws {
+        kv.version = MachineVersion(16)
+        try `a script that a limit of kvd ends is undone`(ending: ending)
     }
 
     @Test(arguments: [
@@ -162,7 +169,9 @@ struct RollbackTests {
         let cluster = try TransactionBench(isCold: isCold)
         try cluster.run(.multi("APPEND a 1", "APPEND b 1", "APPEND c 1"))
         let reply = try cluster.run(
-            .multi("APPEND a 2", "APPEND b 2", "APPEND c 2", "SETRANGE \(key) 40000000 x"))
+            .multi(
+                "APPEND a 2", "APPEND b 2", "APPEND c 2", "SETRANGE \(key) 17000 x",
+                "LCS \(key) \(key)"))
         #expect(reply.isRollback, "\(reply)")
         for key in ["a", "b", "c"] { #expect(try cluster.one("GET \(key)") == .bytes("1".bytes)) }
         #expect(!cluster.hasOpenTransactions)

@@ -58,7 +58,7 @@ def failing_commands():
         twin = library("a").replace("name=a", "name=b")
         for phrase, *commands in (
             ("WRONGTYPE", "SET a 1", "RPUSH a 1"),
-            ("SETRANGE", f"SETRANGE a {32 << 20} x"),
+            ("SETRANGE", f"SETRANGE a {512 << 20} x"),
             ("XADD", "XADD s 2-1 a 1", "XADD s 1-1 a 1"),
             ("wrong number", "GET"),
             ("FUNCTION", ["FUNCTION", "LOAD", "#!lua name=a\nnot Lua"]),

@@ -217,7 +217,7 @@ def too_large(cluster: Sharded) -> None:
         pipeline(proxy, [["MULTI"], ["APPEND", text, 1], ["INCR", small], ["COPY", text, target]])
         expect_error(proxy, "EXEC", "TOOLARGE a command across groups")
         expect_equal(pipeline(proxy, state), before, "the revisions after EXEC")
-        beyond = "redis.call('SETRANGE', KEYS[1], 400000000, 'x')"
+        beyond = "redis.call('SRANDMEMBER', KEYS[1], -2000000)"
         pipeline(proxy, [["MULTI"], ["INCR", small], ["EVAL", beyond, 2, target, small]])
         expect_error(proxy, "EXEC", "EXECABORT Transaction discarded because of: ")
         expect_equal(pipeline(proxy, state), before, "the revisions after a limit")

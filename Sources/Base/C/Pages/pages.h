@@ -26,4 +26,12 @@ static inline void cpages_discard(void *_Nonnull start, long count) {
     if (first < end) madvise((void *)first, end - first, MADV_DONTNEED);
 }
 
+/// Asks for huge pages within a range, which take less time to touch and to free.
+static inline void cpages_prefer_huge(void *_Nonnull start, long count) {
+    uintptr_t mask = (uintptr_t)sysconf(_SC_PAGESIZE) - 1;
+    uintptr_t first = ((uintptr_t)start + mask) & ~mask;
+    uintptr_t end = ((uintptr_t)start + (uintptr_t)count) & ~mask;
+    if (first < end) madvise((void *)first, end - first, MADV_HUGEPAGE);
+}
+
 #endif

@@ -166,6 +166,9 @@ package struct RDBOutput {
         bytes += string
     }
 
+    /// Writes a part of a string whose length has been written.
+    package mutating func write(raw part: ArraySlice<UInt8>) { bytes += part }
+
     package mutating func write(string: UnsafeRawBufferPointer) {
         write(count: string.count)
         unsafe bytes.append(contentsOf: string)

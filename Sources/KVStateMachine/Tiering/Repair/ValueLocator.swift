@@ -45,7 +45,8 @@ struct ValueLocator {
         } catch {
             return nil
         }
-        guard key.count <= KVStore.maximumKeyBytes, extent.bytes <= 2 * KVStore.maximumCommandBytes
+        guard key.count <= KVStore.maximumKeyBytes,
+            extent.bytes <= 2 * Semantics.current.maximumCommandBytes
         else { return nil }
     }
 

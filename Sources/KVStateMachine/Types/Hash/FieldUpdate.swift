@@ -69,12 +69,12 @@ struct FieldUpdate: LongWork {
 
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard steps > 0 else { return nil }
-        let name: [UInt8] = key
+        let (name, semantics): ([UInt8], Semantics) = (key, keyspace.semantics)
         return unsafe name.withUnsafeBytes { bytes in
             let key: Key = unsafe Key(ByteView(bytes))
             var rest: KeptArguments = arguments
             let refusal: KVReply? = keyspace.changeKnownHash(key) { editor in
-                rest.take { proceed(&steps, &$0, editor) }
+                rest.take { proceed(&steps, &$0, editor, semantics) }
             }
             arguments = rest
             keyspace.news.hint = EventHint(variant: eventVariant, isUnconditional: hasWritten)
@@ -85,7 +85,7 @@ struct FieldUpdate: LongWork {
 
     /// - Returns: The reply, if the command is refused.
     private mutating func proceed(
-        _ steps: inout Int, _ call: inout CommandCall, _ editor: HashEditor
+        _ steps: inout Int, _ call: inout CommandCall, _ editor: HashEditor, _ semantics: Semantics
     ) -> KVReply? {
         while steps > 0, left > 0 {
             let name: ByteView = call.next()
@@ -94,7 +94,7 @@ struct FieldUpdate: LongWork {
             left -= 1
             if isChecking {
                 steps -= 1
-                if let refusal = check(editor.find(name)) { return refusal }
+                if let refusal = check(editor.find(name), semantics) { return refusal }
                 if left == 0 { (isChecking, left, call.position) = (false, request.fieldCount, 0) }
             } else {
                 steps -= Self.stepsPerChange
@@ -106,12 +106,12 @@ struct FieldUpdate: LongWork {
         return nil
     }
 
-    private mutating func check(_ field: HashField?) -> KVReply? {
+    private mutating func check(_ field: HashField?, _ semantics: Semantics) -> KVReply? {
         guard request.operation.returnsValues else {
             return request.conditions.contains(field == nil ? .fxx : .fnx) ? .integer(0) : nil
         }
         replyBytes += field?.value.count ?? 0
-        return replyBytes > KVStore.maximumReplyBytes ? .error(.replyTooLarge) : nil
+        return replyBytes > semantics.maximumReplyBytes ? .error(semantics.replyTooLarge) : nil
     }
 
     /// - Returns: How many bytes of values were copied.

@@ -92,7 +92,7 @@ struct HashEditor {
         let key: ElementKey = ElementKey(name)
         var index: Int = 0
         let oldBytes: Int? = tree.root.findField(key, index: &index)?.bytes.count
-        key.withElement(.hash, value) { element in
+        key.withElement(.hash, value, for: tree) { element in
             let count: Int = tree.count + (oldBytes == nil ? 1 : 0)
             let bytes: Int = tree.root.extent.bytes - (oldBytes ?? 0) + element.count
             let staysSmall: Bool = SmallHash.fits(count: count, bytes: bytes)

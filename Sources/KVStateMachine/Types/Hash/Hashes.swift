@@ -40,7 +40,9 @@ enum HashCommands: CommandFamily {
             while !call.isEmpty {
                 let answer = fields.value(of: call.next())
                 bytes += answer.valueBytes
-                guard bytes <= KVStore.maximumReplyBytes else { throw .replyTooLarge }
+                guard bytes <= keyspace.semantics(of: call).maximumReplyBytes else {
+                    throw keyspace.semantics(of: call).replyTooLarge
+                }
                 answers.append(answer)
             }
             return .array(answers)

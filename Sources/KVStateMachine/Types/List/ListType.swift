@@ -29,7 +29,9 @@ private final class ListRestorer: CollectionRestorer {
     func add(_ element: RDBElement, at _: Int64) throws(KVError) {
         guard case .listItem(let item) = element else { throw .badPayload }
         item.withView { item in
-            ElementKey(inOrder: item).withElement(.list) { tree.insert($0, at: tree.count) }
+            ElementKey(inOrder: item).withElement(.list, for: tree) {
+                tree.insert($0, at: tree.count)
+            }
         }
     }
 }

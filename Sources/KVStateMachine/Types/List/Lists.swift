@@ -316,7 +316,7 @@ extension PackedTree {
 
     @inline(__always)
     func insert(_ value: ByteView, before place: Int) {
-        ElementKey(score: 0, value).withElement(.list) { insert($0, at: place) }
+        ElementKey(score: 0, value).withElement(.list, for: self) { insert($0, at: place) }
     }
 
     fileprivate func insert(_ value: [UInt8], at end: ListEnd) {

@@ -212,7 +212,9 @@ private struct PoppedMembers: LongWork {
             steps -= 1 + semantics.steps(forBytes: member.count)
             members.append(member.bytes)
             byteCount += member.count + KVReply.overhead
-            guard byteCount <= KVStore.maximumReplyBytes else { return .error(.replyTooLarge) }
+            guard byteCount <= semantics.maximumReplyBytes else {
+                return .error(semantics.replyTooLarge)
+            }
         }
         keyspace.changeAgain(key, .set) { tree in
             while steps > 0, removedCount < members.count {

@@ -21,10 +21,10 @@ struct PoppedElements: LongWork {
     ///   - finish: Builds the reply from the items of all popped elements.
     init(
         _ count: Int, of elements: Elements, at end: ListEnd, of key: Key,
-        _ tell: @escaping Tell, finish: @escaping ([KVReply]?) -> KVReply
+        _ semantics: Semantics, _ tell: @escaping Tell, finish: @escaping ([KVReply]?) -> KVReply
     ) throws(KVError) {
         places = elements.places(count, at: end)
-        guard elements.fitsAnswer(places) else { throw .replyTooLarge }
+        guard elements.fitsAnswer(places, semantics) else { throw semantics.replyTooLarge }
         unread = places
         self.elements = elements
         type = elements.type
@@ -104,7 +104,7 @@ extension PoppedElements {
         let elements = try keyspace.elements(of: key, type)
         if elements.isEmpty { return finish(nil) }
         keyspace.unfinished = try PoppedElements(
-            count, of: elements, at: end, of: key, tell, finish: finish)
+            count, of: elements, at: end, of: key, keyspace.semantics, tell, finish: finish)
         return .null
     }
 
@@ -113,7 +113,8 @@ extension PoppedElements {
         _ count: Int, at end: ListEnd, of key: Key, _ type: DataType, _ tell: PoppedElements.Tell,
         _ finish: ([KVReply]?) -> KVReply, in keyspace: inout Keyspace
     ) throws(KVError) -> KVReply? {
-        let limit = keyspace.semantics.lacks(.boundedWork) ? .max : Self.bytesPoppedAtOnce
+        let semantics: Semantics = keyspace.semantics
+        let limit = semantics.lacks(.boundedWork) ? .max : Self.bytesPoppedAtOnce
         return try keyspace.change(key, type) { tree throws(KVError) -> KVReply? in
             if tree.isEmpty { return finish(nil) }
             var replies: [KVReply] = []
@@ -123,7 +124,7 @@ extension PoppedElements {
                 return finish(replies)
             }
             let places = tree.elements.places(count, at: end)
-            guard tree.elements.fitsAnswer(places) else { throw .replyTooLarge }
+            guard tree.elements.fitsAnswer(places, semantics) else { throw semantics.replyTooLarge }
             guard tree.byteCount <= limit || tree.elements.byteCount(of: places) <= limit else {
                 return nil
             }

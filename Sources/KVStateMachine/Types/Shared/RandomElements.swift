@@ -76,8 +76,8 @@ enum RandomElements {
                 let element: Element = element(at: place)
                 steps -= 1 + semantics.steps(forBytes: element.bytes.count)
                 bytes += element.bytes.count + KVReply.overhead
-                guard bytes <= KVStore.maximumReplyBytes else {
-                    return .reply(.error(.replyTooLarge))
+                guard bytes <= semantics.maximumReplyBytes else {
+                    return .reply(.error(semantics.replyTooLarge))
                 }
                 replies.append(.bytes(element.name.bytes))
                 guard options.hasValues else { continue }

@@ -292,8 +292,8 @@ extension Elements {
     }
 
     /// Returns true if the elements in a range of indexes fit within the reply size limit.
-    func fitsAnswer(_ places: Range<Int>) -> Bool {
-        let room = KVStore.maximumReplyBytes - KVReply.overhead * places.count
+    func fitsAnswer(_ places: Range<Int>, _ semantics: Semantics) -> Bool {
+        let room = semantics.maximumReplyBytes - KVReply.overhead * places.count
         return byteCount <= room || byteCount(of: places) <= room
     }
 }

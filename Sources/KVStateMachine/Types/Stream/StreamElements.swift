@@ -288,7 +288,7 @@ extension PackedTree {
                     put(key.name, value)
                     return
                 }
-                key.withElement(.stream, value) { insert($0, at: count) }
+                key.withElement(.stream, value, for: self) { insert($0, at: count) }
             }
         }
     }

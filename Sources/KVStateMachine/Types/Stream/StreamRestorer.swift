@@ -5,6 +5,7 @@ internal import SwiftRaftRDB
 /// Builds a stream from the parts of a payload, and checks what the decoder cannot: duplicates, and the owners of pending entries.
 final class StreamRestorer {
     let tree: PackedTree
+    var maximumEntryBytes: Int = KVStore.maximumValueBytes
     /// The current group's pending entries whose owner has not been read yet.
     ///
     /// This is a tree because a dictionary would stall the event loop when it grows.
@@ -25,7 +26,7 @@ final class StreamRestorer {
     func add(_ part: RDBStreamElement) throws(KVError) {
         switch part {
         case .entry(let id, let fields):
-            tree.put(StreamElement.entry.name(id: EntryID(id)), try Self.value(of: fields))
+            tree.put(StreamElement.entry.name(id: EntryID(id)), try self.value(of: fields))
         case .state(let length, let last, let lastDeleted, let added):
             tree.setStream(
                 StreamHead(
@@ -132,12 +133,12 @@ final class StreamRestorer {
     }
 
     /// The value of an entry's element: each field and value after its length. The limit is that of `XADD`.
-    private static func value(of fields: [[UInt8]]) throws(KVError) -> [UInt8] {
+    private func value(of fields: [[UInt8]]) throws(KVError) -> [UInt8] {
         let byteCount: Int = fields.reduce(0) { $0 + $1.count + 5 }
-        guard byteCount <= KVStore.maximumValueBytes else {
+        guard byteCount <= maximumEntryBytes else {
             throw KVError(
                 limit:
-                    "ERR Bad data format: it has an entry of more than \(KVStore.maximumValueBytes) bytes"
+                    "ERR Bad data format: it has an entry of more than \(maximumEntryBytes) bytes"
             )
         }
         var value: [UInt8] = []

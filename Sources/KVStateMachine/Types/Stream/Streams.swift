@@ -172,7 +172,7 @@ extension StreamCommands {
             let head: StreamHead = tree.elements.stream
             let id = try wanted.id(after: head.last, at: call.clientTime)
             let addition = StreamAddition(
-                id: id, words: call.words(), token: token, now: call.clientTime)
+                id: id, words: call.words(for: tree), token: token, now: call.clientTime)
             if let trimming = options.trimming, let policy = options.groupPolicy {
                 work = TrimmingByReference(key.bytes, trimming, policy, after: addition)
                 return .null
@@ -248,23 +248,36 @@ extension CommandCall {
             // Each of the two length prefixes takes up to 5 bytes.
             bytes += field.count + value.count + 10
         }
-        guard bytes <= KVStore.maximumValueBytes else {
-            throw .tooLarge(limit: KVStore.maximumValueBytes)
+        guard bytes <= semantics.maximumEntryBytes else {
+            throw .tooLarge(limit: semantics.maximumEntryBytes)
         }
     }
 
     /// Takes all remaining arguments, and encodes each with a length prefix as in an element.
-    fileprivate mutating func words() -> [UInt8] {
+    fileprivate mutating func words(for tree: PackedTree) -> [UInt8] {
         // A length takes one byte more than in the call if the word has at least 255 bytes, and otherwise fewer.
         let left: Int = arguments.count - position
-        return unsafe [UInt8](unsafeUninitializedCapacity: left + left / 255) { buffer, end in
-            let free: UnsafeMutableRawBufferPointer = UnsafeMutableRawBufferPointer(buffer)
-            while !isEmpty {
-                let word: ByteView = next()
-                end = unsafe ElementKey.writeLength(word.count, to: free, at: end)
-                end = unsafe ElementKey.write(word, to: free, at: end)
+        guard left > LongValues.threshold else {
+            return unsafe [UInt8](unsafeUninitializedCapacity: left + left / 255) { buffer, end in
+                end = unsafe writeWords(to: UnsafeMutableRawBufferPointer(buffer))
             }
         }
+        let capacity: Int = left + count
+        var writer: ByteWriter = ByteWriter(tree.allocator.longValues.takeSpare(capacity: capacity))
+        unsafe writer.write(upTo: capacity) { unsafe writeWords(to: $0) }
+        return writer.bytes
+    }
+
+    /// - Returns: The number of bytes written.
+    @inline(__always)
+    private mutating func writeWords(to free: UnsafeMutableRawBufferPointer) -> Int {
+        var end: Int = 0
+        while !isEmpty {
+            let word: ByteView = next()
+            end = unsafe ElementKey.writeLength(word.count, to: free, at: end)
+            end = unsafe ElementKey.write(word, to: free, at: end)
+        }
+        return end
     }
 }
 

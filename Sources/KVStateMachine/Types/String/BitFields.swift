@@ -26,10 +26,21 @@ enum BitFieldCommands: CommandFamily {
             // Every operation looks the key up again.
             keyspace.charge(bytes: key.bytes.count * operations.count)
             // Grow the string to cover all writes first, even those that end up changing nothing.
-            if let end = operations.filter(\.writes).map(\.end).max(),
-                end > position?.entry.valueLength ?? 0
-            {
-                keyspace.overwrite(key, from: end, with: .empty)
+            if let end = operations.filter(\.writes).map(\.end).max() {
+                let grows: Bool = end > position?.entry.valueLength ?? 0
+                // A rewrite changes the key's revision, so it is right only if the command changes the string.
+                if grows || position?.entry.isLong == true && changes(operations, position?.entry),
+                    keyspace.defersWrite(
+                        to: key, position?.entry, from: end, .empty, for: call,
+                        finish: {
+                            { key, keyspace in
+                                .array(operations.map { carryOut($0, on: key, in: &keyspace) })
+                            }
+                        })
+                {
+                    return .null
+                }
+                if grows { keyspace.overwrite(key, from: end, with: .empty) }
             }
             return .array(operations.map { carryOut($0, on: key, in: &keyspace) })
         }
@@ -101,6 +112,15 @@ extension CommandCall {
 }
 
 extension BitFieldCommands {
+    /// True if the operations would write to the string. The first one that does still sees the original bytes.
+    fileprivate static func changes(_ operations: [BitField], _ entry: Entry?) -> Bool {
+        operations.contains { field in
+            var bytes: [UInt8] = field.bytes(of: entry)
+            _ = field.carryOut(on: &bytes)
+            return bytes != field.bytes(of: entry)
+        }
+    }
+
     /// Executes one operation on the stored string, in place.
     fileprivate static func carryOut(_ field: BitField, on key: Key, in keyspace: inout Keyspace)
         -> KVReply
@@ -149,7 +169,7 @@ private struct BitField {
         }
         self.width = Int(width)
         let isCounted = offset.count > 0 && offset[0] == UInt8(ascii: "#")
-        let most = 8 * Int64(KVStore.maximumValueBytes)
+        let most = 8 * Int64(semantics.maximumValueBytes)
         let parsed: Int64? = IntegerText.parse(offset[(isCounted ? 1 : 0)..<offset.count])
         guard let given = parsed,
             0..<most ~= given, given * (isCounted ? width : 1) <= most - width

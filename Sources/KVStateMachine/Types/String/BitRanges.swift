@@ -17,7 +17,14 @@ enum BitRangeCommands: CommandFamily {
             guard entry.isString else { throw .wrongType }
             keyspace.lookups.pass(bytes: entry.valueLength)
             let bits = range.isReversed ? 0..<0 : range.bits(ofBytes: entry.valueLength)
-            return .reply(.integer(Int64(entry.value.countSetBits(in: bits))))
+            guard let long = entry.longBytes else {
+                return .reply(.integer(Int64(entry.value.countSetBits(in: bits))))
+            }
+            var count: Int = 0
+            return scan(bits, of: long, in: keyspace) { value, part in
+                count += value.countSetBits(in: part)
+                return part.upperBound == bits.upperBound ? count : nil
+            }
         }.inCategory(.bitmap).loading(.wholeKeys),
         .read(
             211, "bitpos", -3, [], .string, since: "2.8.7",
@@ -36,12 +43,16 @@ enum BitRangeCommands: CommandFamily {
             guard entry.isString else { throw .wrongType }
             keyspace.lookups.pass(bytes: entry.valueLength)
             let bits = range.bits(ofBytes: entry.valueLength)
-            if let place = entry.value.firstBit(isSet, in: bits) {
-                return .reply(.integer(Int64(place)))
-            }
             // Without an explicit end, the string counts as padded with zeros on the right.
             let isBehind = !isSet && range.end == nil && !bits.isEmpty
-            return .reply(.integer(isBehind ? Int64(bits.upperBound) : -1))
+            let notFound: Int = isBehind ? bits.upperBound : -1
+            guard let long = entry.longBytes else {
+                return .reply(.integer(Int64(entry.value.firstBit(isSet, in: bits) ?? notFound)))
+            }
+            return scan(bits, of: long, in: keyspace) { value, part in
+                value.firstBit(isSet, in: part)
+                    ?? (part.upperBound == bits.upperBound ? notFound : nil)
+            }
         }.inCategory(.bitmap).loading(.wholeKeys),
         .longWrite(
             212, "bitop", -4, [.denyoom, .expands], .string, since: "2.6.0",
@@ -78,6 +89,24 @@ enum BitRangeCommands: CommandFamily {
     ]
 
     private static let valueCost: StaticString = "O(N) where N is the length of the value."
+
+    /// Calls `body` with consecutive parts of a range of a long string's bits, until it returns the result.
+    private static func scan(
+        _ bits: Range<Int>, of string: [UInt8], in keyspace: borrowing Keyspace,
+        _ body: @escaping (ByteView, Range<Int>) -> Int?
+    ) -> KVAnswer {
+        var rest: Range<Int> = bits
+        return .inParts(in: keyspace) { _, steps in
+            while steps > 0 {
+                let part: Range<Int> = rest.prefix(8 * LongValues.byteCount(forSteps: 16))
+                (rest, steps) = (part.upperBound..<rest.upperBound, steps - 16)
+                if let result = string.withView({ body($0, part) }) {
+                    return .reply(.integer(Int64(result)))
+                }
+            }
+            return nil
+        }
+    }
 }
 
 extension CommandCall {
@@ -154,140 +183,5 @@ extension ByteView {
             place = 8 * (byte + 1)
         }
         return nil
-    }
-}
-
-/// `BITOP`: combines the source values into the result, one at a time.
-private struct CombinedBits: LongWork {
-    enum Operation: String {
-        case and, or, xor, not
-        /// The bits that are set in exactly one source.
-        case one
-        /// The bits that are set in the first source and in no other.
-        case onlyFirst = "DIFF"
-        /// The bits that are set in another source, but not in the first.
-        case onlyOthers = "DIFF1"
-        /// The bits that are set in the first source and in another.
-        case firstAndOthers = "ANDOR"
-
-        /// True if the first source is combined with the union of the others.
-        var setsFirstApart: Bool {
-            self == .onlyFirst || self == .onlyOthers || self == .firstAndOthers
-        }
-
-        init(_ call: inout CommandCall) throws(KVError) {
-            if call.take("AND") {
-                self = .and
-            } else if call.take("OR") {
-                self = .or
-            } else if call.take("XOR") {
-                self = .xor
-            } else if call.take("NOT") {
-                self = .not
-            } else if call.semantics.has(.redis8Options), call.take("ONE") {
-                self = .one
-            } else if call.semantics.has(.redis8Options), call.take("DIFF") {
-                self = .onlyFirst
-            } else if call.semantics.has(.redis8Options), call.take("DIFF1") {
-                self = .onlyOthers
-            } else if call.semantics.has(.redis8Options), call.take("ANDOR") {
-                self = .firstAndOthers
-            } else {
-                throw .syntax
-            }
-        }
-    }
-
-    private let operation: Operation
-    private let target: [UInt8]
-    private let sources: [[UInt8]]
-    private var taken = 0
-    private var byteCount = 0
-    private var result: [UInt8] = []
-    /// The length of the shortest value so far. Beyond it, the result of `AND` is already zero.
-    private var shortest = 0
-    /// For `ONE`, the bits that were set in more than one value so far.
-    private var repeated: [UInt8] = []
-
-    init(_ operation: Operation, _ target: [UInt8], _ sources: [[UInt8]]) {
-        self.operation = operation
-        self.target = target
-        self.sources = operation.setsFirstApart ? Array(sources[1...]) + [sources[0]] : sources
-    }
-
-    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
-        keyspace.prepareSlice(forStrings: sources[taken...], steps: steps) {
-            1 + 16 * $1 / CommandCall.bytesPerStep
-        }
-    }
-
-    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
-        while taken < sources.count {
-            guard steps > 0 else { return nil }
-            let before = byteCount
-            unsafe sources[taken].withUnsafeBytes { key in
-                let entry = unsafe keyspace.entry(of: Key(ByteView(key)))
-                byteCount += entry?.valueLength ?? 0
-                combine(entry?.value ?? .empty)
-            }
-            guard byteCount <= KVStore.maximumBitOperationBytes else { return .error(.tooManyBits) }
-            // The charge per byte is high because touching new memory takes longer than the operation itself.
-            let bytes = keyspace.semantics.lacks(.boundedWork) ? result.count : byteCount - before
-            steps -= 1 + 16 * bytes / CommandCall.bytesPerStep
-            taken += 1
-        }
-        unsafe target.withUnsafeBytes { target in
-            let key = unsafe Key(ByteView(target))
-            let position = keyspace.find(key)
-            if !result.isEmpty {
-                unsafe result.withUnsafeBytes {
-                    unsafe keyspace.store(key, at: position, ByteView($0), deadline: nil)
-                }
-            } else if let position {
-                keyspace.remove(key, at: position)
-            }
-        }
-        return .integer(Int64(result.count))
-    }
-
-    private mutating func combine(_ value: ByteView) {
-        guard taken > 0 else {
-            (result, shortest) = (value.bytes, value.count)
-            if operation == .not { for place in result.indices { result[place] = ~result[place] } }
-            return
-        }
-        // The shorter value counts as padded with zeros.
-        if result.count < value.count {
-            result += Array(repeating: 0, count: value.count - result.count)
-        }
-        assert(WorkProbe.note(bytes: value.count))
-        let isLast: Bool = taken == sources.count - 1
-        switch operation {
-        case .and:
-            let shared = min(shortest, value.count)
-            for place in 0..<shared { result[place] &= value[place] }
-            let cleared = shared..<shortest
-            assert(WorkProbe.note(bytes: cleared.count))
-            for place in cleared { result[place] = 0 }
-            shortest = shared
-        case .onlyFirst where isLast:
-            for place in result.indices {
-                result[place] = ~result[place] & (place < value.count ? value[place] : 0)
-            }
-        case .firstAndOthers where isLast:
-            for place in result.indices { result[place] &= place < value.count ? value[place] : 0 }
-        case .onlyOthers where isLast:
-            for place in 0..<value.count { result[place] &= ~value[place] }
-        case .one:
-            repeated += repeatElement(0, count: result.count - repeated.count)
-            for place in 0..<value.count {
-                repeated[place] |= result[place] & value[place]
-                result[place] = (result[place] | value[place]) & ~repeated[place]
-            }
-        case .or, .onlyFirst, .onlyOthers, .firstAndOthers:
-            for place in 0..<value.count { result[place] |= value[place] }
-        case .xor: for place in 0..<value.count { result[place] ^= value[place] }
-        case .not: preconditionFailure("BITOP NOT has one source")
-        }
     }
 }

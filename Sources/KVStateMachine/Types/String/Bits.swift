@@ -24,7 +24,11 @@ enum BitCommands: CommandFamily {
             let wasSet = old & mask != 0
             if wasSet != isSet || place >= length {
                 unsafe withUnsafeBytes(of: isSet ? old | mask : old & ~mask) {
-                    keyspace.overwrite(key, from: place, with: unsafe ByteView($0))
+                    let byte: ByteView = unsafe ByteView($0)
+                    let isDeferred: Bool = keyspace.defersWrite(
+                        to: key, position?.entry, from: place, byte, for: call
+                    ) { { _, _ in .integer(wasSet ? 1 : 0) } }
+                    if !isDeferred { keyspace.overwrite(key, from: place, with: byte) }
                 }
             }
             return .integer(wasSet ? 1 : 0)
@@ -49,7 +53,7 @@ extension CommandCall {
     fileprivate mutating func bitOffset() throws(KVError) -> Int {
         let parsed: Int64? = IntegerText.parse(next())
         guard let offset = parsed, offset >= 0,
-            offset < 8 * Int64(KVStore.maximumValueBytes)
+            offset < 8 * Int64(semantics.maximumValueBytes)
         else { throw .bitOffset(parsed, semantics) }
         return Int(offset)
     }

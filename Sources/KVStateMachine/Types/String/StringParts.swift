@@ -127,11 +127,15 @@ extension StringPartCommands {
         guard position?.entry.isString ?? true else { throw .wrongType }
         let length = position?.entry.valueLength ?? 0
         guard bytes.count > 0 else { return .integer(Int64(length)) }
-        guard offset <= KVStore.maximumValueBytes - bytes.count else {
+        guard offset <= keyspace.semantics.maximumValueBytes - bytes.count else {
             throw .stringTooLong(Int64(offset) &+ Int64(bytes.count), keyspace.semantics)
         }
-        keyspace.overwrite(key, from: offset, with: bytes)
-        return .integer(Int64(max(length, offset + bytes.count)))
+        let newLength: Int64 = Int64(max(length, offset + bytes.count))
+        let isDeferred: Bool = keyspace.defersWrite(
+            to: key, position?.entry, from: offset, bytes, for: call
+        ) { { _, _ in .integer(newLength) } }
+        if !isDeferred { keyspace.overwrite(key, from: offset, with: bytes) }
+        return .integer(newLength)
     }
 }
 

@@ -85,7 +85,7 @@ enum StringCommands: CommandFamily {
         .write(
             9, "append", 3, [.denyoom, .fast], .string, since: "2.0.0",
             "Append to the value of a key", syntax: "key value"
-        ) { keyspace, call throws(KVError) in try append(call.key(), call.next(), in: &keyspace) }
+        ) { keyspace, call throws(KVError) in try append(&call, in: &keyspace) }
         .keyFlags("RW insert"),
         .read(
             10, "strlen", 2, .fast, .string, since: "2.2.0",
@@ -140,7 +140,9 @@ extension StringCommands {
                 continue
             }
             bytes += entry.valueLength
-            guard bytes <= KVStore.maximumReplyBytes else { throw .replyTooLarge }
+            guard bytes <= keyspace.semantics(of: call).maximumReplyBytes else {
+                throw keyspace.semantics(of: call).replyTooLarge
+            }
             answers.append(.value(entry.value))
         }
         return .array(answers)
@@ -220,15 +222,20 @@ extension StringCommands {
     }
 
     /// Redis' `appendCommand`: a missing key counts as empty, a deadline stays.
-    fileprivate static func append(_ key: Key, _ bytes: ByteView, in keyspace: inout Keyspace)
+    fileprivate static func append(_ call: inout CommandCall, in keyspace: inout Keyspace)
         throws(KVError) -> KVReply
     {
+        let (key, bytes): (Key, ByteView) = (call.key(), call.next())
         let position = keyspace.find(key)
         guard position?.entry.isString ?? true else { throw .wrongType }
         let length = (position?.entry.valueLength ?? 0) + bytes.count
-        guard length <= KVStore.maximumValueBytes else {
+        guard length <= keyspace.semantics.maximumValueBytes else {
             throw .stringTooLong(Int64(length), keyspace.semantics)
         }
+        let isDeferred: Bool = keyspace.defersWrite(
+            to: key, position?.entry, from: length - bytes.count, bytes, for: call
+        ) { { _, _ in .integer(Int64(length)) } }
+        if isDeferred { return .null }
         keyspace.lookups.pass(bytes: bytes.count)
         keyspace.continueValue(of: key, at: position, with: bytes)
         return .integer(Int64(length))

@@ -72,8 +72,13 @@ final class RepairService {
         var output: ValueRepairer.Output = repairer.takeOutput()
         for (peer, message) in output.requests { member.send(message, to: peer, at: now) }
         report(output, to: &member)
-        if !hasPeers, !files.isAlone, let value = output.lost.first {
-            // A peer with an older release cannot send single values, so fall back to a repair by snapshot.
+        if !files.isAlone,
+            let value = output.lost.first(where: {
+                !hasPeers || $0.address.length > ValueMessage.maximumValueBytes
+            })
+        {
+            // A peer cannot send the value if it has an older release, or if the value exceeds a frame. So fall back
+            // to a repair by snapshot.
             directory.damage.isEnabled = false
             member.take(damage: RaftError(.logDamaged, value.error.message))
         }

@@ -14,6 +14,8 @@ package enum ValueMessage: Sendable, Equatable {
     case reply(ValueAddress, applied: LogIndex, bytes: [UInt8])
 
     static var maximumLocatorBytes: Int { 128 << 10 }
+    /// The longest value that fits into a frame.
+    static var maximumValueBytes: Int { 64 << 20 }
 }
 
 extension ValueMessage: WireCodable {

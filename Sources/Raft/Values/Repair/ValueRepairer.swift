@@ -204,7 +204,8 @@ final class ValueRepairer {
                 + context.peers.filter { $0 != preferredPeer } : Array(asked.dropFirst())
         if asked.isEmpty { value.peersAhead = [] }
         guard let peer = rest.first, let locator = value.description?.locator,
-            locator.count <= ValueMessage.maximumLocatorBytes
+            locator.count <= ValueMessage.maximumLocatorBytes,
+            value.address.length <= ValueMessage.maximumValueBytes
         else { return value.stage = .rebuilding }
         // Allow one second, plus the time to send the value at 20 MB/s.
         let timeout: Interval = Interval(

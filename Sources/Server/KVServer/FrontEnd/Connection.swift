@@ -268,7 +268,9 @@ final class Connection {
     /// True if the connection may hold `bytes` more bytes in a transaction, subscriptions or the keys that it waits
     /// for.
     func canCollect(_ bytes: Int) -> Bool {
-        context.canCollect(bytes) && transaction.byteCount + bytes <= KVStore.maximumCommandBytes
+        context.canCollect(bytes)
+            && transaction.byteCount + bytes
+                <= KVStore.maximumCommandBytes(in: context.view.machineVersion)
     }
 
     /// The memory that the front end held for the connection at the last ``updateUsage()``.

@@ -12,8 +12,8 @@ struct ExportWarning {
     private var hasDocuments: Bool = false
     private var hasFilters: Bool = false
 
-    /// Without the element's header of 5 bytes. All servers agree on 2⁷ − 1, and 2²⁸ − 1 is above kvd's limits.
-    private static let disputedLengths: [Int] = [1 << 14 - 1 - 5, 1 << 21 - 1 - 5]
+    /// Without the element's header of 5 bytes. All servers agree on 2⁷ − 1.
+    private static let disputedLengths: [Int] = [1 << 14 - 1 - 5, 1 << 21 - 1 - 5, 1 << 28 - 1 - 5]
 
     /// Reads a file to its end.
     /// - Parameter next: Returns the next bytes, and none at the end.

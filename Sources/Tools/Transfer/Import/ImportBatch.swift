@@ -23,6 +23,11 @@ struct ImportBatch {
         solitaryNames.contains(command[0].keyword) || BatchSize.bytes(of: command) > 8 << 20
     }
 
+    /// True if any cluster should get the command outside a transaction, because members queue only 64 MiB in total.
+    static func isTooLargeToQueue(_ command: [[UInt8]]) -> Bool {
+        BatchSize.bytes(of: command) > 33 << 20
+    }
+
     /// True if an error says that nothing was executed, and fewer commands or keys might be.
     static func needsSplit(after error: String) -> Bool {
         ["TOOLARGE", "CROSSSLOT", "across groups"].contains(where: error.contains)

@@ -61,7 +61,7 @@ final class ImportTarget {
     }
 
     func add(_ command: [[UInt8]], database: Int) throws {
-        if isSharded, ImportBatch.runsAlone(command) {
+        if isSharded ? ImportBatch.runsAlone(command) : ImportBatch.isTooLargeToQueue(command) {
             try commit()
             return try runAlone(ImportBatch.Entry(command: command, database: database))
         }

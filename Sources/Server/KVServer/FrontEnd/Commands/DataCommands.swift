@@ -57,9 +57,9 @@ enum DataCommands {
             id.hasCaller = true
             writer.overwrite(id.logged, at: start)
             writer.write(counted: caller.name)
-            guard writer.bytes.count - start <= KVStore.maximumCommandBytes else {
-                throw .commandTooLarge
-            }
+        }
+        if writer.bytes.count - start > KVCommand.assuredBytes {
+            try checkSize(of: writer.bytes, from: start, in: connection.context.view.machineVersion)
         }
         let consistency: ReadConsistency? =
             if case .read = id.kind { connection.consistency } else { nil }
@@ -70,6 +70,19 @@ enum DataCommands {
             hasScripts: id.isScripting && answer.elementCount != nil,
             answerElements: answer.elementCount)
 
+    }
+
+    /// Applies the size limits of the active machine version to the command at the end of `bytes`.
+    @inline(never)
+    private static func checkSize(of bytes: [UInt8], from start: Int, in version: MachineVersion)
+        throws(KVError)
+    {
+        try unsafe bytes.withUnsafeBytes { bytes in
+            Result { () throws(KVError) in
+                try unsafe KVCommand.checkSize(
+                    of: UnsafeRawBufferPointer(rebasing: bytes[start...]), in: version)
+            }
+        }.get()
     }
 
     /// The user whose name is appended to the command; nil unless the user is restricted and the command needs one.

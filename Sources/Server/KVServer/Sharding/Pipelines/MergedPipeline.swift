@@ -73,7 +73,7 @@ struct MergedPipeline {
             if hasWrites { cover(.mergedPipelineInDoubt) }
             return hasWrites ? requests.map { _ in reply } : nil
         }
-        guard hasWrites || !replies.contains(.error(.replyTooLarge)) else { return nil }
+        guard hasWrites || !replies.contains(where: \.isTooLarge) else { return nil }
         var rest: ArraySlice<KVReply> = replies[...]
         return zip(requests, counts).map { request, count in
             let own: [KVReply] = (0..<count).map { _ in

@@ -30,7 +30,7 @@ struct CapacityCheck {
     }
 
     mutating func add(_ command: [[UInt8]], database: Int, growth: ScratchStore.Growth) {
-        batch.add(command, database: database)
+        if !ImportBatch.isTooLargeToQueue(command) { batch.add(command, database: database) }
         if batch.queuedBytes > largestBatch.bytes {
             largestBatch = (batch.queuedBytes, command.summary)
         }

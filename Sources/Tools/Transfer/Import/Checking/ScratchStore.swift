@@ -42,6 +42,9 @@ final class ScratchStore {
         }
         let command: KVCommand = try KVCommand(
             RadiusStore.rewritten(id, words) ?? words, database: UInt8(clamping: database))
+        guard KVStore.requiredVersion(of: command) <= version else {
+            throw KVError("it is too large for machine version \(version), which the cluster runs")
+        }
         try makeSpace(before: words, id)
         if hasOverflowed, !id.isScripting || id.isScript { return Growth() }
         let before: Growth = size

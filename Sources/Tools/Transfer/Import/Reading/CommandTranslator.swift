@@ -83,7 +83,7 @@ final class CommandTranslator {
         }
         if command.count > RequestLimits().maximumArguments { return "it has too many arguments" }
         if command.reduce(0, { $0 + $1.count + 4 }) > ImportItem.maximumCommandBytes {
-            return "it has more than 62 MiB"
+            return "it has more than 512 MiB"
         }
         guard id.spec.wordCounts.contains(command.count) else {
             return KVError.wrongArity(id).message

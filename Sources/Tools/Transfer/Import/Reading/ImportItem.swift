@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import Raft
 import SwiftRaftRDB
 
 /// What an import makes of its input.
@@ -12,10 +13,14 @@ enum ImportItem: Equatable {
     typealias Sink = (ImportItem) throws -> Void
 
     static let databases: Range<Int> = 0..<16
-    /// The largest command that leaves space for the rest of its transaction.
-    static let maximumCommandBytes: Int = KVStore.maximumCommandBytes - (1 << 20)
+    /// The largest transaction that the newest machine version accepts.
+    static let maximumTransactionBytes: Int = KVStore.maximumCommandBytes(
+        in: KVStore.machineVersions.upperBound)
+    /// The largest command that leaves space for its key and the rest of its transaction.
+    static let maximumCommandBytes: Int = maximumTransactionBytes - (256 << 10)
     static let limits: RDBLimits = RDBLimits(
-        stringBytes: KVStore.maximumValueBytes, packedBytes: 256 << 20, entryFields: 500_000,
+        stringBytes: KVStore.largestValueBytes, packedBytes: maximumTransactionBytes,
+        entryFields: 500_000,
         filterBytes: BloomHeader.maximumBytes)
 
     /// Returns the command that loads a script or function library, unless the code is too long for kvd.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVStateMachine
 import SwiftRaftRDB
 
 /// Turns the elements of one value into the commands that build the value.
@@ -34,6 +35,8 @@ struct KeyCommands {
             if let expiry { noteExpiry(min(expiry, HeldDeadlines.latestFieldExpiry), of: field) }
             try collect("HSET", field, value)
         case .stream(let part): try stream.add(part, to: &output)
+        case .document(let text) where text.count > KVStore.maximumValueBytes:
+            output.skip("it is a document of more than 32 MiB")
         case .document(let text): try output.emit("JSON.SET", ["$".word, text])
         case .filter(let part): try filter.add(part, to: &output)
         case .unsupported(let reason): output.skip(reason)

@@ -27,7 +27,7 @@ struct KeyOutput {
     /// Emits a command. The key goes between the words of `name` and `arguments`.
     mutating func emit(_ name: String, _ arguments: [[UInt8]]) throws {
         if arguments.reduce(0, { $0 + $1.count + 4 }) > ImportItem.maximumCommandBytes {
-            skip("it has an element of more than 62 MiB")
+            skip("it has an element of more than 512 MiB")
         }
         guard !isSkipped else { return }
         let command: [[UInt8]] =

@@ -98,8 +98,8 @@ final class RedisFollower {
             throw RedisCluster.resharding
         }
         if !translator.isInTransaction { transactionStart = source.offset }
-        guard source.offset - transactionStart <= KVStore.maximumCommandBytes else {
-            throw Complaint("Redis ran a transaction larger than kvd's limit of 63 MiB", .failure)
+        guard source.offset - transactionStart <= ImportItem.maximumTransactionBytes else {
+            throw Complaint("Redis ran a transaction larger than kvd's limit of 513 MiB", .failure)
         }
         do {
             try translator.take(command) { [self] in try filter.pass($0, into: apply) }
