@@ -65,6 +65,7 @@ extension KVClient {
         /// How long the client waits for a silent member before it tries another one.
         ///
         /// A member answers a data command within 3 seconds. A lower value causes needless retries.
+        /// For a command of more than 32 MiB, the client adds a second for every 8 MiB, within ``timeout``.
         public var patience = Duration.seconds(4)
 
         /// When to retry. By default a call is retried until its timeout.

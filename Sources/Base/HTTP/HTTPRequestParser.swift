@@ -43,7 +43,8 @@ public struct HTTPRequestParser: Sendable {
         case failed(HTTPError)
     }
 
-    let limits: HTTPLimits
+    /// A change counts from the next length that is read.
+    package var limits: HTTPLimits
     var state = State.head
     /// Where the line begins that is being read, and up to where its end was looked for in vain.
     var lineStart = 0

@@ -82,8 +82,12 @@ public struct RequestParser: Sendable {
     /// How many bytes the command that has arrived in part will have at least, as far as it has announced them.
     public var announcedBytes: Int {
         let following = bulkLength < 0 ? remaining : remaining - 1
-        return cursor + max(bulkLength, 0) + 2 + following * Self.leastBytes
+        return cursor + min(announcedLength, limits.maximumBulkBytes) + 2 + following
+            * Self.leastBytes
     }
+
+    /// The length that the current or the refused argument has announced; 0 if there is none.
+    package var announcedLength: Int { max(bulkLength, 0) }
 
     /// What an argument takes at least: its length in a line of its own, and an end.
     private static let leastBytes = 6
@@ -212,9 +216,10 @@ public struct RequestParser: Sendable {
                 }
                 guard bytes[end + 1] == ASCII.lineFeed,
                     let length = DecimalInteger.parse(bytes, from: cursor + 1, to: end),
-                    length >= 0, length <= limits.maximumBulkBytes
+                    length >= 0
                 else { return fail(.invalidBulkLength) }
                 bulkLength = Int(length)
+                guard length <= limits.maximumBulkBytes else { return fail(.invalidBulkLength) }
                 advance(to: end + 2)
                 // Said before the bytes arrive: nobody buffers what will be refused.
                 guard bulkLength <= limits.maximumRequestBytes - cursor - 2 else {

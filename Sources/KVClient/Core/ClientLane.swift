@@ -40,6 +40,8 @@ struct ClientLane: Sendable {
     var lastProgress: UInt64 = 0
     /// Until when a blocking command gives the server a reason to be silent.
     var blocksUntil: UInt64 = 0
+    /// The nanoseconds that the server may take to receive and replicate the large commands without a reply.
+    private var transferTime: UInt64 = 0
     /// What was done to the connection that another one would not know of.
     var connectionState = ConnectionState()
     /// Why what was done to the last connection is lost, until a caller has been told.
@@ -56,15 +58,19 @@ struct ClientLane: Sendable {
     var waiting: ArraySlice<Entry> { entries[start...] }
 
     /// Since when the server has owed a reply without sending anything.
-    var silentSince: UInt64 { max(lastProgress, blocksUntil) }
+    var silentSince: UInt64 { max(lastProgress + transferTime, blocksUntil) }
 
     /// How many of ``waiting`` have left as a whole, and so may be executed.
     var sentCount: Int { max(0, connection.outstandingSent - setupReplies) }
 
     /// Hands over a command of a call.
     mutating func send(_ command: Command, of call: UInt64, as role: Entry.Role) {
+        let before: Int = connection.outputCount
         connection.append(command)
         entries.append(Entry(call: call, role: role))
+        // A second for every 8 MiB.
+        let byteCount: Int = connection.outputCount - before
+        if byteCount > 32 << 20 { transferTime += UInt64(byteCount >> 23) * 1_000_000_000 }
     }
 
     /// Takes the command that the next reply belongs to.
@@ -72,6 +78,7 @@ struct ClientLane: Sendable {
         guard start < entries.count else { return nil }
         defer {
             start += 1
+            if start == entries.count { transferTime = 0 }
             if start == entries.count || start >= 1024 {
                 entries.removeFirst(start)
                 start = 0
@@ -86,7 +93,7 @@ struct ClientLane: Sendable {
         connection = Connection()
         awaitsForwarding = false
         preambleReplies = 0
-        blocksUntil = 0
+        (blocksUntil, transferTime) = (0, 0)
         entries = []
         start = 0
         connectionState = ConnectionState()

@@ -289,7 +289,7 @@ extension KVReply {
     static let overhead = 32
 
     /// The size of the values in bytes, plus an overhead for each item.
-    var valueBytes: Int {
+    package var valueBytes: Int {
         switch self {
         case .bytes(let bytes), .marked(let bytes, _): bytes.count
         // The variants for the two protocols share their values.

@@ -60,13 +60,22 @@ package struct Transaction: Sendable {
     /// - Parameter bytes: The command in its log format. See ``KVCommand/encode(_:count:extent:at:to:argument:)``.
     package mutating func append(_ command: CommandID, _ bytes: [UInt8]) {
         items.write(counted: bytes)
+        note(
+            command,
+            grows: command.makesDataGrow(
+                with: KVCommand(checked: ByteReader(bytes)).arguments.first))
+    }
+
+    /// Removes the arguments so far, which the caller then keeps.
+    package mutating func takeArguments() -> [UInt8] { exchange(&items.bytes, with: []) }
+
+    /// Counts a command whose bytes the caller keeps.
+    package mutating func note(_ command: CommandID, grows: Bool) {
         count += 1
         if command.kind != .read { onlyReads = false }
         if command.isScripting { hasScripts = true }
         if command.spec.usesIndexes { usesIndexes = true }
-        if command.makesDataGrow(with: KVCommand(checked: ByteReader(bytes)).arguments.first) {
-            makesDataGrow = true
-        }
+        if grows { makesDataGrow = true }
         if command.expands { expands = true }
     }
 }

@@ -18,6 +18,7 @@ package struct ConfiguredParameters: Equatable, Sendable {
             (.evictionTenacity, .unused(.evictionTenacity, nil)),
             (.lfuLogFactor, .unused(.lfuLogFactor, nil)),
             (.lfuDecayTime, .unused(.lfuDecayTime, nil)),
+            (.maximumValue, .maximumValueBytes(.max)),
             // These belong to the cluster, so they stay when one member's option is removed.
             (.scriptSteps, .scriptLimits(steps: nil, memory: nil)),
             (.scriptMemory, .scriptLimits(steps: nil, memory: nil)),
@@ -63,7 +64,7 @@ extension ConfigParameter {
 
     private static let constants: [ConfigParameter: String] = [
         .appendOnly: "yes", .appendSync: "always", .save: "",
-        .maximumValue: String(KVStore.maximumValueBytes), .replicaReadOnly: "no",
+        .replicaReadOnly: "no",
         .slaveReadOnly: "no", .largeRequestBytes: "-1", .largeReplyBytes: "-1",
         // The sizes at which the reply of `OBJECT ENCODING` changes.
         .hashEntries: "512", .integerSetEntries: "512", .sortedSetEntries: "128",

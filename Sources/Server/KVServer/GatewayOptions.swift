@@ -78,10 +78,12 @@ package struct GatewayOptions: Sendable {
     /// Another spelling of ``password`` that the default user may give, such as the one without a trailing space.
     package var passwordAlias: PasswordHash?
 
-    /// The longest argument in bytes. A longer one closes the connection.
+    package var largeValues: LargeValueOptions = LargeValueOptions()
+
+    /// The longest argument in bytes, unless it is in a ``LargeRequest``.
     package var maximumArgumentBytes = 64 << 20
 
-    /// The longest command in bytes, as it arrives. A longer one closes the connection.
+    /// The longest command in bytes, as it arrives, unless it is a ``LargeRequest``.
     package var maximumRequestBytes = 128 << 20
 
     /// A machine version that all members support for certain, whatever the node's status says.

@@ -272,6 +272,7 @@ extension ServerOptions {
         configuration.options.core.setElectionTimeout(electionTimeout)
         configuration.options.core.usesLeases = usesLeases
         configuration.options.windowBytes = Self.windowBytes
+        configuration.options.allowLargeValues()
         configuration.memoryBudget = budget
         configuration.scrubInterval = scrub.interval
         residentMemory?.fit(&configuration.options, among: 1)

@@ -193,6 +193,8 @@ enum Help {
           --latency-tracking yes|no   Keep latency histograms (default: yes).
           --latency-tracking-info-percentiles LIST
                                       For INFO latencystats (default: 50 99 99.9).
+          --proto-max-bulk-len SIZE   The largest argument that clients may send, from
+                                      1mb to the default of 512mb.
           --acllog-max-len N          Entries in ACL LOG (default: 128).
           --maxmemory-samples N       No effect; accepted as in Redis (default: 5).
           --maxmemory-eviction-tenacity N

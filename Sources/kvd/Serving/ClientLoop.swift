@@ -83,6 +83,9 @@ final class ClientLoop {
         }
     }
 
+    /// The longest value that clients may send.
+    var maximumValueBytes: Int { frontEnd.maximumValueBytes }
+
     /// Takes the commands that an HTTP request was translated into.
     func received(_ commands: [UInt8], on id: ConnectionID) {
         catchUp()

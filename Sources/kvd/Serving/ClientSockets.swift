@@ -30,6 +30,8 @@ final class ClientSockets: ConnectionSink {
 
     func expectEnd(of id: ConnectionID) { client(id)?.expectEnd() }
 
+    func endOutput(of id: ConnectionID) -> Bool { client(id)?.endOutput() ?? false }
+
     func wait(for interest: ConnectionInterest, on id: ConnectionID) {
         client(id)?.wait(for: interest)
     }
@@ -72,6 +74,8 @@ final class ClientConnection: IOHandler, GatewayClient {
     }
 
     func expectEnd() { try? TCP.holdOutput(socket.descriptor) }
+
+    func endOutput() -> Bool { (try? socket.shutdownWrite()) != nil }
 
     func end() {
         if let registration { server.loop.unregister(registration) }

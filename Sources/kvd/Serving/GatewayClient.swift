@@ -14,6 +14,8 @@ protocol GatewayClient: AnyObject {
     func wait(for interest: ConnectionInterest)
     /// The next replies are the last before the end.
     func expectEnd()
+    /// See `ConnectionSink.endOutput(of:)`.
+    func endOutput() -> Bool
     /// The front end has forgotten the connection.
     func end()
 }

@@ -54,6 +54,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
         do throws(SystemError) {
             switch try socket.read(into: server.clients.buffer) {
             case .bytes(let count):
+                session.setMaximumValueBytes(server.clients.maximumValueBytes)
                 session.received(
                     UnsafeRawBufferPointer(rebasing: server.clients.buffer[..<count]), server.site)
                 pass()
@@ -168,6 +169,8 @@ final class HTTPConnection: IOHandler, GatewayClient {
     }
 
     func expectEnd() {}
+
+    func endOutput() -> Bool { false }
 
     func end() {
         guard isConnected else { return }

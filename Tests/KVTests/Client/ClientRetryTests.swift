@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import RESP
 import Testing
 
@@ -16,6 +17,15 @@ import Testing
         scene.lose()
         scene.connect()
         #expect(scene.sent() == first)
+    }
+
+    @Test(.slow) func `a member has more time for a large command`() {
+        var lane: ClientLane = ClientLane(endpoint: 0)
+        let value: String = String(repeating: "v", count: 40 << 20)
+        lane.send(Command(words: "SET", "k", value), of: 1, as: .last)
+        #expect(lane.silentSince == 5_000_000_000)
+        _ = lane.popFirst()
+        #expect(lane.silentSince == 0)
     }
 
     @Test func `a token is remembered for longer than its caller waits`() {

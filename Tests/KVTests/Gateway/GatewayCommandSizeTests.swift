@@ -11,6 +11,7 @@ import Testing
     @Test func `the caller's name counts towards the size of a script call`() {
         harness.machineVersion = MachineVersion(16)
         let client = harness.user("+@all ~k")
+        harness.machineVersion = StoreFeature.logHolds.version
         let size = (KVStore.maximumCommandBytes - 30) / 2
         let half = "$\(size)\r\n".bytes + [UInt8](repeating: 0, count: size) + "\r\n".bytes
         client.send("*5\r\n$4\r\nEVAL\r\n$8\r\nreturn 1\r\n$1\r\n0\r\n".bytes + half + half)

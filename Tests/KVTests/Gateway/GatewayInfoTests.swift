@@ -52,7 +52,7 @@ import Testing
             client.call("CONFIG GET nosuch", "CONFIG GET MAXC* data*").hasSuffix(
                 "|$9|databases|$2|16|$10|maxclients|$5|10000"))
         #expect(
-            client.call("CONFIG GET proto-max-bulk-len").hasSuffix("|\(KVStore.maximumValueBytes)"))
+            client.call("CONFIG GET proto-max-bulk-len").hasSuffix("|536870912"))
         #expect(
             client.call("CONFIG SET nosuch 1")
                 == "-ERR Unknown option or number of arguments for CONFIG SET - 'nosuch'")

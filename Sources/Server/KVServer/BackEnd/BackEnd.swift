@@ -348,6 +348,7 @@ package final class BackEnd {
         repeat {
             blocked.wakeClients()
             while let client = clients.nextScheduled() {
+                client.continueDownloads()
                 reads.retryHeldReads(of: client)
                 blocked.resume(client)
                 runner.resume(client)
@@ -368,6 +369,7 @@ package final class BackEnd {
         let load = MemberLoad(
             isOverDataLimit: dataLimit.mayBeExceeded && !evictor.isEnabled,
             isShortOfMemory: memory.isShort,
+            isLargeTurnAwaited: memory.largeTurns.hasWaitingClients,
             collectedElsewhere: clients.collectedBytes - outbox.usage.collectedBytes)
         return outbox.takeBatch(
             load, tolerance: member.options.collectedLimit / 16, at: member.clusterTime)

@@ -109,6 +109,9 @@ final class RequestRunner {
     {
         let ticket = Ticket(
             client: client, reply: request.reply, version: request.version, route: request.route)
+        if case .log(let extra) = details, extra.large != nil, bytes.count == 0 {
+            return start(large: request, extra, ticket)
+        }
         if member.isHalted, request.needsCurrentState(details), let error = member.view.haltError {
             ticket.refuse(error)
             return .done
@@ -157,6 +160,30 @@ final class RequestRunner {
                 return step
             }
             return unsafe start(other, bytes, ticket)
+        }
+    }
+
+    /// Starts a request whose command is a ``LargeRequest``. One at a time goes through the log.
+    @inline(never)
+    private func start(large request: Request, _ details: LogDetails, _ ticket: Ticket) -> Step {
+        if details.large?.count == 0, case .log(let command) = request.body {
+            details.large = ticket.client.takeUpload(of: command, details)
+        }
+        guard let large = details.large, large.count > 0 else {
+            ticket.refuse("ERR the command was damaged on its way to its group; not executed")
+            return .done
+        }
+        // A data group follows the directory's machine version a moment later.
+        guard member.view.supportsLargeValues else {
+            ticket.refuse("TRYAGAIN the group of this key is being upgraded: retry; not executed")
+            return .done
+        }
+        guard inFlight.largeBytes == 0 else {
+            inFlight.awaitRelease(ticket.client)
+            return .wait
+        }
+        return unsafe large.withBytes {
+            unsafe start(request, .log(details), $0, of: ticket.client)
         }
     }
 

@@ -12,6 +12,8 @@ struct MemberView {
     /// See ``GatewayOptions/passwordAlias``.
     var passwordAlias: PasswordHash?
     var maximumClients: Int
+    /// The setting `proto-max-bulk-len`. See ``maximumValueBytes``.
+    var configuredValueBytes: Int = .max
     /// False while data commands are refused: during startup, and during a ``diversion``.
     var isServing = false
     /// The error that sends clients to another member, while this one cannot serve them.

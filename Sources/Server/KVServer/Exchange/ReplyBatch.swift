@@ -42,8 +42,12 @@ struct MemberLoad: Equatable {
     var isOverDataLimit = false
     /// True while clients wait for memory.
     var isShortOfMemory = false
+    /// True while clients wait for one of the ``LargeTurns``.
+    var isLargeTurnAwaited: Bool = false
     /// The sum of ``FrontEndUsage/collectedBytes`` of the other front ends.
     var collectedElsewhere = 0
+
+    var hasWaitingClients: Bool { isShortOfMemory || isLargeTurnAwaited }
 }
 
 /// An answer that owns no memory.
@@ -105,6 +109,9 @@ enum ConnectionEvent {
     case monitorLine([UInt8])
     /// The answer to ``Notice/wantsMemory(_:)``.
     case memoryGranted
+    /// The answer to ``Notice/largeTurn(isWanted:)``.
+    case largeTurnGranted
+    case replyPart(ReplyPart)
     /// Close the connection after its replies.
     case close
     /// Close the connection at once.

@@ -57,6 +57,19 @@ struct LogCommand {
     static var headerBytes: Int { 2 }
 }
 
+extension LogCommand {
+    @inline(__always)
+    init(
+        _ id: CommandID, _ answer: CommandSpec.AnswerSize, readConsistency: ReadConsistency?,
+        makesDataGrow: Bool
+    ) {
+        self.init(
+            id: id, readConsistency: readConsistency, makesDataGrow: makesDataGrow,
+            expands: id.expands, hasScripts: id.isScripting && answer.elementCount != nil,
+            answerElements: answer.elementCount)
+    }
+}
+
 /// The parts of a ``Request`` that own memory. Few requests have any, and without them a request is cheap to copy.
 indirect enum RequestDetails {
     case log(LogDetails)
@@ -70,6 +83,8 @@ final class LogDetails {
     let reads: [TransactionRead]
     /// For a transaction: bytes of replies that the front end will insert.
     let insertedBytes: Int
+    /// The command, if it is not in the payload. It is empty until a request from another node has its parts.
+    var large: LargeRequest?
 
     init(_ identity: CommandIdentity, reads: [TransactionRead], insertedBytes: Int) {
         self.identity = identity
@@ -243,6 +258,7 @@ enum ConfigChange {
     /// nil keeps a limit, and 0 restores its default.
     case scriptLimits(steps: Int?, memory: Int?)
     case refusalLogLength(Int)
+    case maximumValueBytes(Int)
     case idleSeconds(UInt64)
     case slowMicroseconds(Int64), slowLogLength(Int)
     case latencyMilliseconds(UInt64), tracksLatency(Bool), percentiles([Double])

@@ -67,6 +67,9 @@ enum Notice {
     case backlog(Backlog)
     /// The front end needs this number of bytes for the rest of a long command.
     case wantsMemory(Int)
+    /// The connection wants one of the ``LargeTurns``, or has finished with it.
+    case largeTurn(isWanted: Bool)
+    indirect case requestPart(RequestPart)
     /// The front end has finished sending a ``LentBytes``.
     case loanReturned(UInt64)
     /// The client knows nothing of slots, so it wants the keyspace events of all groups.

@@ -5,22 +5,14 @@ internal import RESP
 /// Owns the RESP parser that a front end's connections share, and starts their commands as far as their limits allow.
 final class CommandParser {
     /// The parser for input that starts at the beginning of a command.
-    private var shared: RequestParser
-    private let blank: RequestParser
+    private var shared: RequestParser = RequestParser()
+    private let blank: RequestParser = RequestParser()
 
     /// The limits before a client has authenticated, as in Redis.
     private static let unauthenticatedLimits = RequestLimits(
         maximumArguments: 10, maximumBulkBytes: 16 << 10, maximumInlineBytes: 16 << 10,
         maximumRequestBytes: 64 << 10)
     private static let unauthenticatedOutputBytes = 4096
-
-    init(_ options: GatewayOptions) {
-        blank = RequestParser(
-            limits: RequestLimits(
-                maximumBulkBytes: options.maximumArgumentBytes,
-                maximumRequestBytes: options.maximumRequestBytes))
-        shared = blank
-    }
 
     /// Takes new input of a connection.
     func parse(_ bytes: UnsafeRawBufferPointer, of connection: Connection) {
@@ -60,12 +52,19 @@ final class CommandParser {
 
     /// Starts commands until one is incomplete or has to wait, and returns the number of bytes consumed.
     private func startCommands(in bytes: UnsafeRawBufferPointer, of connection: Connection) -> Int {
+        var offset = 0
+        if let turn = connection.large, turn.isReceiving {
+            offset = unsafe LargeCommands.receive(bytes, turn, on: connection) {
+                acceptsCommand(connection)
+            }
+            if turn.isReceiving { return offset }
+        }
         // Moved, not copied: a second reference would copy the parser's arrays.
         let own = connection.input.parser.take()
         var isPartial = own != nil
         var parser = own ?? takeShared()
-        var offset = 0
         var commandCount: UInt64 = 0
+        let limits: RequestLimits = connection.context.requestLimits
         let isPaused = connection.context.view.pause != nil
         connection.input.isStalled = false
         while offset < bytes.count, !connection.isClosing {
@@ -74,7 +73,7 @@ final class CommandParser {
                 break
             }
             parser.limits =
-                connection.login.isAuthenticated ? blank.limits : Self.unauthenticatedLimits
+                connection.login.isAuthenticated ? limits : Self.unauthenticatedLimits
             let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[offset...])
             let result = unsafe parser.parse(rest)
             isPartial = result == .incomplete
@@ -93,11 +92,7 @@ final class CommandParser {
             } else if case .empty(let consumed) = result {
                 offset += consumed
             } else {
-                if case .failure(let error) = result {
-                    parser.reset()
-                    connection.refuse("ERR " + error.message)
-                    connection.beginClosing()
-                }
+                if case .failure(let error) = result { handle(error, of: &parser, on: connection) }
                 break
             }
         }
@@ -109,6 +104,17 @@ final class CommandParser {
         }
         if isPartial { connection.input.parser = parser } else { shared = parser }
         return offset
+    }
+
+    @inline(never)
+    private func handle(
+        _ error: RequestError, of parser: inout RequestParser, on connection: Connection
+    ) {
+        defer { parser.reset() }
+        guard error == .tooBigRequest, connection.login.isAuthenticated,
+            connection.context.view.supportsLargeValues
+        else { return connection.close(after: error, announcedLength: parser.announcedLength) }
+        connection.announceLargeCommand()
     }
 
     private func takeShared() -> RequestParser {

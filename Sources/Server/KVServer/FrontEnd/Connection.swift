@@ -36,6 +36,8 @@ final class Connection {
     var router: ConnectionRouter?
     /// nil unless the connection waits for its client to read, or has input that was read ahead.
     @safe @exclusivity(unchecked) var overflow: ConnectionOverflow?
+    /// nil unless the connection has, or waits for, one of the ``LargeTurns``.
+    @safe @exclusivity(unchecked) var large: LargeInput?
     /// The reply that has an effect on this connection, if one is owed.
     private(set) var awaited: AwaitedReply?
     /// True if the connection takes no more commands, and closes when its replies are sent.
@@ -59,6 +61,7 @@ final class Connection {
     /// True if the client has had all its replies, and is not in the middle of a command or a transaction.
     var isBetweenCommands: Bool {
         replies.isSettled && input.unread.isEmpty && readAheadBytes == 0 && !transaction.isActive
+            && large?.isReceiving != true
     }
 
     /// True if a command waits to be started or answered.
@@ -268,9 +271,7 @@ final class Connection {
     /// True if the connection may hold `bytes` more bytes in a transaction, subscriptions or the keys that it waits
     /// for.
     func canCollect(_ bytes: Int) -> Bool {
-        context.canCollect(bytes)
-            && transaction.byteCount + bytes
-                <= KVStore.maximumCommandBytes(in: context.view.machineVersion)
+        context.canCollect(bytes) && transaction.byteCount + bytes <= KVStore.maximumCommandBytes
     }
 
     /// The memory that the front end held for the connection at the last ``updateUsage()``.
@@ -317,7 +318,7 @@ final class Connection {
     /// Takes no more commands, and closes the connection once the replies that it is owed have been sent.
     func beginClosing() {
         scheduleFlush()
-        guard !isClosing else { return }
+        guard !isClosing else { return input.refusedBytes = 0 }
         isClosing = true
         input.discard()
         overflow?.discardInput()

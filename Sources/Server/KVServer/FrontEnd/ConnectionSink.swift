@@ -14,8 +14,16 @@ package protocol ConnectionSink: AnyObject {
     /// Announces that the next writes are the last before the connection is closed.
     func expectEnd(of connection: ConnectionID)
 
+    /// Tells the client that nothing more will be sent, and leaves the connection open for its input.
+    /// - Returns: False if that is not possible.
+    func endOutput(of connection: ConnectionID) -> Bool
+
     /// Closes a connection that the front end has forgotten.
     func close(_ connection: ConnectionID)
+}
+
+extension ConnectionSink {
+    package func endOutput(of connection: ConnectionID) -> Bool { false }
 }
 
 /// The events that a connection's socket should be watched for.

@@ -26,6 +26,8 @@ struct ConnectionInput {
     var isSuspended = false
     /// The buffer size that a long command needs, while the back end has not granted it; otherwise 0.
     var wantedCapacity = 0
+    /// How much of a command that was too large is still discarded before the connection is closed.
+    var refusedBytes: Int = 0
 
     /// The bytes of waiting or incomplete commands, including those that are only announced.
     var byteCount: Int { max(unread.count, parser?.announcedBytes ?? 0) }
@@ -46,6 +48,8 @@ struct SocketState {
     /// True if the ``OverflowMonitor`` lists the connection.
     var isWatched: Bool = false
     var isEvicted = false
+    /// See ``ConnectionSink/endOutput(of:)``.
+    var hasEndedOutput: Bool = false
     /// Set once the socket is gone: until when the remaining writes may run, in milliseconds.
     var lingersUntil: UInt64?
     /// True if `CLIENT KILL` has evicted the connection, rather than a lack of memory.

@@ -30,6 +30,8 @@ struct ConnectionTransaction {
     var isCapturingReply = false
 
     private(set) var commands = Transaction()
+    /// The commands up to the last large one, if there is any. ``commands`` then has only the bytes of the later ones.
+    private(set) var large: LargeRequest?
     private(set) var watchedCount = 0
     var failedWatches: FailedWatches = FailedWatches()
     private var reads: [TransactionRead] = []
@@ -84,13 +86,47 @@ struct ConnectionTransaction {
     mutating func append(_ command: CommandID, _ bytes: [UInt8], answerElements: Int?) {
         commands.append(command, bytes)
         if let answerElements {
-            let end = commands.arguments.count
+            let end = argumentBytes
             reads.append(
                 TransactionRead(
                     command: command, arguments: end - bytes.count + LogCommand.headerBytes..<end,
                     elements: answerElements, minimumBytes: longestCommand))
         }
         longestCommand = max(longestCommand, bytes.count)
+    }
+
+    /// The size of the watched keys and the commands in the log.
+    var argumentBytes: Int {
+        commands.arguments.count + (large.map { $0.count - LogCommand.headerBytes } ?? 0)
+    }
+
+    /// Moves the queued commands into the request to which a large one is appended; nil outside `MULTI`.
+    mutating func beginLargeCommand() -> LargeRequest? {
+        guard isQueuing else { return nil }
+        let request: LargeRequest = large ?? LargeRequest.forClient()
+        byteCount = max(0, byteCount - commands.arguments.count)
+        request.storage += commands.takeArguments()
+        large = request
+        return request
+    }
+
+    /// Counts the command that ends ``large``.
+    mutating func appendLarge(_ command: CommandID, argumentBytes count: Int, answerElements: Int?)
+    {
+        commands.note(command, grows: command.makesDataGrow)
+        guard let answerElements else { return }
+        reads.append(
+            TransactionRead(
+                command: command, arguments: argumentBytes - count..<argumentBytes,
+                elements: answerElements, minimumBytes: longestCommand))
+    }
+
+    /// Writes the transaction in its log format.
+    func write(to writer: inout ByteWriter) {
+        guard let large else { return commands.write(to: &writer) }
+        writer.write(Transaction.command.logged)
+        writer.write(raw: large.storage[(large.start + LogCommand.headerBytes)...])
+        writer.write(raw: commands.arguments)
     }
 
     /// Keeps a reply for the next position in the reply to `EXEC`.
@@ -108,7 +144,7 @@ struct ConnectionTransaction {
         var isRead =
             commands.onlyReads && database == nil
             && (commands.usesIndexes
-                || inserted.isEmpty && commands.arguments.count <= Self.longestRead)
+                || inserted.isEmpty && argumentBytes <= Self.longestRead)
         if case .none = identity {} else { isRead = false }
         let command = LogCommand(
             id: Transaction.command,

@@ -31,7 +31,10 @@ struct ConnectionWriter {
         }
         overflows.update(connection)
         if connection.input.isStalled { parser.resume(connection) }
-        if connection.isClosing, connection.replies.isEmpty { return close(connection) }
+        if connection.isClosing, connection.replies.isEmpty, !discardsInput(of: connection) {
+            return close(connection)
+        }
+        if connection.large != nil { connection.endLargeTurnIfDone() }
         if let overflow = connection.overflow {
             overflows.scheduleParsing(of: connection, overflow)
         }
@@ -99,10 +102,21 @@ struct ConnectionWriter {
 
     private func interest(of connection: Connection) -> ConnectionInterest {
         let parses: Bool =
-            !connection.isClosing && connection.acceptsInput && connection.readAheadBytes == 0
+            connection.isClosing
+            ? connection.input.refusedBytes > 0
+            : connection.acceptsInput && connection.readAheadBytes == 0
         let reads: Bool =
             !connection.input.hasEnded && (parses || connection.overflow?.readsAhead == true)
         return ConnectionInterest(reads: reads, writes: connection.socket.isFull)
+    }
+
+    /// True while a closing connection takes the rest of a command that was too large.
+    private func discardsInput(of connection: Connection) -> Bool {
+        guard connection.input.refusedBytes > 0, !connection.input.hasEnded else { return false }
+        if !connection.socket.hasEndedOutput {
+            connection.socket.hasEndedOutput = sink.endOutput(of: connection.id)
+        }
+        return connection.socket.hasEndedOutput
     }
 
     private func close(_ connection: Connection) {

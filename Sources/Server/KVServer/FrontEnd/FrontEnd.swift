@@ -37,7 +37,7 @@ package final class FrontEnd {
         self.number = number
         context = FrontEndContext(number: number, options, view: view)
         connections = ConnectionTable(counter: counter)
-        parser = CommandParser(options)
+        parser = CommandParser()
         overflows = OverflowMonitor(pool, frontEnd: number)
         counter.register(context.counters)
         beginIteration(now: now)
@@ -84,7 +84,8 @@ package final class FrontEnd {
 
     /// Starts the commands in bytes that a client has sent. Bytes that cannot be used yet are copied.
     package func received(_ id: ConnectionID, _ bytes: UnsafeRawBufferPointer) {
-        guard let connection = connections[id], !connection.isClosing else { return }
+        guard let connection = connections[id] else { return }
+        guard !connection.isClosing else { return connection.discard(byteCount: bytes.count) }
         context.outbox.count { $0.inputBytes += UInt64(bytes.count) }
         connection.info.lastActiveAt = context.now
         connection.socket.receivedBytes += bytes.count
@@ -161,13 +162,16 @@ package final class FrontEnd {
         let next: UInt64 = min(
             context.heldInvalidations.nextCheck ?? .max, links?.nextCheck ?? .max,
             overflows.nextCheck,
-            context.load.isShortOfMemory ? slowClients.nextCheck : .max,
+            context.load.hasWaitingClients ? slowClients.nextCheck : .max,
             context.view.observation.idleSeconds > 0 ? idleTimeout.nextCheck : .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
 
     /// True if this front end has learned that the member accepts data commands.
     package var isServing: Bool { context.view.isServing }
+
+    /// The longest value that clients may send.
+    package var maximumValueBytes: Int { context.view.maximumValueBytes }
 
     /// The latest table that has reached this front end; nil unless the cluster is sharded.
     package var routing: RoutingTable? { context.view.routing }
@@ -215,7 +219,7 @@ package final class FrontEnd {
     func flush() {
         guard let sink else { return }
         links?.receive()
-        if context.load.isShortOfMemory {
+        if context.load.hasWaitingClients {
             slowClients.evictStalled(connections, context)
         }
         if context.view.observation.idleSeconds > 0 { idleTimeout.closeIdle(connections, context) }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
+internal import RESP
 internal import Raft
 
 /// Owns what the connections of one front end share: settings, the time, the member's state and the outgoing queues.
@@ -18,7 +19,9 @@ final class FrontEndContext {
     /// The connections whose redirected invalidations wait for a reply.
     var redirecting: [ConnectionID] = []
     var heldInvalidations: HeldInvalidations = HeldInvalidations()
-    var view: MemberView
+    var view: MemberView { didSet { requestLimits = view.requestLimits(options) } }
+    /// The limits for authenticated clients.
+    @safe @exclusivity(unchecked) private(set) var requestLimits: RequestLimits
     private(set) var load = MemberLoad()
     /// Milliseconds on the monotonic clock.
     var now: UInt64 = 0
@@ -28,6 +31,7 @@ final class FrontEndContext {
     init(number: Int, _ options: GatewayOptions, view: MemberView) {
         self.options = options
         self.view = view
+        requestLimits = view.requestLimits(options)
         threadNumber = options.process.ioThreads == 0 ? 0 : number + 1
         outbox = RequestOutbox(frontEnd: number)
         meter.slowMicroseconds = view.observation.slowMicroseconds

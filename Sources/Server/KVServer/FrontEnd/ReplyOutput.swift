@@ -7,12 +7,17 @@ internal import Raft
 enum ExternalReply {
     case lent(LentBytes)
     case spooled(SpooledReply)
+    case pieces(ReplyPieces)
+
+    /// The memory that only this reply holds.
+    var heldBytes: Int { if case .pieces(let reply) = self { reply.count } else { 0 } }
 
     /// The size of the part that is not copied.
     fileprivate var count: Int {
         switch self {
         case .lent(let value): value.count
         case .spooled(let reply): reply.middle.byteCount
+        case .pieces(let reply): reply.count
         }
     }
 }
@@ -31,6 +36,8 @@ struct ReplyOutput {
     private var lentBytes = 0
     /// The unsent bytes in files.
     private(set) var spooledBytes: Int = 0
+    /// The unsent bytes of all ``ReplyPieces``.
+    private var pieceBytes: Int = 0
     private var returnedLoans: [UInt64] = []
 
     /// Bytes that are sent from the store or from a file, with their position in the output and the number sent.
@@ -50,10 +57,10 @@ struct ReplyOutput {
     var count: Int { ownCount + lentBytes }
 
     /// The unsent bytes without lent values.
-    var ownCount: Int { bytes.count - sentBytes + spooledBytes }
+    var ownCount: Int { bytes.count - sentBytes + spooledBytes + pieceBytes }
 
     /// The memory in use. It is not the capacity, which depends on the allocator and would make simulations differ.
-    var heldBytes: Int { bytes.count }
+    var heldBytes: Int { bytes.count + pieceBytes }
 
     mutating func append(_ reply: ExternalReply) {
         switch reply {
@@ -66,6 +73,10 @@ struct ReplyOutput {
             externals.append(External(reply: reply, offset: bytes.count))
             bytes += spooled.tail
             spooledBytes += reply.count
+        case .pieces(let pieces):
+            if pieces.count > 0 { externals.append(External(reply: reply, offset: bytes.count)) }
+            bytes += pieces.tail
+            pieceBytes += pieces.count
         }
     }
 
@@ -115,6 +126,8 @@ struct ReplyOutput {
                 return result
             case .spooled(let reply):
                 return unsafe reply.middle.bytes(from: next.sentBytes)?.withUnsafeBytes(body)
+            case .pieces(let reply):
+                return unsafe reply.bytes(from: next.sentBytes).withUnsafeBytes(body)
             }
         }
         let end = externals.first?.offset ?? bytes.count
@@ -137,6 +150,9 @@ struct ReplyOutput {
         case .spooled:
             spooledBytes -= count
             // Its file is deleted when the last reference ends.
+            if isDone { externals.releaseRemoved() }
+        case .pieces:
+            pieceBytes -= count
             if isDone { externals.releaseRemoved() }
         }
     }

@@ -64,6 +64,8 @@ struct ReplyQueue {
     private var early: [UInt8] = []
     private var earlyCount = 0
     private var earlyExternal: [UInt32: ExternalReply] = [:]
+    /// The sum of their ``ExternalReply/heldBytes``.
+    private var earlyHeldBytes: Int = 0
 
     private static let initialSlots = 8
     private static let keptSlots = 64
@@ -78,17 +80,17 @@ struct ReplyQueue {
     var isSettled: Bool { next == first }
 
     /// The bytes that wait to be sent or for earlier replies.
-    var pendingBytes: Int { output.count + early.count }
+    var pendingBytes: Int { output.count + earlyBytes }
 
     /// The same without lent values and files.
-    var ownBytes: Int { output.ownCount - output.spooledBytes + early.count }
+    var ownBytes: Int { output.ownCount - output.spooledBytes + earlyBytes }
 
     /// The bytes of the replies that wait for earlier ones.
-    var earlyBytes: Int { early.count }
+    var earlyBytes: Int { early.count &+ earlyHeldBytes }
 
     /// The memory that the queue has allocated.
     var heldBytes: Int {
-        output.heldBytes + early.count + slots.count * MemoryLayout<Slot>.stride
+        output.heldBytes + earlyBytes + slots.count * MemoryLayout<Slot>.stride
     }
 
     /// The bytes that can be sent.
@@ -162,12 +164,13 @@ struct ReplyQueue {
         complete(number) { if $0.isEmpty { $0 = buffer } else { $0 += buffer } }
     }
 
-    /// Provides an owed reply that is sent from the store or from a file.
+    /// Provides an owed reply that is not copied into the output.
     mutating func complete(_ number: UInt32, _ reply: ExternalReply) {
         if number == first {
             output.append(reply)
         } else {
             earlyExternal[number] = reply
+            earlyHeldBytes += reply.heldBytes
         }
         complete(number) { _ in }
     }
@@ -232,6 +235,7 @@ struct ReplyQueue {
             let slot = slots[index(first)]
             guard slot.isReady else { break }
             if slot.length == 0, let reply = earlyExternal.removeValue(forKey: first) {
+                earlyHeldBytes -= reply.heldBytes
                 output.append(reply)
             }
             output.bytes.append(contentsOf: early[slot.offset..<slot.offset + slot.length])

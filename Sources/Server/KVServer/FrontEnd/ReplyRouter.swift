@@ -85,7 +85,15 @@ struct ReplyRouter {
         if let inserted, !inserted.isEmpty, let array = unsafe EncodedArray(reply, payload) {
             return connection.replies.complete(number, adopting: array.inserting(inserted))
         }
+        let large: LargeValueOptions = context.options.largeValues
         switch reply {
+        case .buffer(let bytes) where bytes.count > large.valueBytes:
+            complete(number, with: ReplyPieces(encoded: bytes), on: connection)
+        case .output(let output) where output.valueBytes > large.valueBytes:
+            let writer: ReplyWriter = ReplyWriter(version: connection.replies.slot(number).version)
+            let pieces: ReplyPieces = ReplyPieces(
+                output, inserting: inserted ?? [], writer, stringBytes: large.stringBytes)
+            complete(number, with: pieces, on: connection)
         case .buffer(let bytes): connection.replies.complete(number, adopting: bytes)
         case .lent(let value) where connection.replies.slot(number).isDiscarded:
             connection.returnLoan(value.id)
@@ -100,6 +108,13 @@ struct ReplyRouter {
                 unsafe write(reply, payload, inserted, for: slot, to: &$0)
             }
         }
+    }
+
+    private func complete(_ number: UInt32, with pieces: ReplyPieces, on connection: Connection) {
+        guard connection.replies.slot(number).isDiscarded else {
+            return connection.replies.complete(number, .pieces(pieces))
+        }
+        connection.replies.complete(number) { _ in }
     }
 
     @inline(__always)
@@ -230,6 +245,9 @@ struct ReplyRouter {
                 connection.input.unread.reserve(connection.input.wantedCapacity)
             }
             connection.input.wantedCapacity = 0
+        case .largeTurnGranted: connection.large?.isGranted = true
+        // Only links carry them, and ``GroupLinks`` takes them out.
+        case .replyPart: break
         case .close: connection.beginClosing()
         case .evict(let reason): connection.evict(reason)
         }

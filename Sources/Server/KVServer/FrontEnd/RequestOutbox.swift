@@ -69,6 +69,12 @@ struct RequestOutbox {
         sequence.requestAcknowledgement()
     }
 
+    /// Makes the back end acknowledge the current batch at once, and returns its number.
+    mutating func requestReceipt() -> UInt64 {
+        sequence.requestAcknowledgement()
+        return sequence.current
+    }
+
     mutating func takeWaitingSlots() -> [UInt32] {
         guard !waitingSlots.isEmpty else { return [] }
         waitingMark += 1

@@ -9,7 +9,7 @@ struct SlowClientMonitor {
 
     var nextCheck: UInt64 { (lastCheck ?? 0) + Self.interval }
 
-    /// Call this while the member is short of memory.
+    /// Call this while clients wait for memory, or for one of the ``LargeTurns``.
     mutating func evictStalled(_ connections: ConnectionTable, _ context: FrontEndContext) {
         let now = context.now
         let gap = lastCheck.map { now - $0 } ?? .max
@@ -19,7 +19,7 @@ struct SlowClientMonitor {
             // After a gap, nothing is known about the client's progress.
             if gap > 10 * Self.interval || Self.makesProgress(connection) {
                 connection.socket.progress = (connection.socket.movedBytes, now)
-            } else if Self.exceedsAssuredMemory(connection),
+            } else if Self.holdsUpOthers(connection),
                 now - connection.socket.progress.at >= context.options.maximumIdleMilliseconds
             {
                 connection.evict(.stalled)
@@ -31,9 +31,16 @@ struct SlowClientMonitor {
     private static func makesProgress(_ connection: Connection) -> Bool {
         let input = connection.input
         let owesInput = input.parser != nil && !input.isStalled && input.wantedCapacity == 0
-        guard connection.replies.hasOutput || owesInput else { return true }
+        let largeBytes: Int = connection.large?.bytesAwaitingInput(of: connection) ?? 0
+        guard connection.replies.hasOutput || owesInput || largeBytes > 0 else { return true }
         let moved = connection.socket.movedBytes - connection.socket.progress.bytes
-        return moved >= (connection.replies.pendingBytes + input.byteCount) / 32
+        return moved >= (connection.replies.pendingBytes + input.byteCount + largeBytes) / 32
+    }
+
+    private static func holdsUpOthers(_ connection: Connection) -> Bool {
+        let load: MemberLoad = connection.context.load
+        return load.isShortOfMemory && exceedsAssuredMemory(connection)
+            || load.isLargeTurnAwaited && connection.large?.isGranted == true
     }
 
     private static func exceedsAssuredMemory(_ connection: Connection) -> Bool {

@@ -20,11 +20,14 @@ final class AnswerWriting {
     private var rests: [Rest] = []
     /// What is encoded so far. The owner may remove bytes from the start.
     var bytes: [UInt8] = []
+    private var pending: PendingStrings = PendingStrings()
     /// How many of the next elements of a collection with cold parts are known to be in memory.
     private var loadedCount: Int = 0
 
     /// The average size of a value.
     private var partBytes: Int = 1
+    /// False if the elements of collections are known to be short enough to be copied at once.
+    private var mayHaveLongStrings: Bool = true
 
     /// The approximate number of values that one slice encodes.
     private static let partsAtOnce = 16 << 10
@@ -52,6 +55,7 @@ final class AnswerWriting {
         self.writer = writer
         let byteCount: Int = byteCount ?? answer.byteCount
         if case .elements = answer { partBytes = 1 + byteCount / max(1, Self.size(of: answer)) }
+        mayHaveLongStrings = byteCount > KVStore.maximumValueBytes
         // Growing step by step would need up to three times the memory of the reply.
         bytes.reserveCapacity(byteCount / 4 * 5)
         begin(answer)
@@ -67,19 +71,22 @@ final class AnswerWriting {
     /// What the rest of the answer points into.
     var pinned: PinnedValues {
         PinnedValues(
-            answers: rests.lazy.map { rest in
-                switch rest {
-                case .answers(let answers, let next): .array(Array(answers[next...]))
-                case .replies: .array([])
-                case .elements(let elements, _): .elements(elements)
-                case .streams(let streams, let next): .streams(Array(streams[next...]))
-                }
-            })
+            answers: [pending.strings]
+                + rests.map { rest -> KVAnswer in
+                    switch rest {
+                    case .answers(let answers, let next): .array(Array(answers[next...]))
+                    case .replies: .array([])
+                    case .elements(let elements, _): .elements(elements)
+                    case .streams(let streams, let next): .streams(Array(streams[next...]))
+                    }
+                })
     }
 
     /// Has the cold elements of the next slice loaded.
     func isReady(in store: borrowing KVStore) -> Bool {
-        guard case .elements(let elements, let next) = rests.last else { return true }
+        guard pending.isEmpty, case .elements(let elements, let next) = rests.last else {
+            return true
+        }
         // The store does not probe if nothing is cold.
         loadedCount = Self.partsAtOnce / elements.partsEach
         return store.prepareSlice(keeping: pinned) {
@@ -94,7 +101,11 @@ final class AnswerWriting {
         let byteCount: Int = steps * Self.bytesAtOnce / 1024
         var left: Int = max(1, min(steps * Self.partsAtOnce / 1024, byteCount / partBytes))
         let limit: Int = bytes.count + byteCount
-        while left > 0, bytes.count < limit, let rest = rests.popLast() {
+        guard pending.isEmpty else {
+            pending.copy(max(1, byteCount), to: &bytes)
+            return pending.isEmpty && rests.isEmpty
+        }
+        while left > 0, bytes.count < limit, pending.isEmpty, let rest = rests.popLast() {
             left -= 1
             switch rest {
             case .answers(let answers, let next):
@@ -110,7 +121,7 @@ final class AnswerWriting {
                 var end = min(next + left / elements.partsEach + 1, elements.elementCount)
                 let loaded: Int = exchange(&loadedCount, with: 0)
                 if elements.mayBeCold, next + loaded < end { (end, left) = (next + loaded, 0) }
-                writer.append(elements, next..<end, to: &bytes)
+                append(elements, next..<end)
                 left -= (end - next) * elements.partsEach
                 if end < elements.elementCount { rests.append(.elements(elements, next: end)) }
             case .streams(let streams, let next):
@@ -120,7 +131,17 @@ final class AnswerWriting {
                 begin(.elements(streams[next].entries))
             }
         }
-        return rests.isEmpty
+        return pending.isEmpty && rests.isEmpty
+    }
+
+    private func append(_ elements: ElementAnswer, _ part: Range<Int>) {
+        guard mayHaveLongStrings else { return writer.append(elements, part, to: &bytes) }
+        var index: Int = 0
+        elements.forEach(part) { answer in
+            pending.write(to: &bytes) { writer.beginPair(index, elements.grouping, to: &$0) }
+            index += 1
+            pending.append(answer, writer, to: &bytes)
+        }
     }
 
     private func begin(_ answer: KVAnswer) {
@@ -135,7 +156,7 @@ final class AnswerWriting {
             writer.begin(streams, to: &bytes)
             rests.append(.streams(streams, next: 0))
         case .reply(let reply): begin(reply)
-        case .value, .later: writer.append(answer, to: &bytes)
+        case .value, .later: pending.append(answer, writer, to: &bytes)
         }
     }
 
@@ -151,7 +172,8 @@ final class AnswerWriting {
             }
             writer.beginGroup(replies.count, grouping, to: &bytes)
             rests.append(.replies(replies, grouping, next: 0))
-        case .ok, .null, .integer, .bytes, .type, .error, .unmet, .double, .noArray, .published,
+        case .bytes: pending.append(.reply(reply), writer, to: &bytes)
+        case .ok, .null, .integer, .type, .error, .unmet, .double, .noArray, .published,
             .marked, .boolean:
             writer.append(reply, to: &bytes)
         }

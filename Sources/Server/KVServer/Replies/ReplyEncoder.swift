@@ -22,6 +22,7 @@ final class ReplyEncoder {
     /// nil once the encoding has begun.
     private var reply: KVReply?
     private var levels: [Level]
+    private var pending: PendingStrings = PendingStrings()
 
     init(_ reply: KVReply, _ writer: ReplyWriter) {
         (self.reply, self.writer) = (reply, writer)
@@ -35,7 +36,10 @@ final class ReplyEncoder {
     func encode(_ steps: inout Int) -> Bool {
         guard measure(&steps) else { return false }
         if reply != nil { beginEncoding() }
-        return visit(&steps, valuesPerStep: 8)
+        guard !pending.isEmpty else { return visit(&steps, valuesPerStep: 8) }
+        pending.copy(
+            PendingStrings.sliceBytes / 1024 * max(1, exchange(&steps, with: 0)), to: &bytes)
+        return false
     }
 
     private func beginEncoding() {
@@ -45,7 +49,7 @@ final class ReplyEncoder {
 
     private func visit(_ steps: inout Int, valuesPerStep: Int) -> Bool {
         var left: Int = steps * valuesPerStep
-        while left > 0, let top = levels.indices.last {
+        while left > 0, pending.isEmpty, let top = levels.indices.last {
             let (index, start): (Int, Int) = (levels[top].next, bytes.count)
             guard index < levels[top].replies.count else {
                 levels.removeLast()
@@ -62,7 +66,7 @@ final class ReplyEncoder {
             left -= 1 + (bytes.count - start) / 128
         }
         steps = left / valuesPerStep
-        return levels.isEmpty
+        return levels.isEmpty && pending.isEmpty
     }
 
     private func visit(_ value: KVReply, isSent: Bool) {
@@ -80,7 +84,7 @@ final class ReplyEncoder {
             byteCount += text.count
         case .ok, .null, .integer, .bytes, .type, .error, .unmet, .double, .noArray, .published,
             .marked, .boolean:
-            if reply == nil, isSent { writer.append(value, to: &bytes) }
+            if reply == nil, isSent { pending.append(.reply(value), writer, to: &bytes) }
         }
     }
 

@@ -109,19 +109,27 @@ struct SpooledReply {
 
     var byteCount: Int { head.count + middle.byteCount + tail.count }
 
+    /// The reply that replaces one whose file cannot be read.
+    static var unreadable: Reply {
+        .refused(Array("TRYAGAIN this member could not read the reply from its disk: retry".utf8))
+    }
+
+    /// Some bytes from an offset on; nil if they cannot be read.
+    func bytes(from offset: Int) -> ArraySlice<UInt8>? {
+        guard offset >= head.count else { return head[offset...] }
+        let rest: Int = offset - head.count
+        return rest < middle.byteCount
+            ? middle.bytes(from: rest) : tail[(rest - middle.byteCount)...]
+    }
+
     /// The same reply in memory, for a receiver that cannot send from a file.
     var loaded: Reply {
-        var bytes: [UInt8] = head
-        bytes.reserveCapacity(byteCount)
-        while bytes.count - head.count < middle.byteCount {
-            guard let part = middle.bytes(from: bytes.count - head.count) else {
-                return .refused(
-                    Array("TRYAGAIN this member could not read the reply from its disk: retry".utf8)
-                )
-            }
-            bytes += part
+        var all: [UInt8] = []
+        all.reserveCapacity(byteCount)
+        while all.count < byteCount {
+            guard let part = bytes(from: all.count) else { return Self.unreadable }
+            all += part
         }
-        bytes += tail
-        return .buffer(bytes)
+        return .buffer(all)
     }
 }

@@ -70,11 +70,9 @@ extension ReplyWriter {
     func append(
         _ reply: KVReply, inserting inserted: [InsertedReply], to out: inout [UInt8]
     ) {
-        // A retry that reuses another transaction's sequence number gets that transaction's reply, which may be
-        // shorter.
-        guard case .array(let replies) = reply,
-            inserted.last.map({ $0.position - (inserted.count - 1) <= replies.count }) ?? true
-        else { return append(reply, to: &out) }
+        guard case .array(let replies) = reply, inserted.fit(among: replies) else {
+            return append(reply, to: &out)
+        }
         beginArray(replies.count + inserted.count, to: &out)
         var at = 0
         for (number, known) in inserted.enumerated() {
@@ -144,6 +142,13 @@ extension ReplyWriter {
     func begin(_ stream: StreamAnswer, to out: inout [UInt8]) {
         beginPair(0, .keyed, to: &out)
         bulk(stream.key, to: &out)
+    }
+}
+
+extension [InsertedReply] {
+    /// False if a retry has reused another transaction's sequence number, and has got that transaction's shorter reply.
+    func fit(among replies: [KVReply]) -> Bool {
+        last.map { $0.position - (count - 1) <= replies.count } ?? true
     }
 }
 

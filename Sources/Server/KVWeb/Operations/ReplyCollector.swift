@@ -5,7 +5,7 @@ internal import SwiftRaftHTTP
 
 /// Builds the replies for one HTTP request from their parts, in bounded memory.
 ///
-/// A single element can have 32 MiB, so the collector keeps only the first bytes of a long string.
+/// A single element can have 512 MiB, so the collector keeps only the first bytes of a long string.
 struct ReplyCollector {
     static let longestString: Int = 64 << 10
     /// Once the collector has kept this many bytes, it keeps only ``shortString`` bytes of each further string.

@@ -61,6 +61,11 @@ package struct WebSession: ~Copyable {
         parser = HTTPRequestParser(limits: HTTPLimits(maximumBodyBytes: maximumValueBytes))
     }
 
+    /// Changes the limit for the values of later requests.
+    package mutating func setMaximumValueBytes(_ count: Int) {
+        parser.limits.maximumBodyBytes = count
+    }
+
     /// Whether more bytes of the client can be made use of.
     package var wantsInput: Bool {
         if isClosing { return hasRefusedInput }

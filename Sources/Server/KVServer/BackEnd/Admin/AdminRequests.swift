@@ -194,6 +194,7 @@ final class AdminRequests {
         case .evictionPolicy(let policy): dataLimit.policy = policy
         case .keyEvents(let events): pubSub.keyEvents = events
         case .refusalLogLength(let length): refusals.limit = length
+        case .maximumValueBytes(let bytes): member.changeView { $0.configuredValueBytes = bytes }
         case .idleSeconds(let seconds): member.changeView { $0.observation.idleSeconds = seconds }
         case .slowMicroseconds(let threshold):
             member.changeView { $0.observation.slowMicroseconds = threshold }
@@ -232,6 +233,7 @@ final class AdminRequests {
         case .aclLogLength: String(refusals.limit)
         case .databases:
             String(member.view.routing?.supportsDatabases == false ? 1 : KVStore.databaseCount)
+        case .maximumValue: String(member.view.maximumValueBytes)
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.configured ?? 0)
         case .scriptSteps: String(scriptLimits.current.steps)
@@ -259,7 +261,7 @@ final class AdminRequests {
         case .percentiles:
             member.diagnostics.statistics.percentiles.map(CommandStatistics.text(of:))
                 .joined(separator: " ")
-        case .appendOnly, .appendSync, .save, .maximumValue, .replicaReadOnly, .slaveReadOnly,
+        case .appendOnly, .appendSync, .save, .replicaReadOnly, .slaveReadOnly,
             .largeRequestBytes, .largeReplyBytes, .hashEntries, .integerSetEntries,
             .sortedSetEntries, .hashValueBytes, .sortedSetValueBytes:
             parameter.constant ?? ""

@@ -18,7 +18,11 @@ final class Client {
     /// The latest request that the ``SessionGate`` has held.
     var sessionCheck: (reply: UInt32, state: SessionCheck)?
     var backupDownload: BackupDownload?
-    /// The bytes of lent values that the front end has not returned.
+    /// The parts of a large command that have arrived from another node.
+    var upload: LargeRequest?
+    /// The large replies that are being sent to another node.
+    @safe @exclusivity(unchecked) var downloads: [ReplyDownload] = []
+    /// The bytes of lent values that the front end has not returned, and of the ``downloads``.
     var lentBytes = 0
     /// See ``Notice/inputEnded``.
     var hasEndedInput: Bool = false
@@ -160,7 +164,10 @@ final class Client {
     func recheckDeferred(as user: User?) {
         var kept = DeferredRequests()
         unsafe resumeDeferred { request, details, bytes in
-            if let user, unsafe request.isPermitted(for: user, bytes) {
+            if let user,
+                unsafe details?.large?.withBytes({ unsafe request.isPermitted(for: user, $0) })
+                    ?? request.isPermitted(for: user, bytes)
+            {
                 unsafe kept.append(request, details, bytes)
             } else {
                 Ticket(client: self, reply: request.reply, version: request.version).refuse(
@@ -190,6 +197,7 @@ final class Client {
     func close() {
         isOpen = false
         deferred = DeferredRequests()
+        (upload, downloads) = (nil, [])
         reads.held = []
         reads.lease = nil
         outbox.charge(self)
@@ -227,6 +235,11 @@ struct Ticket {
 
     @inline(__always)
     func send(_ reply: consuming Reply, byteCount: Int = 0) {
+        if let options = client.outbox.downloadOptions,
+            client.beginDownload(of: copy reply, number: self.reply, options)
+        {
+            return
+        }
         client.send(.reply(client.connection, number: self.reply, reply), byteCount: byteCount)
     }
 

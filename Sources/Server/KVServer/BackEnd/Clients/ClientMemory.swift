@@ -11,6 +11,7 @@ final class ClientMemory {
     /// The bytes that any client may claim.
     let limit: Int
     let loans: ValueLoans
+    var largeTurns: LargeTurns = LargeTurns()
 
     private let member: MemberState
     private let clients: ClientTable
@@ -41,7 +42,7 @@ final class ClientMemory {
         self.clients = clients
         limit = member.options.clientMemory / 2
         assuredBytes = member.options.assuredBytes
-        loans = ValueLoans(limit: limit)
+        loans = ValueLoans(limit: limit, largeBytes: member.options.largeValues.valueBytes)
     }
 
     var heldBytes: Int { clients.heldBytes + loans.orphanedBytes + member.tracking.tableBytes }
@@ -131,6 +132,7 @@ final class ClientMemory {
 
     func forget(_ client: Client) {
         loans.endAll(of: client)
+        largeTurns.remove(client)
         if favored === client { favored = nil }
     }
 

@@ -3,7 +3,9 @@
 /// Owns the count of bytes in proposed commands and pending reads, and the clients that wait for it to fall.
 final class InFlightLimit {
     private(set) var bytes = 0
-    private let limit: Int
+    /// The part that is in a ``LargeRequest``. It raises the limit, so that other commands need not wait for it.
+    private(set) var largeBytes: Int = 0
+    private var limit: Int
     private var waiting = WaitList()
 
     init(_ limit: Int) { self.limit = limit }
@@ -21,6 +23,13 @@ final class InFlightLimit {
 
     @inline(__always)
     func add(_ count: Int) { bytes += count }
+
+    /// - Parameter count: 0 when the command has its outcome.
+    func setLargeBytes(_ count: Int) {
+        let change: Int = count - exchange(&largeBytes, with: count)
+        limit += change
+        release(-change)
+    }
 
     func release(_ count: Int) {
         bytes -= count

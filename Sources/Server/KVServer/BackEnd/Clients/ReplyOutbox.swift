@@ -7,6 +7,8 @@ final class ReplyOutbox {
     let isLink: Bool
     /// True if the front end is in another process, and so cannot borrow values.
     var isRemote: Bool = false
+    /// Set if large replies are sent in parts, because the front end is in another process.
+    var downloadOptions: LargeValueOptions?
     /// See ``RequestBatch/directoryIndex``, and the time in milliseconds when it last rose.
     var directoryIndex: (value: UInt64, since: UInt64) = (0, 0)
     private(set) var sequence = BatchSequence()
@@ -96,6 +98,7 @@ final class ReplyOutbox {
         let hasOtherLoad =
             load.isOverDataLimit != sentLoad.isOverDataLimit
             || load.isShortOfMemory != sentLoad.isShortOfMemory
+            || load.isLargeTurnAwaited != sentLoad.isLargeTurnAwaited
             || abs(load.collectedElsewhere - sentLoad.collectedElsewhere) > tolerance
         guard hasWork || hasOtherLoad else { return nil }
         let full = batch

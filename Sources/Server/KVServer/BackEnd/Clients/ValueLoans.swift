@@ -8,6 +8,7 @@ final class ValueLoans {
     private(set) var orphanedBytes = 0
 
     private let limit: Int
+    private let largeBytes: Int
     private var loans: [UInt64: Loan] = [:]
     private var lastID: UInt64 = 0
     /// In milliseconds.
@@ -22,7 +23,14 @@ final class ValueLoans {
 
     private static var checkInterval: UInt64 { 250 }
 
-    init(limit: Int) { self.limit = limit }
+    init(limit: Int, largeBytes: Int) { (self.limit, self.largeBytes) = (limit, largeBytes) }
+
+    /// What a value adds to ``Client/lentBytes``.
+    ///
+    /// A router cannot copy a large value that has to wait for an earlier reply. So it must not hold that reply back.
+    private func weight(of value: LentValue, for client: Client) -> Int {
+        value.count > largeBytes && client.outbox.isLink ? 1 : value.count
+    }
 
     /// The bytes of the values that front ends are sending. A value counts once for each reply.
     var lentBytes: Int { loans.values.reduce(0) { $0 + $1.value.count } }  // unordered: a sum
@@ -32,7 +40,7 @@ final class ValueLoans {
         lastID += 1
         let bytes: LentBytes = unsafe LentBytes(id: lastID, bytes: value.bytes)
         loans[lastID] = Loan(value: value, bytes: bytes, client: client)
-        client.lentBytes += value.count
+        client.lentBytes += weight(of: value, for: client)
         return bytes
     }
 
@@ -52,7 +60,7 @@ final class ValueLoans {
         guard let loan = loans.removeValue(forKey: id) else {
             preconditionFailure("loan \(id) was returned twice")
         }
-        client.lentBytes -= loan.value.count
+        client.lentBytes -= weight(of: loan.value, for: client)
         client.schedule()
     }
 
@@ -75,12 +83,16 @@ final class ValueLoans {
 
     private func evictOldest() {
         var counted: Set<UnsafeRawPointer?> = unsafe []
+        var hasLargeValue: Bool = false
         orphanedBytes = 0
         // The newest first, so that those over the limit are the oldest.
         for (_, loan) in loans.filter(\.value.value.isGivenUp).sorted(by: { $0.key > $1.key }) {
             let address = unsafe loan.value.bytes.baseAddress
             if unsafe counted.contains(address) { continue }
-            if orphanedBytes + loan.value.count <= limit {
+            // One large value is outside the limit, or its reader would never survive a write to its key.
+            if loan.value.count > largeBytes, !exchange(&hasLargeValue, with: true) {
+                unsafe counted.insert(address)
+            } else if orphanedBytes + loan.value.count <= limit {
                 unsafe counted.insert(address)
                 orphanedBytes += loan.value.count
             } else {

@@ -46,12 +46,16 @@ final class LongRead {
     private var position = 0
     private var sum: Int64 = 0
     private var valueBytes = 0
+    /// The stage to return to, while a slice of keys with a large value is encoded.
+    private var pausedKeys: Stage?
+    private let maximumBytes: Int
 
     static var keysPerSlice: Int { 1024 }
     /// The values of a read with longer arguments are loaded slice by slice.
     static var preloadedArgumentBytes: Int { 256 << 10 }
 
-    init(_ stage: Stage, _ ticket: Ticket, _ spooler: ReplySpooler?) {
+    init(_ stage: Stage, _ ticket: Ticket, _ spooler: ReplySpooler?, maximumBytes: Int) {
+        self.maximumBytes = maximumBytes
         self.stage = stage
         self.ticket = ticket
         writer = ReplyWriter(version: ticket.version)
@@ -66,7 +70,7 @@ final class LongRead {
         switch stage {
         case .keys, .computing: false
         case .found, .encoding: true
-        case .writing(_, let next): next == nil
+        case .writing(_, let next): next == nil && pausedKeys == nil
         }
     }
 
@@ -121,7 +125,7 @@ final class LongRead {
             if let error = lookUp(command, arguments, in: store, at: time) {
                 return .failure(error)
             }
-            guard position == arguments.count else { return nil }
+            guard position == arguments.count, pausedKeys == nil else { return nil }
             if case .none = header { writer.integer(sum, to: &encoded) }
             return .success(finish())
         case .computing(let rest):
@@ -146,6 +150,12 @@ final class LongRead {
             spool?.absorb(&writing.bytes)
             guard isDone else { return nil }
             encoded = exchange(&writing.bytes, with: [])
+            if case .keys(let command, let arguments) = pausedKeys.take(),
+                position < arguments.count
+            {
+                stage = .keys(command, arguments)
+                return nil
+            }
             guard let next else { return .success(finish()) }
             stage = .computing(next)
             return nil
@@ -249,9 +259,17 @@ final class LongRead {
         switch answer {
         case .array(let answers):
             count(answers.count)
+            let before: Int = valueBytes
+            for case .value(let value) in answers { valueBytes += value.count }
+            guard valueBytes <= maximumBytes else { return .replyExceeds(maximumBytes) }
+            // Growing later would copy all of it in one step.
+            if valueBytes > KVStore.maximumValueBytes { encoded.reserveCapacity(maximumBytes) }
+            if valueBytes - before > KVStore.maximumValueBytes {
+                pausedKeys = stage
+                write(answers, next: nil)
+                return nil
+            }
             for answer in answers {
-                if case .value(let value) = answer { valueBytes += value.count }
-                guard valueBytes <= KVStore.maximumReplyBytes else { return .replyTooLarge }
                 writer.append(answer, to: &encoded)
                 spool?.absorb(&encoded)
             }

@@ -186,7 +186,7 @@ final class ReadAnswerer {
         }
         let isFound: Bool = if case .later = answer { false } else { true }
         if !isFound || lacksValues || byteCount >= spooler?.thresholdBytes ?? .max
-            || AnswerWriting.isLong(answer)
+            || byteCount > member.options.largeValues.valueBytes || AnswerWriting.isLong(answer)
         {
             guard ticket.client.reads.running == nil else { return false }
             let needed: Int = isFound ? byteCount : expectedBytes
@@ -236,7 +236,9 @@ final class ReadAnswerer {
         let kept: [UInt8] = unsafe Array(arguments)
         let history: ReadHistory =
             restarted ?? ReadHistory(startedAt: member.now, isQuery: command.isQuery(with: kept))
-        let work: LongRead = LongRead(.keys(command, kept), ticket, spooler)
+        let work: LongRead = LongRead(
+            .keys(command, kept), ticket, spooler,
+            maximumBytes: KVStore.maximumReplyBytes(in: member.view.machineVersion))
         if let error = answer.flatMap(work.accept) {
             send(.reply(.error(error)), byteCount: 0, ticket)
             return true

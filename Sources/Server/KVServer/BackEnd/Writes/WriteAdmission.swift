@@ -133,6 +133,7 @@ final class WriteAdmission {
     /// While memory is short, long commands go through the log one at a time.
     private func mustWaitForLongCommands(_ byteCount: Int, _ client: Client) -> Bool {
         guard byteCount > member.options.assuredBytes,
+            byteCount <= member.options.largeValues.commandBytes,
             !memory.hasRoom(for: ClientMemory.copiesInFlight * byteCount, client)
         else { return false }
         inFlight.awaitRelease(client)
@@ -168,8 +169,10 @@ final class WriteAdmission {
             member.node.withStore { unsafe estimate.add(command.id, arguments, elements, in: $0) }
         } else if let reads = details?.reads, !reads.isEmpty {
             member.node.withStore { unsafe estimate.add(reads, of: arguments, in: $0) }
-            guard estimate.measuredBytes <= KVStore.maximumReplyBytes else {
-                ticket.refuse(ErrorText.transactionDiscarded(because: KVError.replyTooLarge.text))
+            let limit: Int = KVStore.maximumReplyBytes(in: member.view.machineVersion)
+            guard estimate.measuredBytes <= limit else {
+                ticket.refuse(
+                    ErrorText.transactionDiscarded(because: KVError.replyExceeds(limit).text))
                 return .done
             }
         }
@@ -252,7 +255,7 @@ final class WriteAdmission {
     ) -> Step? {
         let isEvicting: Bool = dataLimit.keys.evicts && evictor.makeRoomForKeys()
         switch dataLimit.effectiveKeys?.verdict(
-            inFlightBytes: inFlight.bytes, isEvicting: isEvicting)
+            inFlightBytes: inFlight.bytes - inFlight.largeBytes, isEvicting: isEvicting)
         {
         case .admit, nil: return nil
         case .wait:

@@ -83,6 +83,7 @@ final class WriteBatcher {
         var answerBytes = 0
         var longCommands = 0
         var scriptTime = 0
+        var isLarge: Bool = false
     }
 
     init(
@@ -116,6 +117,9 @@ final class WriteBatcher {
         header: CommandID?,
         _ reservation: Reservation, _ ticket: Ticket
     ) {
+        if let details, let large = details.large {
+            return submit(large, as: header ?? command.id, details.identity, reservation, ticket)
+        }
         // The log adds a header, and a session stamp or a token.
         let overhead = details == nil ? 24 : 96
         if stamper.stampsAll || command.id.spec.number == TransactionStep.number { stamp() }
@@ -151,6 +155,24 @@ final class WriteBatcher {
         client.writes.count += 1
         client.writes.longest = max(client.writes.longest, bytes.count)
         if command.expands { client.writes.isExpanding = true }
+    }
+
+    /// Proposes a large command in a batch of its own, which later batches overtake.
+    @inline(never)
+    private func submit(
+        _ large: LargeRequest, as id: CommandID, _ identity: CommandIdentity,
+        _ reservation: Reservation, _ ticket: Ticket
+    ) {
+        if stamper.stampsAll { stamp() }
+        if !batch.isEmpty { submit() }
+        batch = ProposalBatch(large, as: id, identity, ticket)
+        var entry: Command = Command(ticket: ticket)
+        reserve(reservation, byteCount: 0, for: &entry, of: ticket.client)
+        scripts.add(reservation.scriptTime)
+        (round.commands, round.scriptTime, round.isLarge) = ([entry], reservation.scriptTime, true)
+        inFlight.setLargeBytes(large.count)
+        ticket.client.writes.count += 1
+        submit()
     }
 
     @inline(never)
@@ -267,7 +289,7 @@ final class WriteBatcher {
         member.statistics.writeRounds += 1
         groupCommit.take(commands.commands.count)
         // The next batch will be about as large.
-        batch = ProposalBatch(chunkBytes: full.chunkBytes)
+        batch = ProposalBatch(chunkBytes: member.options.chunkBytes)
         batch.reserveCapacity(min(commands.byteCount, full.chunkBytes / 4))
         round = Round()
         round.commands.reserveCapacity(min(commands.commands.count, 1024))
@@ -285,6 +307,7 @@ final class WriteBatcher {
             answerBytes -= round.answerBytes
             longCommands -= round.longCommands
             inFlight.release(round.byteCount)
+            if round.isLarge { inFlight.setLargeBytes(0) }
             if round.scriptTime > 0 { scripts.release(round.scriptTime) }
         }
         if let observeOutcome {
@@ -345,28 +368,21 @@ final class WriteBatcher {
     }
 }
 
-/// Owns the estimated running time of this member's scripts in the log, and the clients that wait to add one.
-///
-/// All members run scripts one after the other, and what is in the log cannot be withdrawn. So each member has only half a
-/// second's worth there. Further scripts wait, and are dropped if their client disconnects.
-struct ScriptLimit {
-    private var microseconds = 0
-    private var waiting = WaitList()
-
-    private static var limit: Int { 500_000 }
-
-    /// True if the client may add a script. Otherwise it is scheduled when some have finished.
-    mutating func admits(_ client: Client) -> Bool {
-        // The last one may exceed the limit, or fast scripts would starve a slow one.
-        if microseconds < Self.limit { return true }
-        waiting.add(client)
-        return false
-    }
-
-    mutating func add(_ time: Int) { microseconds += time }
-
-    mutating func release(_ time: Int) {
-        microseconds -= time
-        if !waiting.isEmpty { waiting.scheduleAll() }
+extension ProposalBatch {
+    fileprivate init(
+        _ large: LargeRequest, as id: CommandID, _ identity: CommandIdentity, _ ticket: Ticket
+    ) {
+        var envelope: ByteWriter = ByteWriter()
+        if ticket.route.isRouted {
+            SlotEnvelope.writeHead(
+                ticket.route, identity.retryIdentity, chain: ticket.client.chain.number,
+                commandBytes: large.count, to: &envelope)
+        }
+        let command: ByteReader = large.reader(as: id, after: envelope.bytes)
+        switch ticket.route.isRouted ? .none : identity {
+        case .none: self.init(sharing: command)
+        case .numbered(let stamp), .blocking(let stamp): self.init(sharing: command, as: stamp)
+        case .named(let token): self.init(sharing: command, as: token)
+        }
     }
 }

@@ -79,6 +79,12 @@ enum ConfigCommands {
             }
             if bytes != 0 { _ = try integer(String(bytes), in: ScriptSettings.memoryRange) }
             return .scriptLimits(steps: nil, memory: bytes)
+        case .maximumValue:
+            guard let bytes = byteCount(text) else {
+                throw InvalidValue(reason: "argument must be a memory value")
+            }
+            let largest: Int = KVStore.maximumValueBytes(in: StoreFeature.largeValues.version)
+            return .maximumValueBytes(try integer(String(bytes), in: (1 << 20)...largest))
         case .evictionPolicy:
             guard let policy = EvictionPolicy(rawValue: text.lowercased()) else {
                 let names: String = EvictionPolicy.allCases.map(\.rawValue).joined(separator: ", ")
@@ -111,7 +117,7 @@ enum ConfigCommands {
         case .percentiles: return .percentiles(try percentiles(text))
         // These are fixed, or are set by flags, the environment and the config file.
         case .appendOnly, .appendSync, .save, .databases, .maximumClients, .clientMemory, .port,
-            .maximumValue, .clusterEnabled, .ioThreads, .replicaReadOnly, .slaveReadOnly,
+            .clusterEnabled, .ioThreads, .replicaReadOnly, .slaveReadOnly,
             .largeRequestBytes, .largeReplyBytes, .hashEntries, .hashValueBytes, .sortedSetEntries,
             .sortedSetValueBytes, .integerSetEntries, .residentMemory, .valueCache, .clientScope:
             return .keep(parameter, value: text.lowercased())

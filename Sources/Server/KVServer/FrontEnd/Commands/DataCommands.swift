@@ -12,6 +12,11 @@ enum DataCommands {
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
         as identity: CommandIdentity
     ) -> Step {
+        if connection.large != nil,
+            let step = LargeCommands.send(id, arguments, on: connection, as: identity)
+        {
+            return step
+        }
         let context = connection.context
         let start = context.outbox.payload.bytes.count
         let isRead = if case .read = id.kind { true } else { false }
@@ -64,12 +69,8 @@ enum DataCommands {
         let consistency: ReadConsistency? =
             if case .read = id.kind { connection.consistency } else { nil }
         return LogCommand(
-            id: id, readConsistency: consistency,
-            makesDataGrow: id.makesDataGrow(with: arguments.all(from: 1).first),
-            expands: id.expands,
-            hasScripts: id.isScripting && answer.elementCount != nil,
-            answerElements: answer.elementCount)
-
+            id, answer, readConsistency: consistency,
+            makesDataGrow: id.makesDataGrow(with: arguments.all(from: 1).first))
     }
 
     /// Applies the size limits of the active machine version to the command at the end of `bytes`.
@@ -83,6 +84,8 @@ enum DataCommands {
                     of: UnsafeRawBufferPointer(rebasing: bytes[start...]), in: version)
             }
         }.get()
+        // Only a ``LargeRequest`` may be longer.
+        guard bytes.count - start <= KVStore.maximumCommandBytes else { throw .commandTooLarge }
     }
 
     /// The user whose name is appended to the command; nil unless the user is restricted and the command needs one.

@@ -28,14 +28,24 @@ enum TransactionCommands {
                 isGuarded ? ErrorText.transactionDiscarded : ErrorText.watchFailed)
         }
         let transaction = connection.transaction
-        let start = connection.context.outbox.payload.bytes.count
-        transaction.commands.write(to: &connection.context.outbox.payload)
         let (command, details) = transaction.logCommand(
             as: identity, reading: connection.consistency)
-        let number = connection.send(
-            .log(command), .log(details),
-            from: start, transaction.commands.onlyReads ? .logRead : .write)
-        if let database = transaction.database { connection.expect(number, .select(database)) }
+        let kind: ReplyQueue.Kind = transaction.commands.onlyReads ? .logRead : .write
+        let number: UInt32
+        if let large = transaction.large,
+            transaction.argumentBytes > connection.context.options.largeValues.commandBytes
+        {
+            guard connection.replies.isSettled else { return .wait }
+            large.storage += transaction.commands.arguments
+            number = connection.send(
+                large: large, command, details, kind,
+                then: transaction.database.map { .select($0) } ?? .changeLoad)
+        } else {
+            let start = connection.context.outbox.payload.bytes.count
+            transaction.write(to: &connection.context.outbox.payload)
+            number = connection.send(.log(command), .log(details), from: start, kind)
+            if let database = transaction.database { connection.expect(number, .select(database)) }
+        }
         connection.transaction.sent(
             as: number, assuredBytes: connection.context.options.assuredBytes)
         connection.updateUsage()
@@ -140,11 +150,25 @@ enum TransactionCommands {
         id.database = connection.transaction.database ?? id.database
         // This includes the overhead of an inserted reply.
         let overhead: Int = 48 + (DataCommands.caller(of: id, on: connection)?.name.count ?? 0)
-        let byteCount = (0..<arguments.count).reduce(overhead) {
+        let isShared: Bool = connection.large?.command?.shared != nil
+        let byteCount = (0..<(isShared ? 0 : arguments.count)).reduce(overhead) {
             unsafe $0 + 4 + arguments[$1].count
+        }
+        if connection.transaction.large != nil, !mayEndTransaction(id),
+            connection.transaction.argumentBytes + byteCount > LargeRequest.maximumBytes
+        {
+            return reject(
+                id, KVError.commandExceeds(LargeRequest.maximumBytes).text, on: connection)
         }
         guard connection.canCollect(byteCount) || mayEndTransaction(id) else {
             if connection.transaction.bytesInFlight > 0 { return .wait }
+            if byteCount > connection.context.options.largeValues.valueBytes, id.mayBeShared,
+                connection.context.view.supportsLargeValues, connection.large?.command == nil
+            {
+                // A large value must not depend on the memory for queued commands.
+                connection.announceLargeCommand()
+                return .wait
+            }
             return reject(id, ErrorText.tooMuchCollected, on: connection)
         }
         // A script that stays alone in its transaction may be about to free memory, so `EXEC` decides.
@@ -216,6 +240,7 @@ enum TransactionCommands {
     private static func queueForStore(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection
     ) -> KVError? {
+        if connection.large != nil, LargeCommands.queue(id, on: connection) { return nil }
         var encoded = ByteWriter()
         do throws(KVError) {
             let command = try DataCommands.encode(

@@ -81,7 +81,14 @@ enum CallObserver {
     static func summarizeIfLong(
         _ command: CommandID, _ arguments: RequestArguments, on connection: Connection
     ) {
-        guard arguments.count > 4096 else { return }
+        if arguments.count > 4096 { summarize(command, arguments, on: connection) }
+    }
+
+    /// Keeps the words of the request that is sent next.
+    @inline(never)
+    static func summarize(
+        _ command: CommandID, _ arguments: RequestArguments, on connection: Connection
+    ) {
         var words: [[UInt8]] = CommandSummary.slowLog.words(of: arguments)
         words[0] = Array(command.name.uppercased().utf8)
         connection.calls.summary = (connection.replies.lastNumber &+ 1, words)

@@ -69,7 +69,9 @@ final class ConnectionTracking {
         let isTraced: Bool = isWrite && (request.tracksScriptReads || settings.ignoresOwnWrites)
         // The directory's own commands touch no keys.
         if let router = connection.router { return router.track(request, isTraced: isTraced) }
-        if isTraced {
+        if isTraced, let sent = connection.large?.sent, sent.reply == reply {
+            request.fingerprint = sent.fingerprint
+        } else if isTraced {
             let start = command.payloadStart + LogCommand.headerBytes
             request.fingerprint = unsafe context.outbox.payload.bytes.withUnsafeBytes {
                 unsafe Fingerprint(UnsafeRawBufferPointer(rebasing: $0[start...]))

@@ -109,7 +109,8 @@ extension ByteWriter {
         case .tracking(.invalidate(.keys(let keys))):
             write(tag: 2, id.index, id.generation, UInt8(4), keys)
         case .tracking(.invalidate(.all)): write(tag: 2, id.index, id.generation, UInt8(5))
-        case .tracking, .raw, .pause, .monitorLine, .memoryGranted: break
+        case .replyPart(let part): write(tag: 2, id.index, id.generation, UInt8(6), part)
+        case .tracking, .raw, .pause, .monitorLine, .memoryGranted, .largeTurnGranted: break
         }
     }
 
@@ -156,6 +157,7 @@ extension ByteReader {
         case 3: return .evict(.unreadMessages)
         case 4: return .tracking(.invalidate(.keys(try next())))
         case 5: return .tracking(.invalidate(.all))
+        case 6: return .replyPart(try next())
         case _: throw invalid("event")
         }
     }

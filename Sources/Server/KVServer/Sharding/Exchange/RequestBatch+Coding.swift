@@ -73,7 +73,8 @@ extension Notice {
         case .lockedChain(let number): writer.write(tag: 12, slot, number)
         case .breakChain: writer.write(tag: 13, slot)
         case .operationEnded: writer.write(tag: 11, slot)
-        case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
+        case .requestPart(let part): writer.write(tag: 14, slot, part)
+        case .wantsMemory, .largeTurn, .loanReturned, .forwards, .denied, .audit, .monitored,
             .stoppedMonitoring, .inputEnded,
             .subscribed:
             preconditionFailure("a notice for the directory on a link")
@@ -97,6 +98,7 @@ extension Notice {
         case 11: self = .operationEnded
         case 12: self = .lockedChain(try reader.read())
         case 13: self = .breakChain
+        case 14: self = .requestPart(try reader.next())
         case _: throw reader.invalid("notice")
         }
     }
@@ -120,6 +122,9 @@ extension Request {
             writer.write(UInt8(1))
             writer.write(command.logged)
             writer.write(consistency)
+        case (.log(let command), .log(let extra)) where extra.large != nil:
+            writer.write(tag: 14, command.id.logged)
+            command.write(extra, to: &writer)
         case (.log(let command), _):
             writer.write(UInt8(2))
             var extra: LogDetails?
@@ -216,6 +221,13 @@ extension Request {
                 .turn(command, try command.blockingRequest(payload[range], reader), turn))
         case 12: details = .other(.reserve)
         case 13: details = .other(.measure(replyBytes: try reader.read()))
+        case 14:
+            guard range.isEmpty, let id = CommandID(logged: try reader.read()),
+                case (let command, let extra?) = try LogCommand.read(
+                    id, from: &reader, argumentBytes: .max), command.readConsistency == nil
+            else { throw reader.invalid("large command") }
+            extra.large = LargeRequest(capacity: 0)
+            (body, details) = (.log(command), .log(extra))
         case _: throw reader.invalid("request")
         }
         let request: Request = Request(
@@ -264,6 +276,12 @@ extension LogCommand {
         guard let id = CommandID(logged: try arguments.read()) else {
             throw reader.invalid("command")
         }
+        return try read(id, from: &reader, argumentBytes: arguments.remaining)
+    }
+
+    fileprivate static func read(_ id: CommandID, from reader: inout ByteReader, argumentBytes: Int)
+        throws(DecodingFailure) -> (LogCommand, LogDetails?)
+    {
         let command: LogCommand = LogCommand(
             id: id, readConsistency: try reader.next() as Bool ? try reader.consistency() : nil,
             makesDataGrow: try reader.next(), expands: try reader.next(),
@@ -284,7 +302,7 @@ extension LogCommand {
             }
             reads.append(
                 TransactionRead(
-                    command: read, arguments: try reader.range(upTo: arguments.remaining),
+                    command: read, arguments: try reader.range(upTo: argumentBytes),
                     elements: Int(try reader.read(Int64.self)), minimumBytes: try reader.size()))
         }
         return (command, LogDetails(identity, reads: reads, insertedBytes: insertedBytes))

@@ -94,7 +94,7 @@ final class ConnectionRouter {
         max(traffic.inFlight.byteCount, operationBytes) + backlog.byteCount
             + (longReplies.admitted.map { connection.replies.isAwaited($0) } == true
                 ? copiedBytes : 0)
-            + (pipeline?.byteCount ?? 0) + (watch?.bufferedBytes ?? 0)
+            + (pipeline?.byteCount ?? 0) + (watch?.bufferedBytes ?? 0) + traffic.parts.byteCount
     }
 
     var acceptsRequest: Bool {
@@ -253,10 +253,7 @@ final class ConnectionRouter {
             request.reply == tracked.reply
         else { return }
         request.tracked = tracked
-        if isTraced {
-            request.tracked?.fingerprint = Fingerprint(
-                Array(request.bytes.dropFirst(LogCommand.headerBytes)))
-        }
+        if isTraced { request.tracked?.fingerprint = request.fingerprint }
         if let sent, let link = request.link {
             tracking?.prepare(request, number: sent.number, on: link)
         }

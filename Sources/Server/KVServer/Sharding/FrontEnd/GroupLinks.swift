@@ -12,12 +12,17 @@ final class GroupLink {
     var outbox: RequestOutbox = RequestOutbox(frontEnd: 0)
     /// The slots of the connections that the replica's back end knows.
     var connections: Set<UInt32> = []
+    /// True if the replica is on another node.
+    let isRemote: Bool
+    /// Only one connection of a member has a large command at a time.
+    var upload: RequestUpload?
     fileprivate var receivedBatches: UInt64 = 0
 
     init(_ id: LinkID, group: GroupNumber, node: MemberID) {
         self.id = id
         self.group = group
         self.node = node
+        isRemote = node != id.node
     }
 
     func endLoan(_ id: UInt64, of connection: ConnectionID) {
@@ -221,12 +226,20 @@ final class GroupLinks {
     func send(isFlushed: Bool) {
         for link in links {
             if isFlushed { link.outbox.acknowledge() }
+            if link.isRemote { continueUpload(on: link) }
             guard isFlushed || link.outbox.isUrgent, let batch = link.outbox.takeBatch() else {
                 continue
             }
             batch.directoryIndex = context.view.definitions?.index.rawValue ?? 0
             switchboard.send(.requests(link.id, link.group, batch), to: link.node)
         }
+    }
+
+    private func continueUpload(on link: GroupLink) {
+        guard var upload = link.upload.take(), connections[upload.connection] != nil,
+            !upload.proceed(partBytes: context.options.largeValues.partBytes, &link.outbox)
+        else { return }
+        link.upload = upload
     }
 
     private func receive(_ batch: ReplyBatch, on link: GroupLink) {
@@ -264,6 +277,8 @@ final class GroupLinks {
             unsafe connections[id]?.router?.events.receive(reply, payload, number: number, on: link)
         case .event(let id, .change(let event)):
             connections[id]?.router?.watch?.receive(event, on: link)
+        case .event(let id, .replyPart(let part)):
+            connections[id]?.router?.traffic.parts.add(part, from: link.id)
         // A router limits its requests in flight by itself.
         case .event(_, .pause): break
         case .event:

@@ -45,6 +45,16 @@ struct InFlightRequests {
 
     func isFirst(_ number: UInt32) -> Bool { !isEmpty && index(of: number) == 0 }
 
+    /// True if a request is in flight, and is not a part of one for several groups.
+    func isSingle(_ number: UInt32) -> Bool {
+        guard index(of: number) < entries.count else { return false }
+        return switch entries[index(of: number)] {
+        case .answered: false
+        case .routed(let request): request.fanOut == nil
+        case .plain: true
+        }
+    }
+
     mutating func append(_ request: RoutedRequest) {
         entries.append(.routed(request))
         byteCount += request.byteCount

@@ -9,6 +9,7 @@ struct LinkTraffic {
     var attachments: LinkAttachments
     var inFlight: InFlightRequests = InFlightRequests()
     var borrowed: BorrowedValues = BorrowedValues()
+    var parts: ReplyAssembly = ReplyAssembly()
     /// Where the latest request has gone.
     private(set) var destination: (group: GroupNumber, isLeader: Bool) = (.directory, false)
     private let connection: ConnectionID
@@ -76,7 +77,9 @@ struct LinkTraffic {
 
     @inline(__always)
     func transmit(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
-        if let details {
+        if let details, link.isRemote, let large = details.large {
+            link.upload = RequestUpload(request, details, large, of: connection)
+        } else if let details {
             link.outbox.send(.request(slot: connection.index, request, details))
         } else {
             link.outbox.send(request, slot: connection.index)
@@ -102,9 +105,9 @@ struct LinkTraffic {
     }
 
     /// Takes a value that a local replica has lent.
-    /// - Parameter isNext: True if it can be sent at once. Otherwise it is copied, because it holds further replies back.
-    mutating func borrow(_ value: LentBytes, from link: GroupLink, isNext: Bool) -> Reply {
-        guard !isNext else { return .lent(borrowed.add(value, from: link)) }
+    /// - Parameter mayKeep: False if it has to be copied, because it could hold back a reply that precedes it.
+    mutating func borrow(_ value: LentBytes, from link: GroupLink, mayKeep: Bool) -> Reply {
+        guard !mayKeep else { return .lent(borrowed.add(value, from: link)) }
         var encoded: [UInt8] = []
         let start: Int = ReplyWriter().bulk(ofCount: value.count, to: &encoded)
         unsafe value.withBytes { unsafe encoded.insert(contentsOf: $0, at: start) }

@@ -66,7 +66,14 @@ final class RoutedRequest {
 
     static var overhead: Int { 128 }
 
-    /// nil if it is no command of the store, or a read with invalid arguments.
+    /// The command, if it is too large to be in ``bytes``.
+    var large: LargeRequest? { details?.large }
+
+    var fingerprint: Fingerprint {
+        large?.fingerprint ?? Fingerprint(Array(bytes.dropFirst(LogCommand.headerBytes)))
+    }
+
+    /// nil if it is no command of the store, is ``large``, or is a read with invalid arguments.
     var command: KVCommand? {
         guard case .read(let id, _) = body else { return try? bytes.fromWire(KVCommand.self) }
         var writer: ByteWriter = ByteWriter()
@@ -80,6 +87,12 @@ final class RoutedRequest {
         }
         if case .read(let id, _) = body {
             return unsafe bytes.withUnsafeBytes { unsafe CommandKeys(of: id, $0) }
+        }
+        if let large, let id = body.commandID {
+            return unsafe large.withBytes {
+                unsafe CommandKeys(
+                    of: id, UnsafeRawBufferPointer(rebasing: $0[LogCommand.headerBytes...]))
+            }
         }
         return command.map { CommandKeys(of: $0) } ?? CommandKeys(names: [])
     }
@@ -149,7 +162,7 @@ final class RoutedRequest {
     /// Calls `body` with a command of the store, and its arguments in their log format.
     @inline(__always)
     func withCall(_ body: (CommandID, UnsafeRawBufferPointer) -> Void) {
-        guard let id = self.body.commandID else { return }
+        guard let id = self.body.commandID, !bytes.isEmpty || isRead else { return }
         let start: Int = isRead ? 0 : LogCommand.headerBytes
         unsafe bytes.withUnsafeBytes {
             unsafe body(id, UnsafeRawBufferPointer(rebasing: $0[start...]))
@@ -186,7 +199,9 @@ final class RoutedRequest {
         if case .other(.blocking(let command, _, _, _)) = details { body = .log(command) }
         let request: Request = Request(
             reply: reply, version: version, bytes: bytes.indices, body: body)
-        guard let user, unsafe bytes.withUnsafeBytes({ unsafe request.isPermitted(for: user, $0) })
+        guard let user,
+            unsafe large?.withBytes({ unsafe request.isPermitted(for: user, $0) })
+                ?? bytes.withUnsafeBytes({ unsafe request.isPermitted(for: user, $0) })
         else {
             return isPermitted = false
         }

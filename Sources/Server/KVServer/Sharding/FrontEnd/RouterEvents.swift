@@ -29,7 +29,8 @@ struct RouterEvents {
             router.operation?.onDisconnect?()
             router.operation?.discard()
             router.unblocking.take()?.completion(false)
-        case .connected, .forwards, .backlog, .wantsMemory, .loanReturned, .subscribed,
+        case .connected, .forwards, .backlog, .wantsMemory, .largeTurn, .requestPart, .loanReturned,
+            .subscribed,
             .unsubscribed, .tracking, .denied, .audit, .monitored, .stoppedMonitoring, .chain,
             .lockedChain, .breakChain, .operationEnded:
             return
@@ -56,6 +57,7 @@ struct RouterEvents {
     func closed(_ link: GroupLink, wasRefused: Bool, hasTimedOut: Bool) {
         router.traffic.inFlight.closeShortcut()
         router.attachments.remove(link)
+        router.traffic.parts.discard(from: link.id)
         if !wasRefused { messagesLost(on: link) }
         router.watch?.closed(link)
         router.tracking?.closed(link, wasRefused: wasRefused)
@@ -73,8 +75,16 @@ struct RouterEvents {
         _ reply: Reply, _ payload: UnsafeRawBufferPointer, number: UInt32, on link: GroupLink
     ) {
         var reply: Reply = reply
+        if link.isRemote {
+            reply = router.traffic.parts.complete(reply, number: number, from: link.id)
+        }
         if case .lent(let value) = reply {
-            reply = router.traffic.borrow(value, from: link, isNext: router.isNextReply(number))
+            let isLarge: Bool =
+                value.count > router.connection.context.options.largeValues.valueBytes
+            let mayKeep: Bool =
+                router.isNextReply(number)
+                || isLarge && router.operation == nil && router.traffic.inFlight.isSingle(number)
+            reply = router.traffic.borrow(value, from: link, mayKeep: mayKeep)
         } else if reply.isLeaderTimeout {
             router.links.noteSilence(on: link)
             markOverdue()

@@ -240,6 +240,7 @@ final class GroupService {
         batch.frontEnd = links[index].index
         let outbox: ReplyOutbox = backEnd.clients.outboxes[batch.frontEnd]
         outbox.isRemote = id.node != switchboard.node
+        if outbox.isRemote { outbox.downloadOptions = backEnd.member.downloadOptions }
         if batch.directoryIndex > outbox.directoryIndex.value {
             outbox.directoryIndex = (batch.directoryIndex, backEnd.member.now)
         }

@@ -10,6 +10,11 @@ enum CrossGroupDispatcher {
         guard let request = operation.requests.first, request.target != .allGroups else {
             return GroupFence(operation).start()
         }
+        guard request.large == nil else {
+            let text: String =
+                "TOOLARGE a command across groups may have at most \(KVStore.maximumCommandBytes) bytes: give its keys one hash tag; not executed"
+            return operation.end(with: [.refused(Array(text.utf8))])
+        }
         if let table = operation.table, KeyReservation.isNeeded(for: request, in: table) {
             return KeyReservation.runRequest(of: operation, in: table)
         }

@@ -9,7 +9,7 @@ import Raft
 enum KeyReservation {
     /// True for a write to one group that has met a lock at a local follower.
     static func isNeeded(for request: RoutedRequest, in table: RoutingTable) -> Bool {
-        guard request.goesToLeader, request.isWrite, !request.isWaiting,
+        guard request.goesToLeader, request.isWrite, !request.isWaiting, request.large == nil,
             let group = request.group(by: table.map.owners)
         else { return false }
         return isPossible(in: group, table)
