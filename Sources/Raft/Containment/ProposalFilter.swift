@@ -6,7 +6,20 @@ struct ProposalFilter: Sendable {
     /// the crash is likely to send it again.
     private var banned: (bytes: [UInt8], until: MonotonicTime)?
 
+    /// The same for a large command. Its bytes are not at hand when it is skipped, so it is known by its name.
+    private var bannedLarge: (name: String, until: MonotonicTime)?
+
     var hasBan: Bool { banned != nil }
+
+    mutating func ban(largeCommandsNamed name: String, at now: MonotonicTime) {
+        bannedLarge = (name, now + .seconds(60))
+    }
+
+    /// Whether a large command may repeat a recently skipped one, and cannot be the retry of one that was executed.
+    func bans(_ command: LargeCommand, _ label: CommandLabel, at now: MonotonicTime) -> Bool {
+        guard let bannedLarge else { return false }
+        return command.form == .plain && label.name == bannedLarge.name && now < bannedLarge.until
+    }
 
     mutating func ban(_ command: ByteReader, at now: MonotonicTime) {
         banned = (command.copy(command.position..<command.end), now + .seconds(60))

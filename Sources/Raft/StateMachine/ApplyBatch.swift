@@ -217,7 +217,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             let token = try CommandToken(from: &payload)
             command.payload = payload.position..<payload.end
             let digest = unsafe payload.withBytes(in: command.payload) {
-                unsafe SessionDigest($0).value
+                unsafe SessionDigest(command: $0).value
             }
             let decision = sessions.table.tokens.use(
                 token, for: digest, at: context.index, context.now)

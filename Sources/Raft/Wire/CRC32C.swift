@@ -32,10 +32,10 @@ public enum CRC32C {
     /// - Parameters:
     ///   - first: The checksum of the first sequence.
     ///   - second: The checksum of the second sequence alone.
-    ///   - count: The length of the second sequence, which must be less than 2²⁸.
+    ///   - count: The length of the second sequence, which must be less than 2³².
     /// - Complexity: O(log n)
     static func checksum(_ first: UInt32, followedBy second: UInt32, count: Int) -> UInt32 {
-        precondition(count >= 0 && count < 1 << 28, "\(count) bytes")
+        precondition(count >= 0 && count < 1 << 32, "\(count) bytes")
         // Appending `count` zero bytes multiplies the first checksum by x^(8 · count), modulo the CRC polynomial.
         var product: UInt32 = first
         var (rest, table): (Int, Int) = (count, 0)

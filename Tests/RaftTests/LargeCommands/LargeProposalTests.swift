@@ -71,6 +71,28 @@ import Testing
         try await running.stop()
     }
 
+    @Test func `after a large command is skipped, its plain repeats are banned for a minute`() {
+        var filter = ProposalFilter()
+        filter.ban(largeCommandsNamed: "put", at: .zero)
+        func isBanned(_ name: String, _ form: CommandHead.Form, after seconds: UInt64) -> Bool {
+            filter.bans(
+                LargeCommand(form: form, identity: [], bytes: encoded(1)), CommandLabel(name),
+                at: .zero + .seconds(seconds))
+        }
+        #expect(isBanned("put", .plain, after: 59))
+        #expect(!isBanned("put", .plain, after: 60))
+        #expect(!isBanned("put", .ofToken, after: 0))
+        #expect(!isBanned("get", .plain, after: 0))
+    }
+
+    @Test func `checksums combine across a value of 512 MiB`() {
+        // Appending zeros in one step and in two must agree. A second checksum of 0 leaves only that shift.
+        let whole = CRC32C.checksum(0x1234_5678, followedBy: 0, count: 512 << 20)
+        var stepwise: UInt32 = 0x1234_5678
+        for _ in 0..<4 { stepwise = CRC32C.checksum(stepwise, followedBy: 0, count: 128 << 20) }
+        #expect(whole == stepwise)
+    }
+
     @Test func `a shared command that fits an entry is encoded like any other`() throws {
         let stamp = SessionStamp(session: SessionID(4), sequence: 2, acknowledgedThrough: 1)
         var copied = ProposalBatch()

@@ -44,6 +44,7 @@ extension KVStore {
         guard begun?.isWaitingToStart == true else { return false }
         begun = BegunCommand(FinishedWork(reply: .error(.skipped)), isScripting: false)
         allocator.cache?.gate.reset()
+        allocator.longValues.endCommand()
         return true
     }
 

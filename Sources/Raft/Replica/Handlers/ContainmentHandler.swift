@@ -55,15 +55,21 @@ struct ContainmentHandler: Sendable {
         return rejected
     }
 
-    /// Returns the label of a proposed large command; nil if it cannot be decoded or is too new for the active machine
-    /// version.
+    /// Returns the label of a proposed large command; nil if it cannot be decoded, is too new for the active machine
+    /// version, or is banned for crashing members.
     func label(
         of command: LargeCommand, active: MachineVersion, at now: MonotonicTime,
         into output: inout ReplicaOutput
     ) -> CommandLabel? {
         guard let (label, required) = state.inspector.describe(command.bytes) else { return nil }
-        guard required > active else { return label }
-        reportRejection(.versionTooLow(required: required, active: active), at: now, into: &output)
+        if required > active {
+            reportRejection(
+                .versionTooLow(required: required, active: active), at: now, into: &output)
+        } else if state.filter.bans(command, label, at: now) {
+            reportRejection(.repeatRejected, at: now, into: &output)
+        } else {
+            return label
+        }
         return nil
     }
 
@@ -121,6 +127,8 @@ struct ContainmentHandler: Sendable {
             let isSkipped: Bool = gate.decisions.all.contains { $0.command == halt.position }
             if isSkipped, let command = state.resolver?.command {
                 state.filter.ban(command, at: now)
+            } else if isSkipped, let name = halt.command {
+                state.filter.ban(largeCommandsNamed: name, at: now)
             }
             endSkipCalls(isSkipped ? nil : .outcomeUnknown, into: &output)
             state.resolver = nil

@@ -61,6 +61,15 @@ struct SessionDigest {
         add(rest)
     }
 
+    /// Hashes a command. One that no entry could hold gets a CRC, which is several times faster and so causes no election.
+    init(command bytes: UnsafeRawBufferPointer) {
+        if bytes.count > LogEntry.maximumLength {
+            self.init(UInt64(bytes.count), UInt64(unsafe CRC32C.checksum(bytes, continuing: 0)))
+        } else {
+            unsafe self.init(bytes)
+        }
+    }
+
     mutating func add(_ number: UInt64) {
         var mixed = (value ^ number) &* 0xFF51_AFD7_ED55_8CCD
         mixed = (mixed ^ (mixed >> 32)) &* 0xC4CE_B9FE_1A85_EC53

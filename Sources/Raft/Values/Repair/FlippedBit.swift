@@ -9,9 +9,10 @@ extension ValueAddress {
     /// Returns the bytes with the one bit flipped that makes them match the address's checksum; nil if there is none.
     ///
     /// The result is only a guess. Other damage looks like a flipped bit with a probability of `8 * length / 2^32`.
+    /// For a value above 64 MiB, the search would take seconds and often be wrong, so the result is nil.
     /// - Complexity: O(length).
     func correctingOneBit(of bytes: [UInt8]) -> [UInt8]? {
-        guard bytes.count == length else { return nil }
+        guard bytes.count == length, length <= 64 << 20 else { return nil }
         let difference: UInt32 = CRC32C.checksum(bytes, in: bytes.indices) ^ checksum
         // Flipping the last bit changes the checksum by the polynomial. Each earlier bit multiplies that change by x.
         var change: UInt32 = 1
