@@ -17,8 +17,8 @@ struct KeptScripts: Sendable {
     /// The sum of the digests of all texts; 0 if there is none.
     private(set) var digest: UInt64 = 0
 
-    /// The limit on ``byteCount``. A snapshot copies all texts in one step.
-    static let maximumBytes: Int = 64 << 20
+    /// The limit on ``byteCount``. The texts count against no memory limit, and a snapshot copies them in one step.
+    static let maximumBytes: Int = 16 << 20
     private static let overhead: Int = 256
 
     /// All scripts, sorted by name.

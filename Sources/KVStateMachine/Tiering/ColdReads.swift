@@ -20,6 +20,7 @@ package enum ColdReads {
         var call: CommandCall = CommandCall(
             command, unsafe ByteView(arguments), now: max(now, store.now))
         call.isLogged = false
+        store.lookups.accessTimes.readTime = now
         let counters: Lookups.Counters = store.lookups.counters
         var found: KVAnswer?
         cache.hasUsedLoadedItem = false

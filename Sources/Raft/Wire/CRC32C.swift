@@ -84,7 +84,7 @@ public enum CRC32C {
 
     private static let isAccelerated = cchecksum_has_crc32c()
 
-    private static func checksum(
+    static func checksum(
         _ bytes: UnsafeRawBufferPointer, continuing previous: UInt32
     ) -> UInt32 {
         guard isAccelerated, let base = bytes.baseAddress else {

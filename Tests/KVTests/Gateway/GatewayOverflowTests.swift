@@ -139,6 +139,21 @@ import Testing
         #expect(scene.other.call("INFO stats").contains("|evicted_clients:1|"))
     }
 
+    @Test(arguments: [0, 2])
+    func `is disconnected although it reads slowly, if it is the largest and another is deadlocked`(
+        ioThreads: Int
+    ) {
+        let scene = Scene(memory: 100_000, ioThreads: ioThreads)
+        let (small, large) = (scene.connect("10.0.0.1:1"), scene.connect("10.0.0.2:2"))
+        #expect(!scene.write(pipeline("GET long", count: 1000), to: large).isEmpty)
+        #expect(!scene.write(pipeline("GET long", count: 100), to: small).isEmpty)
+        for _ in 0..<12 where !large.isClosed {
+            large.take(10)
+            scene.harness.pass(seconds: 1)
+        }
+        #expect(large.isClosed && !small.isClosed)
+    }
+
     @Test func `is slowed down instead if it reads a little now and then`() {
         let scene = Scene(memory: 40_000)
         let client = scene.connect()

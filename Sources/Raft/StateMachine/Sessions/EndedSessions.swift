@@ -64,7 +64,8 @@ struct SessionDigest {
     /// Hashes a command. One that no entry could hold gets a CRC, which is several times faster and so causes no election.
     init(command bytes: UnsafeRawBufferPointer) {
         if bytes.count > LogEntry.maximumLength {
-            self.init(UInt64(bytes.count), UInt64(unsafe CRC32C.checksum(bytes, continuing: 0)))
+            let checksum: UInt32 = unsafe CRC32C.checksum(bytes, continuing: 0)
+            self.init(UInt64(bytes.count), UInt64(checksum))
         } else {
             unsafe self.init(bytes)
         }

@@ -164,7 +164,8 @@ final class Client {
     func recheckDeferred(as user: User?) {
         var kept = DeferredRequests()
         unsafe resumeDeferred { request, details, bytes in
-            if let user,
+            // A large request from another node is empty until it starts.
+            if let user, details?.large?.count != 0,
                 unsafe details?.large?.withBytes({ unsafe request.isPermitted(for: user, $0) })
                     ?? request.isPermitted(for: user, bytes)
             {

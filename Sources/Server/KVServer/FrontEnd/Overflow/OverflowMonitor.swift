@@ -93,31 +93,36 @@ final class OverflowMonitor {
         let listed: [Connection] = watched.compactMap { connections[$0] }
         for connection in listed { connection.socket.isWatched = connection.overflow != nil }
         watched = listed.filter(\.socket.isWatched).map(\.id)
-        var largest: (connection: Connection, byteCount: Int, isOverdue: Bool)?
+        var largest: (connection: Connection, byteCount: Int, mayEvict: Bool)?
+        var hasOverdue: Bool = false
         for connection in listed {
             guard let overflow = connection.overflow else { continue }
             connection.scheduleFlush()
             let timeout: UInt64 = connection.context.options.deadlockMilliseconds
             let stall: UInt64 = overflow.stall(at: now)
-            // Clients that have stopped at about the same time are compared with each other. After a long gap, nothing is
-            // known about their progress.
-            guard stall >= timeout / 2, gap < timeout / 2, !connection.isClosing else { continue }
+            // After a long gap, nothing is known about the clients' progress.
+            guard gap < timeout / 2, !connection.isClosing else { continue }
+            let hasStopped: Bool = stall >= timeout / 2
             if stall >= timeout { report(connection, overflow) }
-            let isUnread: Bool = connection.socket.isFull && !connection.acceptsInput
+            let isUnread: Bool = hasStopped && connection.socket.isFull && !connection.acceptsInput
             // A socket becomes writable only when much of its buffer is free. A write shows slower progress too.
-            connection.socket.isFull = false
+            if hasStopped { connection.socket.isFull = false }
             guard isUnread || overflow.inputBytes > 0 else { continue }
             guard connection.login.isAuthenticated else {
                 if stall >= timeout { connection.evict(.unauthenticated) }
                 continue
             }
+            if stall >= timeout { hasOverdue = true }
+            // A client that reads slowly is a candidate too, because its input can keep another client deadlocked.
+            // One that has stopped gets the whole timeout.
             let byteCount: Int = connection.heldBytes
             if byteCount > largest?.byteCount ?? 0 {
-                largest = (connection, byteCount, stall >= timeout)
+                largest = (connection, byteCount, !hasStopped || stall >= timeout)
             }
         }
-        let isLargest: Bool = pool.nominate(largest?.byteCount ?? 0, frontEnd: frontEnd)
-        guard let largest, isLargest, largest.isOverdue, pool.isInputFull else { return }
+        let isChosen: Bool = pool.nominate(
+            largest?.byteCount ?? 0, hasOverdue: hasOverdue, frontEnd: frontEnd)
+        guard let largest, isChosen, largest.mayEvict, pool.isInputFull else { return }
         largest.connection.evict(.largestPipeline)
     }
 

@@ -18,6 +18,8 @@ final class OverflowPool: Sendable {
     /// The size of the largest client that one front end could evict; 0 if it has none.
     private final class Candidate: Sendable {
         let byteCount: Atomic<Int> = Atomic(0)
+        /// True if one of the front end's clients has made no progress for the whole timeout.
+        let hasOverdue: Atomic<Bool> = Atomic(false)
     }
 
     init(_ options: GatewayOptions, frontEnds: Int) {
@@ -45,9 +47,11 @@ final class OverflowPool: Sendable {
     }
 
     /// Publishes the size of a front end's candidate for eviction.
-    /// - Returns: True if no other front end has a larger one.
-    func nominate(_ byteCount: Int, frontEnd: Int) -> Bool {
+    /// - Returns: True if no other front end has a larger one, and some front end has an overdue client.
+    func nominate(_ byteCount: Int, hasOverdue: Bool, frontEnd: Int) -> Bool {
+        candidates[frontEnd].hasOverdue.store(hasOverdue, ordering: .relaxed)
         candidates[frontEnd].byteCount.store(byteCount, ordering: .relaxed)
         return candidates.allSatisfy { $0.byteCount.load(ordering: .relaxed) <= byteCount }
+            && candidates.contains { $0.hasOverdue.load(ordering: .relaxed) }
     }
 }
