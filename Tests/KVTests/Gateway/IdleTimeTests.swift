@@ -11,6 +11,7 @@ import Testing
     private let client: GatewayHarness.Client
 
     init() {
+        harness.node.applier.versions.machine = harness.machineVersion
         client = harness.connect()
         harness.changeStatus { $0.configuration = nil }
         harness.refreshStatus()
