@@ -171,6 +171,7 @@ package import Raft
     }
 
     /// The maximum length in bytes of the argument at `index`, counted from 1.
+    @inline(never)
     func limit(ofArgument index: Int, _ semantics: Semantics) -> Int {
         // These arguments are commands, which the size of a log entry bounds. Release 0.2.0 could commit one that is a little
         // longer than `maximumCommandBytes`.

@@ -53,8 +53,9 @@ extension Entry {
             isInline: isInline, in: allocator)
     }
 
+    /// The getter is inlined, because a call would give every function that asks for a length a stack frame.
     var longLength: Int {
-        @inline(never) get { unsafe Int(valueStart.loadUnaligned(as: UInt32.self)) }
+        @inline(__always) get { unsafe Int(valueStart.loadUnaligned(as: UInt32.self)) }
         nonmutating set { unsafe valueStart.storeBytes(of: UInt32(newValue), as: UInt32.self) }
     }
 

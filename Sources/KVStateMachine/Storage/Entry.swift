@@ -212,6 +212,7 @@ internal import Raft
     func prefetch() { unsafe cchecksum_prefetch(header, 128) }
 
     /// Negative for a cold value or a long string.
+    @inline(__always)
     private var valueCapacity: Int {
         if isLong { return -1 }
         let capacity: Int =
@@ -222,14 +223,14 @@ internal import Raft
     }
 
     /// Bytes of key and value.
-    var payloadBytes: Int { unsafe Int(header.pointee.keyLength) + valueLength }
+    var payloadBytes: Int { unsafe Int(header.pointee.keyLength) &+ valueLength }
 
     /// Bytes of memory, as asked of the allocator.
     var allocatedBytes: Int { unsafe header.pointee.blockBytes }
 
     /// Bytes of memory, including a long string unless the ``ValueCache`` counts that.
     @inline(__always)
-    var memoryBytes: Int { isLong && !isEvictable ? allocatedBytes + longLength : allocatedBytes }
+    var memoryBytes: Int { isLong && !isEvictable ? allocatedBytes &+ longLength : allocatedBytes }
 
     /// The low 32 bits of the index of the log entry that last changed the key. See ``Keyspace/revision(of:)``.
     var revision: UInt32 {
@@ -250,7 +251,9 @@ internal import Raft
     /// The key is represented by its 64-bit hash, the value by its digest and its length.
     func stateDigest(_ hash: KeyHash) -> UInt64 {
         let expiry = hasDeadline ? UInt64(bitPattern: deadline) : 0
-        let shape = UInt64(revision) << 32 | UInt64(valueLength) << 1 | (hasDeadline ? 1 : 0)
+        let shape =
+            UInt64(revision) << 32 | UInt64(truncatingIfNeeded: valueLength) << 1
+            | (hasDeadline ? 1 : 0)
         let content = unsafe ValueDigest.folded(
             hash.rawValue ^ 0x8EBC_6AF0_9C88_C6E3,
             header.pointee.digest.rawValue ^ 0x5899_65CC_7537_4CC3)

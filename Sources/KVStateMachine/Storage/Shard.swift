@@ -281,18 +281,18 @@ struct Shard: ~Copyable {
         lastAdded = entry
         trace.hasStored = true
         digest &+= entry.stateDigest(hash)
-        payloadBytes += entry.payloadBytes
-        keyBytes += KeyCost.bytes(of: entry)
-        entryBytes += entry.memoryBytes
+        payloadBytes &+= entry.payloadBytes
+        keyBytes &+= KeyCost.bytes(of: entry)
+        entryBytes &+= entry.memoryBytes
         if entry.isTree { countNodes(of: entry, 1) }
     }
 
     mutating func subtract(_ entry: Entry, _ hash: KeyHash) {
         lastAdded = nil
         digest &-= entry.stateDigest(hash)
-        payloadBytes -= entry.payloadBytes
-        keyBytes -= KeyCost.bytes(of: entry)
-        entryBytes -= entry.memoryBytes
+        payloadBytes &-= entry.payloadBytes
+        keyBytes &-= KeyCost.bytes(of: entry)
+        entryBytes &-= entry.memoryBytes
         if entry.isTree { countNodes(of: entry, -1) }
     }
 
