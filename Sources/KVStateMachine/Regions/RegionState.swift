@@ -105,6 +105,9 @@ extension KVStore: StandbyStateMachine {
             directory.promotedMap(from: $0, keeping: promotion?.groups)
         }
         sharding.mapChanges += 1
+        if context.version >= StoreFeature.groupVersions.version {
+            sharding.awaitRetryRecordsAfterPromotion()
+        }
         // Watchers compare these indexes with those of this group's own log, so the source's indexes must go.
         sharding.slots.lastRelease = context.index.rawValue
         if case .released(var handover) = sharding.slots.outgoing?.stage {

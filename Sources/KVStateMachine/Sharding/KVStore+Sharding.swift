@@ -80,12 +80,16 @@ extension KVStore {
     }
 
     /// True from the command that enables sharding until the member has handed over its cached outputs.
-    public var wantsCachedOutputs: Bool { sharding?.awaitsCachedOutputs ?? false }
+    public var wantsCachedOutputs: Bool {
+        guard let sharding else { return false }
+        return sharding.awaitsCachedOutputs || sharding.slots.lacksRetryRecords == true
+    }
 
     /// Takes over the cached replies to `KV.ONCE` and `KV.IDEM`, so that they can move with their keys from now on.
     /// - Parameter outputs: The contents of the session table.
     public mutating func take(_ outputs: CachedOutputs) {
         sharding?.awaitsCachedOutputs = false
+        if sharding?.slots.lacksRetryRecords == true { sharding?.slots.lacksRetryRecords = nil }
         sharding?.retries.adopt(outputs, on: clock, except: .error(.notRouted))
     }
 
@@ -109,6 +113,11 @@ extension ShardState {
                 let reply = obstacle(to: command, envelope.route, chain: envelope.chain)
             {
                 return turnAway(envelope.chain, with: reply, at: now)
+            }
+            // A retry cannot be recognized yet, so the front end has to send it again in a later entry.
+            if case .none = envelope.identity {
+            } else if slots.lacksRetryRecords == true {
+                return turnAway(envelope.chain, with: .redirect, at: now)
             }
             var digest: UInt64 = 0
             if case .token = envelope.identity { digest = command.digest }

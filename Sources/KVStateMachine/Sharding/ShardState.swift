@@ -45,6 +45,9 @@ package struct GroupSlots: Codable, Equatable, Sendable {
     package var barrier: BackupBarrier?
     /// The epoch of the latest ``GroupAdoption``; nil if there was none.
     package var adoptedAt: UInt32?
+    /// True from the promotion of a standby that has sharded itself to the end of the next entry with commands, when the
+    /// member hands over its cached outputs. Otherwise nil.
+    var lacksRetryRecords: Bool?
     /// Set only in a snapshot that has a ``TransactionTable``.
     var hasTransactions: Bool?
 
@@ -129,7 +132,8 @@ final class ShardState {
     /// The database that a move has frozen, and in which nothing expires; 0 for none.
     private(set) var frozenDatabase: UInt8 = 0
     var mapChanges: Int = 0
-    /// True from the command that enables sharding to the end of its entry.
+    /// True from the command that enables sharding to the end of its entry. A standby's own entries do not clear it;
+    /// see ``awaitRetryRecordsAfterPromotion()``.
     var awaitsCachedOutputs: Bool = false
     /// The checksum of the users and functions that ``definitionsVersion`` belongs to.
     var definitionsDigest: UInt64 = 0
@@ -152,6 +156,16 @@ final class ShardState {
     func record(_ bytes: ByteView) {
         history = ValueDigest.folded(
             history ^ 0x8EBC_6AF0_9C88_C6E3, ValueDigest(bytes).rawValue ^ 0x5899_65CC_7537_4CC3)
+    }
+
+    /// Records in the state that a directory which was sharded as a standby still needs the member's cached outputs.
+    ///
+    /// A standby is not offered them, and ``awaitsCachedOutputs`` does not survive a restore. Such a directory has no
+    /// history, because no logged command has enabled sharding in it.
+    func awaitRetryRecordsAfterPromotion() {
+        guard slots.group == .directory, history == 0 else { return }
+        (awaitsCachedOutputs, slots.lacksRetryRecords) = (false, true)
+        Array("promotion".utf8).withView { record($0) }
     }
 
     var digest: UInt64 {
