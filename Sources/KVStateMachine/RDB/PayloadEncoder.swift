@@ -13,6 +13,8 @@ final class PayloadEncoder {
     private var collection: (encoder: any CollectionEncoder, elements: Elements)?
     /// The rest of a long string, which has yet to go into `output`.
     private var long: ArraySlice<UInt8> = []
+    /// The size of the long elements so far. Only they may take the payload beyond ``KVStore/maximumReplyBytes``.
+    private var longBytes: Int = 0
     private let semantics: Semantics
 
     init(_ entry: Entry, at now: Int64, lead: Int64 = 0, _ semantics: Semantics = .current)
@@ -73,6 +75,10 @@ final class PayloadEncoder {
 
     private var byteCount: Int { takenCount + output.count }
 
+    private var maximumBytes: Int {
+        min(semantics.maximumReplyBytes, KVStore.maximumReplyBytes + longBytes)
+    }
+
     /// - Returns: The reply, once it is complete.
     func proceed(_ steps: inout Int) -> KVReply? {
         while !long.isEmpty {
@@ -82,8 +88,8 @@ final class PayloadEncoder {
             if long.isEmpty { output.endPayload() }
         }
         while let (encoder, elements) = collection {
-            guard byteCount <= semantics.maximumReplyBytes else {
-                return .error(semantics.replyTooLarge)
+            guard byteCount <= maximumBytes else {
+                return .error(longBytes > 0 ? semantics.replyTooLarge : .replyTooLarge)
             }
             guard steps > 0 else { return nil }
             switch encoder.need {
@@ -109,12 +115,13 @@ final class PayloadEncoder {
         part.visit(first..<Int.max) { element in
             encoder.take(element, to: &output)
             next.move(past: element)
+            if element.bytes.count > LongValues.threshold { longBytes += element.bytes.count }
             // The fields of a stream entry are copied one by one.
             let bytesPerStep: Int =
                 elements.type.layout == .orderedPairs ? 64 : Semantics.bytesPerStep
             steps -= 1 + element.bytes.count / bytesPerStep
             return steps > 0 && encoder.need == .element(next)
-                && byteCount <= semantics.maximumReplyBytes
+                && byteCount <= maximumBytes
         }
     }
 

@@ -129,7 +129,7 @@ extension KVAnswer {
     ) -> KVAnswer {
         var found: [KVReply] = []
         var left = places
-        var room = semantics.maximumReplyBytes
+        var size: ReplyBudget = ReplyBudget(semantics)
         return .inParts(in: keyspace) { _, steps in
             while !left.isEmpty, found.count < most {
                 guard steps > 0 else { return nil }
@@ -139,14 +139,14 @@ extension KVAnswer {
                     next += 1
                     if let reply = body(element) {
                         let bytes = reply.valueBytes
-                        room -= bytes + KVReply.overhead
+                        size.add(bytes + KVReply.overhead)
                         byteSteps += semantics.steps(forBytes: bytes)
                         found.append(reply)
                     }
-                    return found.count < most && room >= 0 && byteSteps < steps
+                    return found.count < most && size.excess == nil && byteSteps < steps
                 }
                 steps -= (end - left.lowerBound) * stepsEach + byteSteps
-                guard room >= 0 else { return .reply(.error(semantics.replyTooLarge)) }
+                if let error = size.excess { return .reply(.error(error)) }
                 left = next..<left.upperBound
             }
             return .reply(finish(found))

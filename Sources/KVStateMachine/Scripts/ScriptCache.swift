@@ -90,7 +90,7 @@ struct ScriptCache: Sendable {
     /// Under ``StoreFeature/keptScripts``, call it before ``add(_:text:)``.
     mutating func trackOrigins() {
         guard !exchange(&tracksOrigins, with: true) else { return }
-        for (name, script) in scriptOfName {  // unordered: they are kept in the order of their names
+        for (name, script) in scriptOfName {  // unordered: `kept` sorts them
             kept.insert(script.text, named: name)
         }
     }

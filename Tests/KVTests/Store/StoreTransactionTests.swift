@@ -101,11 +101,11 @@ import Testing
         let isRight =
             kv.apply(command)
             == .array([.bytes(value), .integer(1), .bytes(value), refusal, .integer(2)])
-        // Outside the log, the limit is that of the newest version.
-        let reads = try Self.transaction("MGET" + String(repeating: " k", count: 19), "STRLEN k")
+        // Outside the log, the newest version applies. It allows a longer reply only for long values.
+        let reads = try Self.transaction("MGET k k k", "STRLEN k")
         let isRightBesideTheLog =
             kv.store.answer(reads)
-            == .array([.error(.replyExceeds(576 << 20)), .integer(Int64(value.count))])
+            == .array([.error(.replyTooLarge), .integer(Int64(value.count))])
         #expect(isRight && isRightBesideTheLog)
     }
 

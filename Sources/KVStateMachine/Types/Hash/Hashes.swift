@@ -36,13 +36,11 @@ enum HashCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let fields: HashFields = try keyspace.fields(of: call.key())
             var answers: [KVAnswer] = []
-            var bytes = 0
+            var size: ReplyBudget = ReplyBudget(keyspace.semantics(of: call))
             while !call.isEmpty {
                 let answer = fields.value(of: call.next())
-                bytes += answer.valueBytes
-                guard bytes <= keyspace.semantics(of: call).maximumReplyBytes else {
-                    throw keyspace.semantics(of: call).replyTooLarge
-                }
+                size.add(answer.valueBytes)
+                if let error = size.excess { throw error }
                 answers.append(answer)
             }
             return .array(answers)

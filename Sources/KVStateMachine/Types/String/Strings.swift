@@ -133,16 +133,14 @@ extension StringCommands {
         throws(KVError) -> KVAnswer
     {
         var answers: [KVAnswer] = []
-        var bytes = 0
+        var size: ReplyBudget = ReplyBudget(keyspace.semantics(of: call))
         while !call.isEmpty {
             guard let entry = keyspace.entry(of: call.key()), entry.isString else {
                 answers.append(.reply(.null))
                 continue
             }
-            bytes += entry.valueLength
-            guard bytes <= keyspace.semantics(of: call).maximumReplyBytes else {
-                throw keyspace.semantics(of: call).replyTooLarge
-            }
+            size.add(entry.valueLength)
+            if let error = size.excess { throw error }
             answers.append(.value(entry.value))
         }
         return .array(answers)

@@ -45,7 +45,7 @@ final class LongRead {
     // For `keys`: the position of the next key, and the result if it is a sum.
     private var position = 0
     private var sum: Int64 = 0
-    private var valueBytes = 0
+    private var size: ReplyBudget
     /// The stage to return to, while a slice of keys with a large value is encoded.
     private var pausedKeys: Stage?
     private let maximumBytes: Int
@@ -56,6 +56,7 @@ final class LongRead {
 
     init(_ stage: Stage, _ ticket: Ticket, _ spooler: ReplySpooler?, maximumBytes: Int) {
         self.maximumBytes = maximumBytes
+        size = ReplyBudget(maximumBytes: maximumBytes)
         self.stage = stage
         self.ticket = ticket
         writer = ReplyWriter(version: ticket.version)
@@ -259,9 +260,10 @@ final class LongRead {
         switch answer {
         case .array(let answers):
             count(answers.count)
-            let before: Int = valueBytes
-            for case .value(let value) in answers { valueBytes += value.count }
-            guard valueBytes <= maximumBytes else { return .replyExceeds(maximumBytes) }
+            let before: Int = size.byteCount
+            for case .value(let value) in answers { size.add(value.count) }
+            if let error = size.excess { return error }
+            let valueBytes: Int = size.byteCount
             // Growing later would copy all of it in one step.
             if valueBytes > KVStore.maximumValueBytes { encoded.reserveCapacity(maximumBytes) }
             if valueBytes - before > KVStore.maximumValueBytes {
