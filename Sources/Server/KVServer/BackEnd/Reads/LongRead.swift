@@ -66,6 +66,9 @@ final class LongRead {
     /// True if its lookups are keyspace hits and misses. Those of other stages were counted when the read began.
     var countsLookups: Bool { if case .keys = stage { true } else { false } }
 
+    /// True while values that a slice of keys has found are encoded in later slices, so their entries must stay as they are.
+    var holdsFoundValues: Bool { pausedKeys != nil }
+
     /// True once the answer is known, so the read only gets smaller.
     var isComputed: Bool {
         switch stage {

@@ -180,6 +180,8 @@ final class RunningRead {
             return !isRefused
         }
         if work.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
+        // Frozen keys that have not changed are the live store's entries, which the next write or eviction may free.
+        if frozen != nil, work.holdsFoundValues { return outdated() }
         switch result {
         case nil: return isRefused && !isDetached ? .failure(.noRoomForAnswer) : nil
         case .success(let reply): return .reply(reply)
