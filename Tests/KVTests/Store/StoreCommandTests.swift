@@ -148,8 +148,8 @@ import Testing
         let large = [UInt8](repeating: 1, count: 30 << 20)
         try kv.run("SET k", large)
         #expect(
-            try kv.ask("MGET" + String(repeating: " k", count: 20)).text
-                == "TOOLARGE reply exceeds the limit of 603979776 bytes; request fewer elements")
+            try kv.ask("MGET k k k").text
+                == "TOOLARGE reply exceeds the limit of 67108864 bytes; request fewer elements")
     }
 }
 

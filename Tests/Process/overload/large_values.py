@@ -9,7 +9,7 @@
 # mode = "both"
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "it starts its own sharded cluster"
-# arguments.nightly = "follower routes limit"
+# arguments.nightly = "follower routes limit overwritten"
 # arguments.release = ""
 
 import http.client
@@ -186,7 +186,24 @@ def tls(value, options):
             expect(client.get("k") == value, "GET returns another value")
 
 
-CHECKS = [follower, routes, limit, commands, forwarded, concurrent, tls]
+def overwritten(value, options):
+    """An MGET of very many keys returns a large value whole, although a client deletes it."""
+    keys = [f"missing{number}" for number in range(20_000)] + ["large"]
+    with Cluster(1) as cluster:
+        configure(cluster, options)
+        member = cluster.start(TIMEOUT).members[0]
+        with member.connect(TIMEOUT) as reader, member.connect(TIMEOUT) as writer:
+            for pings in range(0, 60, 10):
+                writer.call("SET", "large", value)
+                reader.send("MGET", *keys)
+                # The deletion arrives at a different point of the read in each round.
+                for _ in range(pings):
+                    writer.call("PING")
+                writer.call("DEL", "large")
+                expect(reader.receive()[-1] in (value, None), "MGET returns another value")
+
+
+CHECKS = [follower, routes, limit, commands, forwarded, concurrent, tls, overwritten]
 
 
 def body(options):
