@@ -39,6 +39,7 @@ from cluster import IO_THREADS, binary, expect
 from compare_load import BULLMQ, OTHER_WORKLOADS, READS_UNDER_WRITES, Method, Workload
 from compare_report import COMPARED, PLOT, Results, markdown, paired_tables
 from delayed_links import idle_round_trip_ms, milliseconds
+from generated_figures import rewrite, split_page
 from script import plural, run, say, target
 
 WORKLOADS = [
@@ -60,7 +61,6 @@ DELAYED = ("kvd", "follower", "baseline-kvd", "baseline-follower", "waitaof")
 #: Without --delay, these systems run only if --system names them.
 OPTIONAL = ("follower", "secret", "baseline-follower", "waitaof")
 PAGE = environment.REPOSITORY / "docs/benchmarks.md"
-BEGIN, END = "<!-- compare.py: begin -->\n", "<!-- compare.py: end -->\n"
 
 Start = Callable[[], AbstractContextManager[systems.System]]
 
@@ -199,14 +199,6 @@ def report_delayed_targets(results: Results) -> None:
             target(ratio >= 1.25, f"{workload}, {name}: {figure} (at least 1.25)")
 
 
-def split_page() -> tuple[str, str]:
-    """The text of the benchmarks page before and after the generated sections."""
-    before, _, rest = PAGE.read_text().partition(BEGIN)
-    _, end, after = rest.partition(END)
-    expect(end, f"{PAGE} lacks the lines {BEGIN.strip()} and {END.strip()}")
-    return before + BEGIN, END + after
-
-
 def body(options: argparse.Namespace) -> None:
     # Systems without a setting of their own show kvd's default.
     os.environ.pop(IO_THREADS, None)
@@ -214,7 +206,7 @@ def body(options: argparse.Namespace) -> None:
     expect(is_even, f"--jobs {options.jobs} must be a positive multiple of {BULLMQ.connections}")
     if options.update_docs:
         expect(not options.delay, "--update-docs writes the figures for loopback; omit --delay")
-        split_page()
+        split_page(PAGE, "compare.py")
     results = measure(options)
     tables, plot = markdown(results, describe_method(options)), compare_plot.svg(results)
     say(f"\n{tables}")
@@ -222,8 +214,7 @@ def body(options: argparse.Namespace) -> None:
     if options.plot:
         options.plot.write_text(plot)
     if options.update_docs:
-        before, after = split_page()
-        PAGE.write_text(f"{before}\n{tables}\n{after}")
+        rewrite(PAGE, "compare.py", tables)
         (PAGE.parent / PLOT).write_text(plot)
     if options.delay:
         report_delayed_targets(results)

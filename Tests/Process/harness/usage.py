@@ -15,6 +15,31 @@ def cpu_seconds(pid: int) -> float:
     return time.clock_gettime((~pid << 3) | 2)
 
 
+def settled_cpu_seconds(pid: int) -> float:
+    """The CPU time of a process, once none of its threads runs or waits for a core or the disk.
+
+    This includes work that continues after a reply. It is also exact, whereas the kernel adds the
+    time of a running thread only at each tick.
+    """
+    while True:
+        before = cpu_seconds(pid)
+        if not _has_busy_thread(pid) and cpu_seconds(pid) == before:
+            return before
+        time.sleep(0.0002)
+
+
+def _has_busy_thread(pid: int) -> bool:
+    for task in os.listdir(f"/proc/{pid}/task"):
+        # A thread may exit while the directory is read.
+        with (
+            suppress(FileNotFoundError, ProcessLookupError),
+            open(f"/proc/{pid}/task/{task}/stat", "rb", buffering=0) as stat,
+        ):
+            if stat.read(100).rpartition(b") ")[2][:1] in (b"R", b"D"):
+                return True
+    return False
+
+
 def user_seconds(pid: int) -> float:
     """The CPU time that a process has spent outside the kernel."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
