@@ -88,6 +88,7 @@ let base: [Target] = [
     .systemLibrary(name: "CSwiftRaftChecksum", path: "Sources/Base/C/Checksum"),
     // Separate, because its POSIX headers must not become visible in the framework.
     .systemLibrary(name: "CSwiftRaftPages", path: "Sources/Base/C/Pages"),
+    .systemLibrary(name: "CSwiftRaftBitmaps", path: "Sources/Base/C/Bitmaps"),
     module(
         "SwiftRaftPlatform", in: "Base/Platform", uses: ["CSwiftRaftLinux"], common + unchecked,
         exclude: ["CLinux"]),
@@ -142,7 +143,7 @@ let store: [Target] = [
         "KVStateMachine",
         uses: [
             "Raft", "SwiftRaftLua", "SwiftRaftDocuments", "SwiftRaftSearch", "SwiftRaftRDB",
-            "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftNumerics",
+            "CSwiftRaftBitmaps", "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftNumerics",
         ], strict + unchecked + profiled),
     module(
         "KVClient",

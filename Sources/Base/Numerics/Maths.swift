@@ -5,6 +5,8 @@
 /// The system's differ from one version to the next. These are made of additions, multiplications
 /// and divisions, which IEEE 754 defines to the bit, with twice the digits of a double on the way;
 /// so what is rounded in the end is right but for one case in billions.
+///
+/// Angles first try a shortcut from `Maths+Shortcuts.swift`, which returns either the same result or none.
 package enum Maths {
     /// A number as the sum of two doubles, of which the second is what the first leaves out.
     struct Precise {
@@ -148,14 +150,14 @@ package enum Maths {
 
     // MARK: Angles
 
-    package static func sin(_ x: Double) -> Double { turn(x).sine.value }
-    package static func cos(_ x: Double) -> Double { turn(x).cosine.value }
+    package static func sin(_ x: Double) -> Double { quickSine(x) ?? turn(x).sine.value }
+    package static func cos(_ x: Double) -> Double { quickCosine(x) ?? turn(x).cosine.value }
     package static func tan(_ x: Double) -> Double {
         let (sine, cosine) = turn(x)
         return (sine / cosine).value
     }
 
-    private static func turn(_ x: Double) -> (sine: Precise, cosine: Precise) {
+    static func turn(_ x: Double) -> (sine: Precise, cosine: Precise) {
         guard abs(x) < 0x1p52 else { return (Precise(high: .nan), Precise(high: .nan)) }
         let quarters = (x / Precise.halfPi.high).rounded()
         let angle =
@@ -194,9 +196,23 @@ package enum Maths {
     private static func angle(_ y: Double, _ x: Double, _ sign: Double) -> Double {
         let (y, width) = (abs(y), abs(x))
         let isSteep = y > width
-        var ratio =
+        let ratio =
             isSteep
             ? Precise(high: width) / Precise(high: y) : Precise(high: y) / Precise(high: width)
+        func unfolded(_ angle: Precise) -> Precise {
+            let angle: Precise = isSteep ? Precise.halfPi - angle : angle
+            return x < 0 ? Precise.halfPi + Precise.halfPi - angle : angle
+        }
+        let quick: Precise? = roughArctangent(ratio).map(unfolded)
+        let angle: Double =
+            quick.flatMap { $0.certainValue(relativeTo: $0.high) }
+            ?? unfolded(arctangent(ratio)).value
+        return sign < 0 ? -angle : angle
+    }
+
+    /// - Parameter ratio: From 0 to 1.
+    static func arctangent(_ ratio: Precise) -> Precise {
+        var ratio: Precise = ratio
         // Half the angle three times, and the series is short.
         for _ in 0..<3 { ratio = ratio / (Precise.one + (Precise.one + ratio * ratio).squareRoot) }
         let square = -(ratio * ratio)
@@ -204,10 +220,7 @@ package enum Maths {
         for divisor in stride(from: 35.0, to: 0, by: -2) {
             sum = Precise.one / Precise(high: divisor) + square * sum
         }
-        var angle = ratio * sum * Precise(high: 8)
-        if isSteep { angle = Precise.halfPi - angle }
-        if x < 0 { angle = Precise.halfPi + Precise.halfPi - angle }
-        return sign < 0 ? -angle.value : angle.value
+        return ratio * sum * Precise(high: 8)
     }
 
     package static func asin(_ x: Double) -> Double {

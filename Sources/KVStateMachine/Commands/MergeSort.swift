@@ -6,8 +6,12 @@ struct MergeSort<Item> {
     var items: [Item] = []
     /// The length of the runs that are already sorted.
     private var width = 1
+    /// The target of the current round, of which the first `mergedCount` items are valid.
     private var merged: [Item] = []
-    // The next index in each of the two runs that are being merged.
+    private var mergedCount: Int = 0
+    /// The index of the first of the two runs that are being merged.
+    private var start: Int = 0
+    // The next index in each of these runs.
     private var (left, right) = (0, 1)
 
     /// Takes one step for each item in each round.
@@ -16,30 +20,45 @@ struct MergeSort<Item> {
     mutating func proceed(_ steps: inout Int, by comes: (Item, Item, inout Int) -> Bool) -> Bool {
         merged.reserveCapacity(items.count)
         while width < items.count {
-            let start = merged.count
-            let firstEnd = min(start / (2 * width) * 2 * width + width, items.count)
-            let secondEnd = min(firstEnd + width, items.count)
-            while left < firstEnd || right < secondEnd {
-                guard steps > 0 else { return false }
-                assert(WorkProbe.note())
-                steps -= 1
-                if left == firstEnd || right < secondEnd && comes(items[right], items[left], &steps)
-                {
-                    merged.append(items[right])
-                    right += 1
-                } else {
-                    merged.append(items[left])
-                    left += 1
-                }
-            }
-            if secondEnd == items.count {
-                swap(&items, &merged)
-                merged.removeAll(keepingCapacity: true)
-                width *= 2
-            }
-            left = merged.count
-            right = min(left + width, items.count)
+            // The first round appends, so that no slice has to initialize all of `merged`.
+            let wanted: Int = mergedCount + max(0, min(steps, items.count - mergedCount))
+            if merged.count < wanted { merged += items[merged.count..<wanted] }
+            guard mergeRound(&steps, by: comes) else { return false }
+            swap(&items, &merged)
+            width *= 2
+            (mergedCount, start, left, right) = (0, 0, 0, min(width, items.count))
         }
         return true
+    }
+
+    /// - Returns: Whether the round is complete.
+    @inline(__always)
+    private mutating func mergeRound(_ budget: inout Int, by comes: (Item, Item, inout Int) -> Bool)
+        -> Bool
+    {
+        // Local copies stay in registers.
+        let (items, width): ([Item], Int) = (items, width)
+        var (steps, next, start): (Int, Int, Int) = (budget, mergedCount, start)
+        var (left, right): (Int, Int) = (left, right)
+        var target: MutableSpan<Item> = merged.mutableSpan
+        while next < items.count, steps > 0 {
+            let firstEnd: Int = min(start + width, items.count)
+            let secondEnd: Int = min(firstEnd + width, items.count)
+            while next < secondEnd, steps > 0 {
+                assert(WorkProbe.note())
+                steps -= 1
+                let takesRight: Bool =
+                    left == firstEnd
+                    || right < secondEnd && comes(items[right], items[left], &steps)
+                target[next] = items[takesRight ? right : left]
+                (left, right) = (left &+ (takesRight ? 0 : 1), right &+ (takesRight ? 1 : 0))
+                next &+= 1
+            }
+            if next == secondEnd {
+                (start, left, right) = (next, next, min(next + width, items.count))
+            }
+        }
+        (budget, mergedCount, self.start, self.left, self.right) = (steps, next, start, left, right)
+        return next == items.count
     }
 }

@@ -40,7 +40,7 @@ struct SortOptions {
     }
 
     var namesKeys: Bool {
-        (results + [weight ?? .constant]).contains { if case .key = $0 { true } else { false } }
+        weight?.namesKeys == true || results.contains { $0.namesKeys }
     }
 
     /// The range that `LIMIT` selects from `count` elements.
@@ -72,6 +72,8 @@ enum SortPattern {
             field: arrow.map { Array(rest[($0 + 2)...]) })
     }
 
+    var namesKeys: Bool { if case .key = self { true } else { false } }
+
     /// How many bytes are copied and hashed to find the value of an element.
     func byteCount(for element: ByteView) -> Int {
         guard case .key(let before, let after, let field) = self else { return 0 }
@@ -83,8 +85,14 @@ enum SortPattern {
         case .element: return element
         case .constant: return nil
         case .key(let before, let after, let field):
-            let key = before + element.bytes + after
-            let entry = unsafe key.withUnsafeBytes { unsafe keyspace.entry(of: Key(ByteView($0))) }
+            let count: Int = before.count + element.count + after.count
+            let entry: Entry? = unsafe withUnsafeTemporaryAllocation(byteCount: count, alignment: 1)
+            { key in
+                var end: Int = before.withView { unsafe ElementKey.write($0, to: key, at: 0) }
+                end = unsafe ElementKey.write(element, to: key, at: end)
+                _ = after.withView { unsafe ElementKey.write($0, to: key, at: end) }
+                return keyspace.entry(of: Key(unsafe ByteView(UnsafeRawBufferPointer(key))))
+            }
             guard let entry else { return nil }
             guard let field else { return entry.isString ? entry.value : nil }
             guard entry.type == .hash else { return nil }

@@ -13,6 +13,8 @@ struct SortedElements {
     let options: SortOptions
     let semantics: Semantics
     private let elements: Elements
+    /// The number of elements, which a small collection does not store.
+    private let count: Int
     private let weight: SortPattern?
     private let isSorted: Bool
     private let isAlphabetic: Bool
@@ -44,7 +46,8 @@ struct SortedElements {
         let type = keyspace.entry(of: key)?.type ?? .list
         guard type.descriptor.isSortable else { throw .wrongType }
         elements = try keyspace.elements(of: key, type)
-        weightAllowance = try keyspace.sortLimit.admit(elements.count, of: elements)
+        count = elements.count
+        weightAllowance = try keyspace.sortLimit.admit(count, of: elements)
         self.options = options
         semantics = keyspace.semantics(of: call)
         // As in Redis, a set that would stay unsorted is sorted by its bytes if the result is stored or goes to a
@@ -60,8 +63,8 @@ struct SortedElements {
             isTrial ? nil : keyspace.lookups.frozen?.arena ?? ScratchArena(in: keyspace.allocator)
         (self.arena, isLogged, isTiered) = (arena, call.isLogged, keyspace.isTiered)
         sliceBytes = isTrial || call.turn > 0 ? nil : keyspace.allocator.cache?.commandBytes
-        arena?.count(2 * elements.count * MemoryLayout<Item>.stride)
-        sort.items.reserveCapacity(elements.count)
+        arena?.count(2 * count * MemoryLayout<Item>.stride)
+        sort.items.reserveCapacity(count)
         if !isSorted, semantics.has(.sortedIntegerSets), let integers = IntegerSet(elements) {
             keyspace.lookups.pass(4 * integers.members.count)
             sort.items = integers.members.map { Item(element: arena?.copy($0) ?? $0) }
@@ -76,7 +79,7 @@ struct SortedElements {
     }
 
     private func nextPlaces(_ count: Int) -> Range<Int> {
-        let (all, done): (Range<Int>, Int) = (0..<elements.count, sort.items.count)
+        let (all, done): (Range<Int>, Int) = (0..<self.count, sort.items.count)
         return isReadBackwards
             ? all.dropLast(done).suffix(count) : all.dropFirst(done).prefix(count)
     }
@@ -137,11 +140,11 @@ struct SortedElements {
     private mutating func gather(_ steps: inout Int, in keyspace: borrowing Keyspace)
         throws(KVError)
     {
-        let all = 0..<elements.count
-        while sort.items.count < all.count {
+        while sort.items.count < count {
             guard steps > 0 else { return }
             let part: Range<Int> = nextPlaces(steps)
             var found: [ByteView] = []
+            found.reserveCapacity(part.count)
             elements.visit(part, isReversed: isReadBackwards) {
                 found.append($0.name)
                 return true
@@ -203,6 +206,7 @@ struct SortedElements {
         // Each pattern adds one result for each element, and even an empty result takes memory.
         guard (patterns.count - 1) * places.count * KVReply.overhead <= KVStore.maximumReplyBytes
         else { throw .replyTooLarge }
+        if resultCount == 0 { results.reserveCapacity(min(places.count * patterns.count, 1024)) }
         while resultCount < places.count * patterns.count {
             let (row, column) = resultCount.quotientAndRemainder(dividingBy: patterns.count)
             guard steps > 0 || semantics.lacks(.boundedWork) && column > 0, resultBytes < limit

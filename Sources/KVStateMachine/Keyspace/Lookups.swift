@@ -30,6 +30,7 @@ package final class Lookups {
     /// True if ``recency`` is set. Every read checks this flag, which is cheaper than checking the reference.
     @safe @exclusivity(unchecked) var recordsReads = false
     @safe @exclusivity(unchecked) var accessTimes: AccessTimes = AccessTimes()
+    @safe @exclusivity(unchecked) var estimates: RecentEstimates = RecentEstimates()
     /// Set while a read that combines keys of several groups runs.
     @safe @exclusivity(unchecked) var guests: GuestKeys?
     /// Set while ``FrozenKeys`` are read: finds the keys that have not been copied.

@@ -4,7 +4,7 @@ internal import SwiftRaftRDB
 
 /// Writes one collection in the RDB format. The caller supplies the elements that it asks for, from a tree or from a snapshot file.
 ///
-/// RDB puts counts before elements. So an encoder first asks for all elements in order, and then for those that it writes.
+/// RDB puts counts before elements. So an encoder that lacks them first asks for all elements in order, and then for those that it writes.
 protocol CollectionEncoder: AnyObject {
     var need: EncoderNeed { get }
 
@@ -30,6 +30,8 @@ struct CollectionLayout {
     let mainBytes: Int
     /// The bytes of a hash's ``ExpiringFields``, which come last.
     let expiringBytes: Int
+    /// The number of elements in the main part, if it is known.
+    var count: Int?
 
     var byteCount: Int { mainBytes + expiringBytes }
 
@@ -83,27 +85,30 @@ final class SequenceEncoder: CollectionEncoder {
     private let key: RDBKey?
     private let byteCount: Int
     private var position: ElementPosition = ElementPosition()
-    private var isCounted: Bool = false
+    /// nil during the pass that counts the elements.
+    private var count: Int?
 
-    /// - Parameter byteCount: The bytes of all elements.
-    init(_ type: RDBType, of key: RDBKey?, byteCount: Int) {
-        self.type = type
-        self.key = key
-        self.byteCount = byteCount
+    init(_ type: RDBType, of key: RDBKey?, _ layout: CollectionLayout) {
+        (self.type, self.key) = (type, key)
+        (byteCount, count) = (layout.byteCount, layout.count)
     }
 
     var need: EncoderNeed { position.offset < byteCount ? .element(position) : .nothing }
 
     func take(_ element: Element, to output: inout RDBOutput) {
         position.move(past: element)
-        if isCounted {
-            output.write(string: element.name)
-            if type == .sortedSet2 { output.write(score: element.score) }
-        } else if position.offset >= byteCount {
-            output.beginValue(type, of: key)
-            output.write(count: position.index)
-            (position, isCounted) = (ElementPosition(), true)
+        guard let count else {
+            if position.offset >= byteCount {
+                (self.count, position) = (position.index, ElementPosition())
+            }
+            return
         }
+        if position.index == 1 {
+            output.beginValue(type, of: key)
+            output.write(count: count)
+        }
+        output.write(string: element.name)
+        if type == .sortedSet2 { output.write(score: element.score) }
     }
 
     func proceed(_: inout Int, to _: inout RDBOutput) {}

@@ -42,7 +42,8 @@ final class PayloadEncoder {
         let elements: Elements = entry.elements
         let layout: CollectionLayout = CollectionLayout(
             type: entry.type, mainBytes: elements.byteCount,
-            expiringBytes: elements.expiringFields?.elements.byteCount ?? 0)
+            expiringBytes: elements.expiringFields?.elements.byteCount ?? 0,
+            count: semantics.has(.revisedSteps) ? elements.count : nil)
         collection = (try layout.encoder(of: nil, at: now), elements)
     }
 
@@ -93,7 +94,8 @@ final class PayloadEncoder {
             }
             guard steps > 0 else { return nil }
             switch encoder.need {
-            case .element(let position): feed(encoder, elements, from: position, &steps)
+            case .element(let position):
+                feed(encoder, elements, from: position, to: &output, &steps)
             case .steps: encoder.proceed(&steps, to: &output)
             case .nothing:
                 // Nothing was written, because every field of the hash has expired.
@@ -106,9 +108,10 @@ final class PayloadEncoder {
     }
 
     /// Gives the encoder elements for as long as it needs consecutive ones.
+    /// - Parameter output: An argument, because each read of the property would copy it.
     private func feed(
         _ encoder: any CollectionEncoder, _ elements: Elements, from start: ElementPosition,
-        _ steps: inout Int
+        to output: inout RDBOutput, _ steps: inout Int
     ) {
         let (part, first): (Elements, Int) = Self.place(of: start, in: elements)
         var next: ElementPosition = start
@@ -121,7 +124,7 @@ final class PayloadEncoder {
                 elements.type.layout == .orderedPairs ? 64 : Semantics.bytesPerStep
             steps -= 1 + element.bytes.count / bytesPerStep
             return steps > 0 && encoder.need == .element(next)
-                && byteCount <= maximumBytes
+                && takenCount + output.count <= maximumBytes
         }
     }
 

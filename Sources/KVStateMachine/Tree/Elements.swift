@@ -83,6 +83,10 @@ extension Elements {
         return page.element(at: page.offset(ofElement: place, type), type)
     }
 
+    /// See ``TreeNode/findPage(prefetches:_:)``. A small collection has only one page.
+    @inline(__always)
+    func findPage(_ choose: (TreeNode) -> Int) -> ByteView { root?.findPage(choose) ?? page }
+
     /// The first element; nil if there is none, or if a probe has reached a cold run.
     var first: Element? {
         let page: ByteView = root?.findPage(prefetches: false) { _ in 0 } ?? page

@@ -110,6 +110,8 @@ package enum StoreFeature: Sendable {
     case independentCommands
     /// Every limit of kvd undoes the script or transaction that meets it, and a prepared transaction always commits.
     case atomicLimits
+    /// Faster algorithms change the steps of HyperLogLog and geospatial commands, `ZINTERCARD` and `DUMP`.
+    case revisedSteps
     /// Swapping databases gives their keys new revisions.
     case swapRevisions
     /// Scripts from `SCRIPT LOAD` are never evicted.
@@ -152,6 +154,7 @@ package enum StoreFeature: Sendable {
             .shardedDatabases, .release4Search, .release4JSON, .bloomFilters, .replicaTags,
             .remoteCalls, .logHolds:
             16
+        case .revisedSteps: 17
         case .steadyTTLs, .readTrials, .groupVersions, .release5Commands, .independentCommands,
             .atomicLimits, .swapRevisions, .keptScripts, .allEvictionPolicies, .largeValues:
             17

@@ -72,6 +72,28 @@ struct SearchStreamingTests {
         #expect(try kv.show("FT.SEARCH i * NOCONTENT SORTBY t DESC LIMIT 0 1") == "(3 c)")
     }
 
+    @Test
+    func
+        `texts that share a long start are sorted without their documents, at the same estimated memory`()
+        throws
+    {
+        let (alike, distinct) = (try filled(0), try filled(0))
+        let start = String(repeating: "x", count: 99)
+        for number in 100..<140 {
+            try alike.run("HSET \(number) t \(start)\(number)")
+            try distinct.run("HSET \(number) t \(number)\(start)")
+        }
+        let query = "FT.SEARCH i * NOCONTENT SORTBY t DESC LIMIT 0 2"
+        #expect(try cost(of: query.words, on: alike).documents <= 4)
+        #expect(try alike.ask(query) == distinct.ask(query))
+        #expect(try alike.show(query) == "(40 139 138)")
+        let recordBytes = try [alike, distinct].map { kv in
+            try #require(kv.store.search.index(of: kv.store.search.catalog.definitions[0])).contents
+                .recordBytes
+        }
+        #expect(recordBytes[0] == recordBytes[1])
+    }
+
     @Test func `WITHCOUNT counts the rows before the limit`() throws {
         let kv = try filled(30)
         #expect(try kv.show("FT.AGGREGATE i * WITHCOUNT LIMIT 0 0") == "(30)")

@@ -45,7 +45,8 @@ struct SortKey {
         case .text(let field, _):
             let section: Section = record[field]
             guard !section.body.isEmpty else { return .null }
-            guard !section.isSortTextCut else { return nil }
+            // The steps of a replicated query must not depend on what this member's record has kept.
+            if meter.isReplicated ? section.mayCutSortText : section.isSortTextCut { return nil }
             let text: [UInt8] =
                 section.sortText?.array
                 ?? section.terms.first.map { index.fields[field].vocabulary.terms[$0] } ?? []

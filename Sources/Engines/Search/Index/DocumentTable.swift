@@ -66,7 +66,7 @@ final class DocumentTable {
     private func estimate(_ record: Record) -> Int {
         kinds.indices.reduce(35 + record.key.count + kinds.count) { sum, field in
             let section: Section = record[field]
-            let bytes: Int = sum + section.bytes.count
+            let bytes: Int = sum + section.leastByteCount
             guard !section.body.isEmpty else { return bytes }
             return switch kinds[field] {
             case .text, .tag: bytes - section.body.count + 3 + 2 * section.terms.count

@@ -19,6 +19,7 @@ final class FieldIndex {
     /// The documents by the ``Swift/Double/orderKey`` of their numbers or latitudes.
     var numbers: SortedPairs = SortedPairs()
     let vectors: CompactVectors?
+    var prefixes: SeenPrefixes
 
     // These cover the terms of visible documents.
     private(set) var termCount: Int = 0
@@ -26,6 +27,7 @@ final class FieldIndex {
 
     init(_ field: Field, _ hash: KeyedHash) {
         vocabulary = Vocabulary(isStemmed: field.isText && !field.flags.contains(.noStem), hash)
+        prefixes = SeenPrefixes(hash)
         vectors = if case .vector(let format) = field.kind { CompactVectors(format) } else { nil }
     }
 

@@ -20,15 +20,15 @@ struct Section {
         var original: [UInt8]?
         /// nil if `SORTBY` uses the first tag.
         var sortText: [UInt8]?
-        /// True if that is only the start of the text, whose rest `SORTBY` reads from the document.
-        var isSortTextCut: Bool = false
+        /// True if ``SeenPrefixes`` may cut that text. `SORTBY` then reads the rest from the document.
+        var mayCutSortText: Bool = false
 
         func write(to bytes: inout [UInt8]) {
             var flags: UInt8 = isVerbatim ? 1 : 0
             if digest != nil { flags |= 2 }
             if original != nil { flags |= 4 }
             if sortText != nil { flags |= 8 }
-            if isSortTextCut { flags |= 16 }
+            if mayCutSortText { flags |= 16 }
             bytes.append(flags)
             if let digest { bytes.append(bitsOf: digest) }
             if let original { bytes.append(counted: original) }
@@ -54,7 +54,15 @@ struct Section {
         body = bytes[offset..<bytes.count]
     }
 
-    var isSortTextCut: Bool { !bytes.isEmpty && bytes.load(UInt8.self, at: 0) & 16 != 0 }
+    var mayCutSortText: Bool { !bytes.isEmpty && bytes.load(UInt8.self, at: 0) & 16 != 0 }
+    var isSortTextCut: Bool { mayCutSortText && sortText?.count ?? 0 <= SeenPrefixes.longest }
+
+    /// The size that the section would have with the shortest sort text, which is the same on all members.
+    var leastByteCount: Int {
+        guard mayCutSortText, let count = sortText?.count else { return bytes.count }
+        return bytes.count - (count + count.varintLength) + (SeenPrefixes.shortest + 1)
+    }
+
     var terms: TermSequence { TermSequence(body) }
     var numberCount: Int { body.count / 8 }
     var vectorRow: Int? { body.isEmpty ? nil : Int(body.load(UInt32.self, at: 0)) }

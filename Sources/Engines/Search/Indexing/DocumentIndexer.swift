@@ -79,7 +79,11 @@ final class DocumentIndexer {
             guard !new.isUnchanged || change.wasVisible != change.isVisible else { break }
             guard terms.replace(old.terms, by: new, field: field, fields[field], change, &budget)
             else { return false }
-            new.header?.write(to: &parts)
+            var header: Section.Header? = new.header
+            if header?.mayCutSortText == true, let text = header?.sortText {
+                header?.sortText = fields[field].prefixes.distinctStart(of: text)
+            }
+            header?.write(to: &parts)
             terms.finish(appendingTo: &parts)
         case .numeric, .geo:
             guard !new.isUnchanged else { break }

@@ -27,7 +27,7 @@ struct FieldReader {
 
     /// Up to this length, a record keeps a tag's or a number's spelling. Longer values get a digest.
     private static var shortValue: Int { 32 }
-    /// Of a longer text, a record keeps only the start for `SORTBY`, unless it is `SORTABLE`.
+    /// Of a longer text, a record may keep only the start for `SORTBY`, unless it is `SORTABLE`.
     private static var shortText: Int { 64 }
 
     init(_ content: Content, for index: SearchIndex) {
@@ -152,11 +152,10 @@ struct FieldReader {
             value.texts = texts
             if field.sortBytes > 0 {
                 let text: [UInt8] = field.sortText(of: first, index.rules)
-                let isCut: Bool =
+                value.header?.sortText = text
+                value.header?.mayCutSortText =
                     index.rules == .current && returnsFirst && text.count > Self.shortText
                     && !field.flags.contains(.sortable)
-                value.header?.sortText = isCut ? Array(text.prefix(4)) : text
-                value.header?.isSortTextCut = isCut
             }
             guard field.isTag, returnsFirst else { return }
             var offset: Int = 0

@@ -92,11 +92,15 @@ extension ExpiringFields {
         }
     }
 
-    /// Adds a field that is not in the tree.
+    /// Adds a field, or replaces one that has the deadline `old`.
     /// - Parameters:
     ///   - name: The name and the value must not point into the tree.
     ///   - deadline: Must be positive.
-    static func add(_ name: ByteView, _ value: ByteView, deadline: Int64, to tree: PackedTree) {
+    static func add(
+        _ name: ByteView, _ value: ByteView, deadline: Int64, replacing old: Int64? = nil,
+        to tree: PackedTree
+    ) {
+        if let old, old != deadline { withDeadlineKey(old, name) { _ = tree.remove($0) } }
         withDeadlineKey(deadline, name) { key in
             tree.put(key, value)
             withNameKey(name) { _ = tree.put($0, key[0..<deadlineBytes]) }

@@ -28,12 +28,14 @@ struct HashEditor {
 
     private func setWithExpiry(_ name: ByteView, _ value: ByteView, deadline: Int64?) -> Bool {
         let old: Int64? = tree.elements.expiringFields?.deadline(of: name)
-        if let old { removeExpiring(name, deadline: old) }
+        if let old, deadline ?? now <= now { removeExpiring(name, deadline: old) }
         let wasExpiring: Bool = old.map { $0 > now } ?? false
         guard let deadline else { return putPersistent(name, value) && !wasExpiring }
         let wasPersistent: Bool = old == nil && removePersistent(name)
         if deadline > now {
-            tree.changeSecondary { ExpiringFields.add(name, value, deadline: deadline, to: $0) }
+            tree.changeSecondary {
+                ExpiringFields.add(name, value, deadline: deadline, replacing: old, to: $0)
+            }
         }
         return !wasExpiring && !wasPersistent
     }

@@ -120,12 +120,12 @@ extension FieldExpiryCommands {
                 while steps > 0, !call.isEmpty {
                     let name: ByteView = call.next()
                     steps -= 4 + 4 * name.count / Semantics.bytesPerStep
-                    let field: HashField? = fields.find(name)
-                    let time: Int64? = field?.deadline.map { deadline in
+                    let field: (exists: Bool, deadline: Int64?) = fields.expiry(of: name)
+                    let time: Int64? = field.deadline.map { deadline in
                         let milliseconds: Int64 = max(0, deadline.shifted(by: -start))
                         return milliseconds / factor + (milliseconds % factor > 0 ? 1 : 0)
                     }
-                    replies.append(.integer(time ?? (field == nil ? -2 : -1)))
+                    replies.append(.integer(time ?? (field.exists ? -1 : -2)))
                 }
             }
             return names.isEmpty ? .reply(.array(replies)) : nil
@@ -133,7 +133,9 @@ extension FieldExpiryCommands {
             keyspace.prepareSlice(reading: fields.persistent) {
                 var next: KeptArguments = names
                 next.take { call in
-                    for _ in 0...steps / 4 where !call.isEmpty { _ = fields.find(call.next()) }
+                    for _ in 0...steps / 4 where !call.isEmpty {
+                        _ = fields.expiry(of: call.next())
+                    }
                 }
             }
         }

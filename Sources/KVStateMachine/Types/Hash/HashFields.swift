@@ -61,6 +61,14 @@ struct HashFields {
         return persistent.expiringFields?.find(name, at: now)
     }
 
+    /// Whether a field exists, and when it expires. It saves the search for the value.
+    func expiry(of name: ByteView) -> (exists: Bool, deadline: Int64?) {
+        guard let deadline = persistent.expiringFields?.deadline(of: name) else {
+            return (persistent.find(name) != nil, nil)
+        }
+        return deadline > now ? (true, deadline) : (false, nil)
+    }
+
     /// The field at an index below ``count``, as an element whose name and value are those of the field.
     /// - Complexity: O(log n).
     func element(at index: Int) -> Element {

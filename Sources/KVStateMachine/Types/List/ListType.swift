@@ -11,7 +11,7 @@ extension TypeDescriptor {
         .list, name: "list", commands: ListCommands.all + ListPopCommands.all,
         encoding: { _, _, _ in "quicklist" },
         rdb: RDBCodec { key, layout, _ in
-            SequenceEncoder(.list, of: key, byteCount: layout.byteCount)
+            SequenceEncoder(.list, of: key, layout)
         } restorer: { first, allocator in
             if case .listItem = first { ListRestorer(allocator) } else { nil }
         }, isSortable: true)

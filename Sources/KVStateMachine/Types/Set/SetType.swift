@@ -17,7 +17,7 @@ extension TypeDescriptor {
             return isIntset ? "intset" : "hashtable"
         },
         rdb: RDBCodec { key, layout, _ in
-            SequenceEncoder(.set, of: key, byteCount: layout.byteCount)
+            SequenceEncoder(.set, of: key, layout)
         } restorer: { first, allocator in
             if case .setMember = first { SetRestorer(allocator) } else { nil }
         }, isSortable: true)

@@ -37,11 +37,17 @@ struct Combination {
         }
 
         /// - Returns: NaN for infinity times 0.
-        fileprivate func score(of member: ByteView) -> Double? {
+        fileprivate func score(of member: ByteView, _ cursor: inout MemberCursor) -> Double? {
             if elements.type == .set {
-                return elements.find(member) == nil ? nil : Aggregate.number(weight)
+                return cursor.find(member, in: elements) == nil ? nil : Aggregate.number(weight)
             }
-            return elements.score(of: member).map { usesScores ? weight * $0 : weight }
+            let score: Double?
+            if let index = elements.byHash {
+                score = cursor.find(member, in: index)?.score
+            } else {
+                score = elements.score(of: member)
+            }
+            return score.map { usesScores ? weight * $0 : weight }
         }
 
         /// About how many steps it takes to look up each of its members once.
@@ -57,12 +63,21 @@ struct Combination {
         case subtract
     }
 
+    /// One for each input after the first. The last one serves all further inputs, and so starts again each time.
+    private typealias Cursors = InlineArray<4, MemberCursor>
+
     /// The maximum number of members in all inputs together. A command can name the same key many times.
     static let mostMembers = 1 << 24
 
     let result: PackedTree
     /// The work ends early when the result has this many members.
-    var limit = Int.max
+    private var limit = Int.max
+    /// The number of members so far, if only that is needed. ``result`` then stays empty.
+    private var tally: Int?
+    /// The first members of a sorted set, until they move into ``result``.
+    private var pending: PendingScores?
+    /// An upper bound on the members of the result, until the first slice creates ``pending``.
+    private var expectedCount: Int?
 
     private let operation: Operation
     private let aggregate: Aggregate
@@ -71,7 +86,7 @@ struct Combination {
     private let inputs: [Input]
     /// How many lookups one change of the result is charged as.
     ///
-    /// It is higher for a read, because scripts are charged less for the steps of reads.
+    /// It is higher for a logged read, because scripts are charged less for the steps of reads.
     private let changeWeight: Int
     // The current member: its input, its index in that input, the next input to look it up in, and its score so far.
     private var source = 0
@@ -121,7 +136,10 @@ struct Combination {
             throw .inputsTooLarge
         }
         result = PackedTree(type, in: allocator)
-        changeWeight = call.command.kind == .read ? 8 : 1
+        if type == .sortedSet, method != .subtract {
+            expectedCount = method == .merge ? all : inputs[0].steps
+        }
+        changeWeight = call.command.kind == .read && call.isLogged ? 8 : 1
         (self.operation, self.aggregate) = (operation, aggregate)
         (self.inputs, self.semantics) = (inputs, semantics)
         pinned = allocator.isTiered ? PinnedValues(inputs.lazy.map(\.elements)) : .all
@@ -145,13 +163,21 @@ struct Combination {
 
     /// - Returns: Whether the result is complete.
     mutating func proceed(_ steps: inout Int) -> Bool {
+        if steps > 0, !isTrial, let count = expectedCount.take() {
+            pending = PendingScores(expecting: count, sliceSteps: steps)
+        }
+        // A cursor must not outlive its slice, after which its page may be evicted.
+        var cursors: Cursors = Cursors(repeating: MemberCursor())
         while source < (method == .filter ? 1 : inputs.count) {
             let input = inputs[source]
-            if isTrial {
-                input.elements.require(place..<place + steps + 1, from: .first, steps: steps)
-            }
-            input.elements.visit(place..<Int.max) { member in
-                guard steps > 0, !isFull, take(member, of: input, &steps) else { return false }
+            // In the order of their hashes, each lookup in another input continues from the previous one.
+            let isByHash: Bool = method == .filter && semantics.has(.revisedSteps)
+            let members: Elements = (isByHash ? input.elements.byHash : nil) ?? input.elements
+            if isTrial { members.require(place..<place + steps + 1, from: .first, steps: steps) }
+            members.visit(place..<Int.max) { member in
+                guard steps > 0, !isFull, take(member, of: input, &cursors, &steps) else {
+                    return false
+                }
                 (place, probe) = (place + 1, 1)
                 return true
             }
@@ -159,13 +185,16 @@ struct Combination {
             guard steps > 0 else { return false }
             (source, place) = (source + 1, 0)
         }
+        if !isTrial { pending.take()?.move(to: result) }
         return true
     }
 
-    private var isFull: Bool { semantics.has(.boundedWork) && result.count >= limit }
+    private var isFull: Bool { semantics.has(.boundedWork) && tally ?? 0 >= limit }
 
     /// - Returns: False if the steps ran out before the member was done.
-    private mutating func take(_ member: Element, of input: Input, _ steps: inout Int) -> Bool {
+    private mutating func take(
+        _ member: Element, of input: Input, _ cursors: inout Cursors, _ steps: inout Int
+    ) -> Bool {
         let name = member.name
         let price = semantics.lacks(.boundedWork) ? 0 : 1 + semantics.steps(forBytes: name.count)
         if semantics.lacks(.boundedWork) {
@@ -175,7 +204,9 @@ struct Combination {
         while method == .filter, probe < inputs.count {
             guard steps > 0 || semantics.lacks(.boundedWork) else { return false }
             steps -= price
-            let other = inputs[probe].score(of: name)
+            let slot: Int = min(probe, cursors.count) - 1
+            if probe >= cursors.count { cursors[slot] = MemberCursor() }
+            let other = inputs[probe].score(of: name, &cursors[slot])
             guard (other != nil) == (operation == .intersection) else { return true }
             if let other {
                 score = aggregate.combine(
@@ -184,30 +215,55 @@ struct Combination {
             probe += 1
         }
         steps -= price * changeWeight
-        if isTrial, result.type == .set {
-            _ = result.elements.find(name)
-        } else if isTrial {
-            result.elements.probeMember(name) { $0.map { aggregate.combine($0, score) } ?? score }
-        } else if method == .subtract, source > 0 {
-            result.remove(name)
+        if let count = tally {
+            tally = count + 1
         } else if result.type == .set {
-            result.put(name)
+            change(name)
         } else {
-            // The first input has no duplicates, so its members cannot be in the result yet.
-            let old = source == 0 ? nil : result.elements.score(of: name)
-            result.setScore(
-                of: name, from: old, to: old.map { aggregate.combine($0, score) } ?? score)
+            changeScore(of: name)
         }
         return true
+    }
+
+    /// Adds a member to a result that is a set, or removes it.
+    private func change(_ name: ByteView) {
+        if isTrial {
+            _ = result.elements.find(name)
+        } else if source == 0 {
+            // The members of a set come in the order that the result needs.
+            ElementKey(name).withElement(.set, for: result) { result.insert($0, at: result.count) }
+        } else if method == .subtract {
+            result.remove(name)
+        } else {
+            result.put(name)
+        }
+    }
+
+    /// The same for a sorted set.
+    private mutating func changeScore(of name: ByteView) {
+        let (aggregate, score): (Aggregate, Double) = (aggregate, score)
+        func combined(_ old: Double?) -> Double {
+            old.map { aggregate.combine($0, score) } ?? score
+        }
+        if isTrial { return result.elements.probeMember(name, newScore: combined) }
+        if pending?.update(name, combined) == true { return }
+        pending.take()?.move(to: result)
+        if method == .subtract, source > 0 {
+            result.remove(name)
+        } else {
+            let (old, slot): (Double?, PackedTree.IndexSlot?) = result.findMember(name)
+            result.setScore(of: name, from: old, to: combined(old), slot: slot)
+        }
     }
 
     /// The number of members, for `SINTERCARD` and `ZINTERCARD`.
     /// - Parameter limit: 0 for none.
     func count(upTo limit: Int, in keyspace: borrowing Keyspace) -> KVAnswer {
         var combination = self
+        (combination.tally, combination.expectedCount) = (0, nil)
         if limit > 0 { combination.limit = limit }
         return combination.answer(in: keyspace) {
-            .reply(.integer(Int64(min($0.limit, $0.result.count))))
+            .reply(.integer(Int64(min($0.limit, $0.tally ?? 0))))
         }
     }
 

@@ -132,7 +132,7 @@ enum GeoCommands: CommandFamily {
             let search = try GeoSearch(&call, .store)
             return StoredPlaces(
                 target,
-                try PlacesFound(search, members, isStored: true, keyspace.semantics, in: keyspace),
+                try PlacesFound(search, members, for: call, in: keyspace),
                 in: keyspace.allocator)
         }
         .inCategory(.geo)
@@ -178,7 +178,7 @@ enum GeoCommands: CommandFamily {
             let members = try keyspace.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, form)
             let semantics = keyspace.semantics(of: call)
-            var found = try PlacesFound(search, members, isStored: false, semantics, in: keyspace)
+            var found = try PlacesFound(search, members, for: call, in: keyspace)
             var replies: [KVReply] = []
             return .inParts(in: keyspace) { _, steps in
                 guard found.proceed(&steps) else { return nil }
@@ -207,147 +207,14 @@ extension GeoCommands {
         guard let members = try? keyspace.elements(of: rest.key(), .sortedSet),
             let search = try? GeoSearch(&rest, .store)
         else { return }
-        _ = try? PlacesFound(search, members, isStored: true, keyspace.semantics, in: keyspace)
+        _ = try? PlacesFound(search, members, for: call, in: keyspace)
     }
 }
 
 extension KVReply {
-    fileprivate static func distance(_ distance: Double) -> KVReply {
-        .bytes(Array(GeoPoint.text(distance, places: 4).utf8))
+    static func distance(_ distance: Double) -> KVReply {
+        .bytes(GeoPoint.text(distance, places: 4))
     }
-}
-
-/// A resumable search for the members of a sorted set that are in an area.
-private struct PlacesFound {
-    struct Place {
-        let name: ByteView
-        let score: Double
-        let distance: Double
-
-        func reply(to search: GeoSearch) -> KVReply {
-            var parts = [KVReply.bytes(name.bytes)]
-            if search.hasDistances { parts.append(.distance(distance / search.unit)) }
-            if search.hasScores { parts.append(.integer(Int64(score))) }
-            if search.hasPlaces {
-                let place = GeoPoint(score: score)
-                parts.append(.array([.double(place.longitude), .double(place.latitude)]))
-            }
-            return parts.count > 1 ? .array(parts) : parts[0]
-        }
-    }
-
-    let search: GeoSearch
-    /// Holds copies of the names of the matches if the store has value files, because the set's pages may be evicted.
-    let arena: ScratchArena?
-    private let centre: GeoPoint?
-    private let members: Elements
-    /// The index ranges that are still to be searched. The next range is the last one in the array.
-    private var left: [Range<Int>] = []
-    private var found = MergeSort<Place>()
-    private let isOrdered: Bool
-    private let semantics: Semantics
-
-    /// The steps that are charged for computing one member's distance.
-    private var stepsEach: Int { 80 + search.edgeCount / 8 }
-    /// The steps for finding the centre of a polygon, until they are charged.
-    private var setupSteps: Int = 0
-
-    init(
-        _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics,
-        in keyspace: borrowing Keyspace
-    ) throws(KVError) {
-        // `COUNT` without `ANY` returns the nearest matches, so it implies sorting. Without `COUNT`, a stored result
-        // needs no sorting, because the destination is ordered by score anyway.
-        isOrdered =
-            search.limit == nil
-            ? search.isDescending != nil && !isStored
-            : search.isDescending != nil || !search.takesAny
-        self.semantics = semantics
-        self.search = search
-        self.members = members
-        arena = ScratchArena(in: keyspace.allocator)
-        switch search.centre {
-        case _ where members.isEmpty: centre = nil
-        case .place(let place): centre = place
-        case .middle(let polygon):
-            centre = try polygon.centre()
-            setupSteps = 80 * search.edgeCount
-        case .member(let name):
-            let score = unsafe name.withUnsafeBytes { unsafe members.score(of: ByteView($0)) }
-            guard let score else {
-                throw KVError("ERR could not decode requested zset member")
-            }
-            centre = GeoPoint(score: score)
-        }
-        guard let centre else { return }
-        func place(_ score: UInt64) -> Int {
-            members.search(ElementKey(score: ElementKey.ordered(Double(score)), .empty)).place
-        }
-        left = search.scores(around: centre).reversed().map {
-            place($0.lowerBound)..<place($0.upperBound)
-        }
-        let nearby: Int = left.reduce(0) { $0 + $1.count }
-        try keyspace.sortLimit.admit(
-            search.takesAny ? min(nearby, search.limit ?? .max) : nearby, of: members)
-    }
-
-    private var isEnough: Bool { search.takesAny && found.items.count >= search.limit ?? .max }
-
-    var pinned: PinnedValues { arena?.pinned(reading: members) ?? .all }
-
-    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
-        keyspace.prepareSlice(keeping: pinned) {
-            var count: Int = isEnough ? 0 : steps / stepsEach + 1
-            for range in left.reversed() where count > 0 && !range.isEmpty {
-                members.require(range.prefix(count))
-                count -= range.count
-            }
-        }
-    }
-
-    /// - Returns: Whether ``result`` is complete.
-    mutating func proceed(_ steps: inout Int) -> Bool {
-        (steps, setupSteps) = (steps - setupSteps, 0)
-        guard find(&steps) else { return false }
-        guard isOrdered else { return true }
-        let (isDescending, semantics) = (search.isDescending ?? false, semantics)
-        // Earlier machine versions do not charge steps for sorting.
-        var left = semantics.lacks(.boundedWork) ? .max : steps
-        defer { if semantics.has(.boundedWork) { steps = left } }
-        return found.proceed(&left) { a, b, steps in
-            let (one, other) = isDescending ? (b, a) : (a, b)
-            guard one.distance == other.distance else { return one.distance < other.distance }
-            steps -= semantics.steps(forBytes: min(one.name.count, other.name.count) / 4)
-            return one.name < other.name
-        }
-    }
-
-    private mutating func find(_ steps: inout Int) -> Bool {
-        guard let centre else { return true }
-        while let range = left.popLast(), !isEnough {
-            guard !range.isEmpty else { continue }
-            guard steps > 0 else {
-                left.append(range)
-                return false
-            }
-            let end = range.lowerBound + min(range.count, max(1, steps / stepsEach))
-            steps -= stepsEach * (end - range.lowerBound)
-            members.visit(range.lowerBound..<end) { member in
-                let place = GeoPoint(score: member.score)
-                if let distance = search.distance(from: centre, to: place) {
-                    let name: ByteView = arena?.copy(member.name) ?? member.name
-                    found.items.append(Place(name: name, score: member.score, distance: distance))
-                    arena?.count(3 * MemoryLayout<Place>.stride)
-                }
-                return !isEnough
-            }
-            left.append(end..<range.upperBound)
-        }
-        return true
-    }
-
-    /// The matches, in the requested order.
-    var result: ArraySlice<Place> { found.items.prefix(search.limit ?? .max) }
 }
 
 /// `GEOSEARCHSTORE`

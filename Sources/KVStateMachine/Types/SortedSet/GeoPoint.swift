@@ -20,8 +20,10 @@ struct GeoPoint {
 
     init(longitude: Double, latitude: Double) throws(KVError) {
         guard Self.longitudes.contains(longitude), Self.latitudes.contains(latitude) else {
-            let (x, y) = (Self.text(longitude, places: 6), Self.text(latitude, places: 6))
-            throw KVError("ERR invalid longitude,latitude pair \(x),\(y)")
+            let pair: [UInt8] =
+                Self.text(longitude, places: 6) + ",".utf8 + Self.text(latitude, places: 6)
+            throw KVError(
+                "ERR invalid longitude,latitude pair \(String(decoding: pair, as: UTF8.self))")
         }
         self.longitude = longitude
         self.latitude = latitude
@@ -43,13 +45,14 @@ struct GeoPoint {
 
     /// The standard geohash string of eleven characters, as `GEOHASH` returns it.
     var name: [UInt8] {
-        let letters = Array("0123456789bcdefghjkmnpqrstuvwxyz".utf8)
         let hash = Self.cell(
             Self.part(latitude, of: -90...90, bits: Self.bits),
             Self.part(longitude, of: Self.longitudes, bits: Self.bits))
         // The 52 bits fill only ten characters, so the eleventh is always "0".
-        return (1...10).map { letters[Int(hash >> UInt64(52 - 5 * $0) & 31)] } + [letters[0]]
+        return (1...11).map { Self.letters[$0 > 10 ? 0 : Int(hash >> UInt64(52 - 5 * $0) & 31)] }
     }
+
+    private static let letters: [UInt8] = Array("0123456789bcdefghjkmnpqrstuvwxyz".utf8)
 
     /// Returns the great-circle distance in metres.
     func distance(to other: GeoPoint) -> Double {
@@ -103,33 +106,39 @@ struct GeoPoint {
 
     /// Spreads the low 32 bits over the even bit positions.
     private static func spread(_ bits: UInt64) -> UInt64 {
-        var bits = bits & 0xFFFF_FFFF
-        for (shift, mask) in steps.reversed() { bits = (bits | bits << shift) & mask }
-        return bits
+        var bits: UInt64 = bits & 0xFFFF_FFFF
+        bits = (bits | bits << 16) & 0x0000_FFFF_0000_FFFF
+        bits = (bits | bits << 8) & 0x00FF_00FF_00FF_00FF
+        bits = (bits | bits << 4) & 0x0F0F_0F0F_0F0F_0F0F
+        bits = (bits | bits << 2) & 0x3333_3333_3333_3333
+        return (bits | bits << 1) & 0x5555_5555_5555_5555
     }
 
     private static func everySecond(_ bits: UInt64) -> UInt64 {
-        var bits = bits & steps[0].mask
-        for (step, shift) in zip(steps.dropFirst(), steps) {
-            bits = (bits | bits >> shift.shift) & step.mask
-        }
+        var bits: UInt64 = bits & 0x5555_5555_5555_5555
+        bits = (bits | bits >> 1) & 0x3333_3333_3333_3333
+        bits = (bits | bits >> 2) & 0x0F0F_0F0F_0F0F_0F0F
+        bits = (bits | bits >> 4) & 0x00FF_00FF_00FF_00FF
+        bits = (bits | bits >> 8) & 0x0000_FFFF_0000_FFFF
         return (bits | bits >> 16) & 0xFFFF_FFFF
     }
 
-    private static let steps: [(shift: UInt64, mask: UInt64)] = [
-        (1, 0x5555_5555_5555_5555), (2, 0x3333_3333_3333_3333), (4, 0x0F0F_0F0F_0F0F_0F0F),
-        (8, 0x00FF_00FF_00FF_00FF), (16, 0x0000_FFFF_0000_FFFF),
-    ]
-
     /// Formats a number with `places` fractional digits.
-    static func text(_ number: Double, places: Int) -> String {
+    static func text(_ number: Double, places: Int) -> [UInt8] {
         let unit = (0..<places).reduce(1) { unit, _ in unit * 10 }
         guard let scaled = Int64(exactly: (number * Double(unit)).rounded(.toNearestOrEven)) else {
-            return "\(number)"
+            return Array("\(number)".utf8)
         }
-        let (whole, rest) = scaled.magnitude.quotientAndRemainder(dividingBy: UInt64(unit))
-        let digits = String(rest)
-        return (scaled < 0 ? "-" : "") + "\(whole)."
-            + String(repeating: "0", count: places - digits.count) + digits
+        var text: [UInt8] = []
+        text.reserveCapacity(24)
+        var rest: UInt64 = scaled.magnitude
+        while rest > 0 || text.count <= places {
+            if text.count == places { text.append(UInt8(ascii: ".")) }
+            text.append(UInt8(ascii: "0") + UInt8(rest % 10))
+            rest /= 10
+        }
+        if scaled < 0 { text.append(UInt8(ascii: "-")) }
+        text.reverse()
+        return text
     }
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftNumerics
-
 /// The area and the reply options of `GEOSEARCH`, `GEOSEARCHSTORE` and the `GEORADIUS` commands.
 struct GeoSearch {
     enum Centre {
@@ -87,7 +85,7 @@ struct GeoSearch {
                 throw .syntax
             }
         }
-        let name = call.command.name.uppercased()
+        var name: String { call.command.name.uppercased() }
         if form == .store, hasDistances || hasScores || hasPlaces {
             throw KVError(
                 "ERR GEOSEARCHSTORE is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
@@ -115,9 +113,13 @@ struct GeoSearch {
 
     /// Returns the distance in metres from the centre to a point; nil if the point is outside the area.
     func distance(from centre: GeoPoint, to place: GeoPoint) -> Double? {
-        let distance = roundsAsRedis ? centre.redisDistance(to: place) : centre.distance(to: place)
+        var distance: Double {
+            roundsAsRedis ? centre.redisDistance(to: place) : centre.distance(to: place)
+        }
         switch area {
-        case .circle(let radius): return distance <= radius ? distance : nil
+        case .circle(let radius):
+            let found: Double = distance
+            return found <= radius ? found : nil
         case .box(let width, let height):
             let up = GeoPoint.radians(abs(place.latitude - centre.latitude)) * GeoPoint.earthRadius
             let isInside = up <= height / 2 && place.distance(along: centre.longitude) <= width / 2
@@ -126,60 +128,13 @@ struct GeoSearch {
         }
     }
 
-    /// Returns ascending score ranges that cover all points in the area. They may also cover points outside it.
-    func scores(around centre: GeoPoint) -> [Range<UInt64>] {
-        let reach: (across: Double, up: Double)
+    func bounds(around centre: GeoPoint) -> GeoBounds {
         switch area {
-        case .circle(let radius): reach = (radius, radius)
-        case .box(let width, let height): reach = (width / 2, height / 2)
-        case .polygon(let polygon):
-            return Self.cells(
-                polygon.latitudes, polygon.longitudes.lowerBound, polygon.longitudes.upperBound)
+        case .circle(let radius): GeoBounds(around: centre, across: radius, up: radius)
+        case .box(let width, let height):
+            GeoBounds(around: centre, across: width / 2, up: height / 2)
+        case .polygon(let polygon): GeoBounds(polygon)
         }
-        // Add a small margin for rounding errors.
-        let up = reach.up / GeoPoint.earthRadius * 180 / .pi * 1.000_001 + 1e-9
-        let lowest = max(GeoPoint.latitudes.lowerBound, centre.latitude - up)
-        let highest = min(GeoPoint.latitudes.upperBound, centre.latitude + up)
-        // A distance spans the most degrees of longitude at the latitude that is closest to a pole.
-        let nearest = Maths.cos(GeoPoint.radians(min(90, abs(centre.latitude) + up)))
-        let sine = Maths.sin(min(.pi, reach.across / GeoPoint.earthRadius) / 2)
-        let isAround = sine >= nearest || reach.across >= GeoPoint.earthRadius
-        let across =
-            isAround ? 180 : 2 * Maths.asin(sine / nearest) * 180 / .pi * 1.000_001 + 1e-9
-        return Self.cells(lowest...highest, centre.longitude - across, centre.longitude + across)
-    }
-
-    /// Returns the score ranges of a few geohash cells that cover a bounding box. A larger box gets larger cells.
-    private static func cells(
-        _ latitudes: ClosedRange<Double>, _ west: Double, _ east: Double
-    ) -> [Range<UInt64>] {
-        let height = GeoPoint.latitudes.upperBound - GeoPoint.latitudes.lowerBound
-        var bits = GeoPoint.bits
-        while bits > 0,
-            max((latitudes.upperBound - latitudes.lowerBound) / height, (east - west) / 360)
-                * Double(1 << bits) > 3
-        { bits -= 1 }
-        let count = 1 << bits
-        func row(_ latitude: Double) -> Int {
-            min(count - 1, Int(GeoPoint.part(latitude, of: GeoPoint.latitudes, bits: bits)))
-        }
-        func column(_ longitude: Double) -> Int {
-            Int(((longitude + 180) / 360 * Double(count)).rounded(.down))
-        }
-        let (first, last) = (column(west), column(east))
-        let shift = UInt64(2 * (GeoPoint.bits - bits))
-        var ranges: [Range<UInt64>] = []
-        for row in row(latitudes.lowerBound)...row(latitudes.upperBound) {
-            // Longitudes wrap around at ±180°, but each column is added only once.
-            for column in first...min(last, first + count - 1) {
-                let around = (column % count + count) % count
-                let cell = GeoPoint.cell(UInt64(row), UInt64(around))
-                ranges.append(cell << shift..<(cell + 1) << shift)
-            }
-        }
-        ranges.sort { $0.lowerBound < $1.lowerBound }
-        // Points exactly on the maximum longitude or latitude have scores above those of all cells.
-        return ranges + [1 << 52..<1 << 54]
     }
 }
 

@@ -15,7 +15,7 @@ extension TypeDescriptor {
         ].flatMap(\.self),
         encoding: { entry, _, _ in entry.elements.fitListpack ? "listpack" : "skiplist" },
         rdb: RDBCodec { key, layout, _ in
-            SequenceEncoder(.sortedSet2, of: key, byteCount: layout.byteCount)
+            SequenceEncoder(.sortedSet2, of: key, layout)
         } restorer: { first, allocator in
             if case .scoredMember = first { SortedSetRestorer(allocator) } else { nil }
         }, isSortable: true)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CSwiftRaftBitmaps
 internal import Raft
 
 // Commands that process many bits at once: `BITCOUNT`, `BITPOS` and `BITOP`.
@@ -154,10 +155,8 @@ extension ByteView {
     fileprivate func countSetBits(in bits: Range<Int>) -> Int {
         guard !bits.isEmpty else { return 0 }
         let bytes = self[bits.lowerBound / 8..<(bits.upperBound + 7) / 8]
-        var count = 0
-        for place in stride(from: 0, to: bytes.count, by: 8) {
-            count += bytes.paddedWord(at: place).nonzeroBitCount
-        }
+        guard let start = unsafe bytes.buffer.baseAddress else { return 0 }
+        let count: Int = unsafe cbitmaps_count(start, bytes.count)
         // Subtract the bits of the first and last byte that are outside the range.
         let before = bytes[0] & ~(0xFF >> UInt8(bits.lowerBound % 8))
         let behind = bytes[bytes.count - 1] & (0xFF >> UInt8((bits.upperBound - 1) % 8 + 1))
@@ -167,13 +166,20 @@ extension ByteView {
     /// Returns the position of the first bit in the range that is 1 if `isSet`, or 0 otherwise.
     fileprivate func firstBit(_ isSet: Bool, in bits: Range<Int>) -> Int? {
         var place = bits.lowerBound
+        let (end, skipped): (Int, UInt64) = (min(count, bits.upperBound / 8), isSet ? 0 : .max)
         while place < bits.upperBound {
-            let byte = place / 8
-            if place % 8 == 0, byte + 8 <= count,
-                load(UInt64.self, at: byte) == (isSet ? 0 : .max)
-            {
-                place += 64
-                continue
+            var byte: Int = place / 8
+            if place % 8 == 0 {
+                // At least one byte remains.
+                while byte &+ 32 < end {
+                    let block: ByteView = view(at: byte, count: 32)
+                    let others: UInt64 = (0..<4).reduce(0) {
+                        $0 | (block.load(UInt64.self, at: 8 * $1) ^ skipped)
+                    }
+                    guard others == 0 else { break }
+                    byte &+= 32
+                }
+                place = 8 * byte
             }
             let sought = (isSet ? self[byte] : ~self[byte]) & (0xFF >> UInt8(place % 8))
             if sought != 0 {

@@ -135,7 +135,7 @@ struct CombinedBits: LongWork {
         guard taken > 0 else {
             result.append(value[own])
             shortest = value.count
-            if operation == .not { for place in own { result[place] = ~result[place] } }
+            if operation == .not { update(own, with: value) { _, byte in ~byte } }
             return
         }
         if result.count < part.upperBound { result.append(zeros: part.upperBound - result.count) }
@@ -144,7 +144,7 @@ struct CombinedBits: LongWork {
         switch operation {
         case .and:
             let shared = min(shortest, value.count)
-            for place in part.clamped(to: 0..<shared) { result[place] &= value[place] }
+            update(part.clamped(to: 0..<shared), with: value) { $0 & $1 }
             let cleared = part.clamped(to: shared..<shortest)
             assert(WorkProbe.note(bytes: cleared.count))
             for place in cleared { result[place] = 0 }
@@ -156,7 +156,7 @@ struct CombinedBits: LongWork {
         case .firstAndOthers where isFirstSource:
             for place in part { result[place] &= place < value.count ? value[place] : 0 }
         case .onlyOthers where isFirstSource:
-            for place in own { result[place] &= ~value[place] }
+            update(own, with: value) { $0 & ~$1 }
         case .one:
             if repeated.count < own.upperBound {
                 repeated.append(zeros: own.upperBound - repeated.count)
@@ -166,9 +166,25 @@ struct CombinedBits: LongWork {
                 result[place] = (result[place] | value[place]) & ~repeated[place]
             }
         case .or, .onlyFirst, .onlyOthers, .firstAndOthers:
-            for place in own { result[place] |= value[place] }
-        case .xor: for place in own { result[place] ^= value[place] }
+            update(own, with: value) { $0 | $1 }
+        case .xor: update(own, with: value) { $0 ^ $1 }
         case .not: preconditionFailure("BITOP NOT has one source")
+        }
+    }
+
+    /// Replaces bytes of the result by a function of them and of the value's. The loop has no checks, so it is vectorized.
+    @inline(__always)
+    private mutating func update(
+        _ places: Range<Int>, with value: ByteView, _ body: (UInt8, UInt8) -> UInt8
+    ) {
+        guard !places.isEmpty else { return }
+        precondition(places.upperBound <= result.count, "bytes \(places) of \(result.count)")
+        let source: UnsafeRawBufferPointer = unsafe value[places].buffer
+        unsafe result.withUnsafeMutableBytes { all in
+            let target = unsafe UnsafeMutableRawBufferPointer(rebasing: all[places])
+            for index in 0..<places.count {
+                unsafe target[index] = body(target[index], source[index])
+            }
         }
     }
 }

@@ -73,7 +73,7 @@ struct XXH3 {
 
     /// Consumes stripes of 64 bytes, and scrambles the accumulators after each block of 16 stripes.
     private var long: UInt64 {
-        var lanes: [UInt64] = [
+        var lanes: InlineArray<8, UInt64> = [
             0xC2B2_AE3D, Self.prime1, Self.prime2, Self.prime3, 0x85EB_CA77_C2B2_AE63, 0x85EB_CA77,
             0x27D4_EB2F_1656_67C5, 0x9E37_79B1,
         ]
@@ -96,10 +96,15 @@ struct XXH3 {
     }
 
     @inline(__always)
-    private func accumulate(_ offset: Int, secretAt start: Int, into lanes: inout [UInt64]) {
+    private func accumulate(
+        _ offset: Int, secretAt start: Int, into lanes: inout InlineArray<8, UInt64>
+    ) {
+        // Views of a constant length need no further bounds checks.
+        let stripe: ByteView = input.view(at: offset, count: 64)
+        let key: ByteView = secret.view(at: start, count: 64)
         for lane in 0..<8 {
-            let word: UInt64 = input.word(offset + 8 * lane)
-            let keyed: UInt64 = word ^ secret.word(start + 8 * lane)
+            let word: UInt64 = stripe.word(8 * lane)
+            let keyed: UInt64 = word ^ key.word(8 * lane)
             lanes[lane ^ 1] &+= word
             lanes[lane] &+= (keyed & 0xFFFF_FFFF) &* (keyed >> 32)
         }

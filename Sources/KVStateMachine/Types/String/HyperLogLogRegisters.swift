@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CSwiftRaftBitmaps
+
+/// The registers of a ``HyperLogLog`` with one byte each, for merging.
+struct HyperLogLogRegisters {
+    private var values: [UInt8] = Array(repeating: 0, count: HyperLogLog.registerCount)
+
+    init() {}
+
+    init(_ log: HyperLogLog) throws(KVError) { try merge(log) }
+
+    mutating func add(_ observation: HyperLogLog.Observation) {
+        values[observation.index] = max(values[observation.index], observation.value)
+    }
+
+    mutating func merge(_ log: HyperLogLog) throws(KVError) {
+        guard log.isDense else {
+            return try log.forEachRun { value, indexes in
+                guard value > 0 else { return }
+                for index in indexes { values[index] = max(values[index], value) }
+            }
+        }
+        guard let packed = unsafe log.code.buffer.baseAddress else { return }
+        unsafe cbitmaps_merge_registers(&values, packed, HyperLogLog.registerCount)
+    }
+
+    /// The value that a key stores.
+    var encoded: [UInt8] {
+        var dense: [UInt8] = Array(repeating: 0, count: HyperLogLog.denseBytes)
+        dense.replaceSubrange(0..<HyperLogLog.headerBytes, with: HyperLogLog.denseHeader)
+        unsafe dense.withUnsafeMutableBytes { bytes in
+            guard let start = bytes.baseAddress else { return }
+            unsafe cbitmaps_pack_registers(start + HyperLogLog.headerBytes, values, values.count)
+        }
+        if dense.withView({ HyperLogLog(encoded: $0).hasMoreRuns(than: SparseEncoder.mostRuns) }) {
+            return dense
+        }
+        var encoder: SparseEncoder = SparseEncoder()
+        forEach { encoder.append($0, times: $1) }
+        return encoder.finish() ?? dense
+    }
+
+    var histogram: RegisterHistogram {
+        var histogram: RegisterHistogram = RegisterHistogram()
+        forEach { histogram.add($0, times: $1) }
+        return histogram
+    }
+
+    /// Calls `body` with the registers in order: a value, and how many registers have it.
+    @inline(__always)
+    private func forEach(_ body: (UInt8, Int) -> Void) {
+        values.withView { values in
+            var offset: Int = 0
+            while offset < values.count {
+                let eight: UInt64 = values.load(UInt64.self, at: offset)
+                offset &+= 8
+                guard eight != 0 else {
+                    body(0, 8)
+                    continue
+                }
+                for place in 0..<8 { body(UInt8(truncatingIfNeeded: eight &>> (8 &* place)), 1) }
+            }
+        }
+    }
+}
