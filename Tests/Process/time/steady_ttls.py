@@ -5,7 +5,7 @@
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries", "last-release"]
-# seconds = 105
+# seconds = 125
 # cores = 0.25
 # no_sharded_setting = "it builds its own sharded clusters"
 
@@ -18,7 +18,7 @@ from cluster import Cluster, binary, expect, wait_until
 from mishaps import await_log, call
 from releases import LAST_RELEASE, older_program
 from script import run
-from sharded import Sharded, add_check_names, expect_equal, run_checks, select_checks
+from sharded import Sharded, add_check_names, expect_equal, pipeline, run_checks, select_checks
 from ttls import Locks, names_in, seconds_ahead
 from wall_clock import HOUR, clocks_of, set_hours
 
@@ -172,6 +172,53 @@ def new_groups_with_one_wrong_clock():
         cross_all_groups(cluster, locks)
 
 
+def add_groups_late(cluster):
+    """Adds a group, and keeps the nodes from creating the replicas for at least a second."""
+    obstacles = [member.data / "groups" for member in cluster.members]
+    for file in obstacles:
+        file.touch()
+    cluster.admin("ADD", 1, "CONFIRM")
+    member = cluster.members[0]
+    await_log(member, "cannot create a replica")
+    end = uptime(member) + 2
+    wait_until("a second has passed", lambda: uptime(member) >= end, 30, 0.1)
+    for file in obstacles:
+        file.unlink()
+    cluster.settle()
+
+
+def grow_after_a_refused_step(corrected_hours):
+    with Sharded(groups=1, election_timeout=300, clock_jump_limit=1) as cluster:
+        clocks = clocks_of(cluster)
+        member = cluster.start().members[0]
+        set_hours(clocks, *[corrected_hours] * 3)
+        ahead = corrected_hours * HOUR
+        wait_until("TIME follows", lambda: abs(seconds_ahead(member) - ahead) < 3, 30, 0.1)
+        names = [f"lock{{{number}}}" for number in range(20)]
+        reads = [["PEXPIRETIME", name] for name in names]
+        reads += [["HPEXPIRETIME", f"{name}:hash", "FIELDS", 1, "field"] for name in names]
+        with cluster.proxy() as connection:
+            Locks(connection, names)
+            before = pipeline(connection, reads)
+        set_hours(clocks, 72, 72, 72)
+        add_groups_late(cluster)
+        expect(all(group.keys for group in cluster.groups()), "a group has no keys")
+        with cluster.proxy() as connection:
+            for read, new, old in zip(reads, pipeline(connection, reads), before, strict=True):
+                expect_equal(new, old, f"{read} after the move")
+        return list(log_leads(member, [1, 2]))
+
+
+def late_new_groups():
+    """Groups that may not take their time from the wall clocks start at the directory's."""
+    expect_equal(grow_after_a_refused_step(0), [0, 0], "the leads of the groups' logs")
+
+
+def late_new_groups_after_a_correction():
+    """They also take over the directory's earlier corrections."""
+    grow_after_a_refused_step(1)
+
+
 def retries_in_a_new_group():
     """Tokens and sessions keep their records when they move to a group whose time is ahead."""
     with Sharded(groups=2, election_timeout=300) as cluster:
@@ -287,6 +334,8 @@ CHECKS = [
     restart_of_one_group,
     restart_before_the_directory,
     new_groups_with_one_wrong_clock,
+    late_new_groups,
+    late_new_groups_after_a_correction,
     retries_in_a_new_group,
     mistaken_step,
     status_during_a_step,

@@ -27,6 +27,8 @@ final class ClockChecker {
         var jump: Int64 = 0
         /// The slots that the group owns. The directory begins with all of them.
         var slots: [SlotRange] = [0...(.max)]
+        /// True for a data group without slots, which has no TTLs to keep.
+        var isUnused: Bool = false
 
         init(_ cluster: SimulatedCluster<KVStore>) { self.cluster = cluster }
 
@@ -98,7 +100,11 @@ final class ClockChecker {
             guard !mayStep, let previous,
                 let step = group.history.latestError.map({ $0 - previous })
             else { return }
-            checkStep(step, of: number)
+            guard group.isUnused, let own = group.alignedErrors(since: now),
+                let reference = groups[.directory]?.history.errors(since: now - 2000)
+            else { return checkStep(step, of: number) }
+            // An unused group may catch up with the directory, but must not pass it.
+            checkStep(min(step, own.upperBound - reference.upperBound), of: number)
         }
     }
 
@@ -203,7 +209,7 @@ final class ClockChecker {
         }
     }
 
-    /// No fault moves a leader's clock forward, so such a step is the product's own doing. Only a move may cause a small one.
+    /// No fault moves a leader's clock forward, so such a step is the product's own doing. Only a move may cause a small one in a group with slots.
     private func checkStep(_ step: Int64, of number: GroupNumber) {
         // Earlier machine versions correct their time by steps.
         guard step > Self.alignment + ClockHistory.precision,
@@ -225,6 +231,8 @@ final class ClockChecker {
         group.record(at: now)
         if exchange(&group.isStandby, with: false) { notePromotion(of: number) }
         if number == .directory { directoryLeads.insert(new.lead) }
+        let hasSlots: Bool = store.slots.map { $0.owners.includes($0.group) } ?? false
+        group.isUnused = number != .directory && !hasSlots
         guard let previous else { return }
         group.jump = time - max(previous.time, now + group.logError - new.skipped)
         if time < previous.time {

@@ -119,7 +119,14 @@ struct GroupClock {
         let since: UInt64? = previous.flatMap {
             abs(offset - $0.offset) <= Self.precision ? $0.since : nil
         }
-        if error > Self.tolerance / 2 { candidate = (offset, since ?? member.now) }
+        if error > Self.tolerance / 2 {
+            candidate = (offset, since ?? member.now)
+            // A new group may have started at the time of its plan, and so be behind by the time until its election.
+            if since == nil, Self.hasNoSlots(member) {
+                member.node.advanceClock(
+                    to: ClusterTime(milliseconds: time + setting.offset + setting.skipped))
+            }
+        }
         if error > Self.tolerance {
             guard let since, error >= 5000 || member.now - since >= 1000 else { return false }
             setting.offset = abs(offset) > Self.tolerance ? offset : 0
@@ -127,7 +134,9 @@ struct GroupClock {
         // After a refused jump, the directory's time is no better than the group's, and would only change the expiry times that clients have set.
         let isDirectoryWrong: Bool =
             member.wallTime < .max && abs(time - lead - member.wallTime) > ClientClock.tolerance
-        if !(member.questionsTime && isDirectoryWrong) { setting.lead = setting.offset + lead }
+        if !(member.questionsTime && isDirectoryWrong) || Self.hasNoSlots(member) {
+            setting.lead = setting.offset + lead
+        }
         guard setting != member.clock else { return true }
         // After a stop of weeks, the library may be about to move the log's time, so that the stop counts against TTLs.
         if case .jumpRefused = member.status?.clockAlarm,
@@ -137,6 +146,11 @@ struct GroupClock {
         }
         backEnd.admin.clock.propose(setting)
         return false
+    }
+
+    /// A group without slots has no TTLs to keep. It takes the directory's time, so that keys arrive with their expiry times.
+    private static func hasNoSlots(_ member: MemberState) -> Bool {
+        member.node.inspect { store in store.slots.map { !$0.owners.includes($0.group) } ?? true }
     }
 }
 
