@@ -191,7 +191,8 @@ package struct CommandCall {
         return end
     }
 
-    private func with<Result>(
+    /// Calls `body` with a call of the same command that has other arguments.
+    func with<Result>(
         _ arguments: ByteView, _ body: (inout CommandCall) -> Result
     ) -> Result {
         var call = CommandCall(command, arguments, now: now)
@@ -200,7 +201,7 @@ package struct CommandCall {
     }
 
     /// The offset of the first element. It follows the key, any fixed arguments, and the options of `ZADD`.
-    private func headEnd(_ semantics: Semantics) -> Int {
+    func headEnd(_ semantics: Semantics) -> Int {
         var rest = self
         rest.position = 0
         _ = rest.next()

@@ -150,9 +150,9 @@ extension Keyspace {
     }
 
     /// Stops the process if an incrementally maintained value differs from a recount.
-    func checkInvariants() {
+    func checkInvariants(isStaging: Bool = false) {
         for shard in shards.indices {
-            shards[shard].checkInvariants(number: shard)
+            shards[shard].checkInvariants(number: shard, isStaging: isStaging)
             precondition(
                 shards.place != nil || shards[shard].olderCount == 0,
                 "shard \(shard) is older than a snapshot that is over")

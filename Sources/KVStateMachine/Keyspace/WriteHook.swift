@@ -63,6 +63,9 @@ final class WriteHook {
         isListening = !observers.isEmpty || recorder.isTracking
     }
 
+    /// True while a read of ``FrozenKeys`` relies on being told of each write.
+    var hasFrozenKeys: Bool { observers.contains { $0 is KeyCopies } }
+
     // MARK: Writes
 
     /// - Returns: nil if nobody needs to see the result.

@@ -22,7 +22,6 @@ struct MoveTarget {
         unsafe state.partialRecord.append(contentsOf: chunk.buffer)
         do throws(DecodingFailure) {
             try stageRecords(in: &store)
-            reserveForLongRecord()
         } catch {
             try discard(id, from: &store)
             throw KVError("ERR a chunk of the move is damaged: expected \(error.expected)")
@@ -84,6 +83,7 @@ struct MoveTarget {
             }
         }
         store.search.endMove()
+        store.allocator.cache?.movingAddress = 0
         let adoption: SlotAdoption = SlotAdoption(
             slots: handover.slots[...],
             handover: store.semantics.has(.swapRevisions) ? handover : nil)
@@ -110,36 +110,25 @@ struct MoveTarget {
     func clear(_ store: inout KVStore) {
         store.databases.flush(Databases.staging)
         store.search.endMove()
-        store.allocator.cache?.growingAddress = 0
+        store.allocator.cache?.movingAddress = 0
         state.partialRecord = []
         state.incomingRetries = []
     }
 
-    /// Makes space for the rest of a record with a long element, because growing the array would copy it repeatedly.
-    private func reserveForLongRecord() {
-        guard state.partialRecord.count >= SlotExport.headerBytes else { return }
-        let length: UInt64 = state.partialRecord.withView { $0.load(UInt64.self, at: 1) }
-        guard length > LongValues.threshold else { return }
-        let limit: Int = Semantics.current.maximumCommandBytes
-        // The last chunk may also have the next records.
-        state.partialRecord.reserveCapacity(
-            min(Int(clamping: length), limit) + LongValues.threshold)
-    }
-
-    /// Stages the complete records at the start of ``ShardState/partialRecord``. ``SlotExport`` describes them.
+    /// Stages the complete records at the start of ``ShardState/partialRecord``. ``MoveRecord`` describes them.
     private func stageRecords(in store: inout KVStore) throws(DecodingFailure) {
         var end: Int = 0
         defer {
             // A new array, so that a large record's memory is returned.
             if end > 0 { state.partialRecord = Array(state.partialRecord[end...]) }
         }
-        while state.partialRecord.count - end >= SlotExport.headerBytes {
+        while state.partialRecord.count - end >= MoveRecord.headerBytes {
             var header = ByteReader(state.partialRecord, in: end..<state.partialRecord.count)
             let (kind, length): (UInt8, UInt64) = (try header.read(), try header.read())
             guard length <= header.remaining else { return }
             end = header.position + Int(length)
             var record: ByteReader = ByteReader(state.partialRecord, in: header.position..<end)
-            guard let kind = SlotExport.RecordKind(rawValue: kind) else {
+            guard let kind = MoveRecord(rawValue: kind) else {
                 throw DecodingFailure("a kind of record, not \(kind)", at: header.position)
             }
             if store.indexCount > 0, state.slots.incoming?.database == nil {
@@ -158,25 +147,27 @@ struct MoveTarget {
     }
 
     /// The key that a record adds or changes.
-    private static func key(of kind: SlotExport.RecordKind, in record: ByteReader)
+    private static func key(of kind: MoveRecord, in record: ByteReader)
         throws(DecodingFailure) -> [UInt8]?
     {
         var reader: ByteReader = record
         switch kind {
         case .key: try SnapshotCodec.skipToKey(&reader)
-        case .edit, .append: break
+        case .plainEdit, .edit, .stringPart: break
         case .removal, .database, .retries: return nil
         }
         return try reader.readCounted()
     }
 
     private func stage(
-        _ kind: SlotExport.RecordKind, from record: inout ByteReader, into shards: inout Shards
+        _ kind: MoveRecord, from record: inout ByteReader, into shards: inout Shards
     ) throws(DecodingFailure) {
         switch kind {
         case .key: try SnapshotCodec.stageKey(from: &record, into: &shards)
-        case .edit: try CollectionCopy.applyEdit(from: &record, to: &shards)
-        case .append: try LongStringCopy.applyPart(from: &record, to: &shards)
+        case .plainEdit, .edit:
+            let edit: CollectionEdit = try CollectionEdit(kind, from: &record)
+            try edit.apply(from: &record, to: &shards)
+        case .stringPart: try StringPart.apply(from: &record, to: &shards)
         case .removal:
             let (slot, position): (UInt16, UInt64) = (try record.read(), try record.read())
             while let (at, hash) = shards.find(in: slot, at: position) {

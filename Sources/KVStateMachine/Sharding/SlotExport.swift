@@ -7,24 +7,9 @@ internal import SwiftRaftNumerics
 ///
 /// Each pass sends what differs from the previous one. So a pass over frozen slots makes the copy exact.
 ///
-/// The output is a sequence of records, cut into chunks anywhere. A record is its kind in 1 byte, its length in 8, and its
-/// contents. Use the export only on the store's thread, between commands.
+/// The output is a sequence of ``MoveRecord``s, cut into chunks anywhere. Use the export only on the store's thread,
+/// between commands.
 package final class SlotExport {
-    enum RecordKind: UInt8 {
-        /// A key, encoded as in a snapshot. The target must not have staged that key yet.
-        case key = 1
-        /// A slot in 2 bytes and a position of the ``SlotIndex`` in 8. The keys there are removed.
-        case removal = 2
-        /// See ``RetryRecords/write(_:to:)``, and then ``EndedTransactions/write(_:to:)``.
-        case retries = 3
-        /// See ``CollectionCopy/writeEdit(byteCount:to:)``.
-        case edit = 4
-        /// The number of the database that moves, in 1 byte. It is the first record, and absent for database 0.
-        case database = 5
-        /// See ``LongStringCopy``. Only a store with ``StoreFeature/largeValues`` can have a long string to send.
-        case append = 6
-    }
-
     struct Location: Hashable, Comparable {
         let slot: UInt16
         let position: UInt64
@@ -34,7 +19,9 @@ package final class SlotExport {
         }
     }
 
-    /// The rest of a string or hash with field TTLs that exceeds a chunk, which is written from a copy.
+    /// The rest of a record that exceeds a chunk, which is written from a copy of its key.
+    ///
+    /// With ``StoreFeature/slicedMoves``, that happens only to keys that share their location.
     private struct LongValue {
         var head: [UInt8]
         let copy: Entry
@@ -58,7 +45,9 @@ package final class SlotExport {
     private var next: Location?
     private var isFinal: Bool = false
     private var longValues: [LongValue] = []
-    private var longStrings: [LongStringCopy] = []
+    private var strings: [Location: StringCopy] = [:]
+    /// The string whose parts are being sent, and the digest that the pass has counted for it.
+    private var patched: (copy: StringCopy, location: Location, digest: UInt64)?
     private var collections: [Location: CollectionCopy] = [:]
     /// The collection whose edits are being sent.
     private var edited: CollectionCopy?
@@ -70,13 +59,13 @@ package final class SlotExport {
     package var hasFailed: Bool { lease?.hasFailed == true || changes?.wereAllReplaced == true }
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
-
-    static var headerBytes: Int { 9 }
+    /// Those at the start of the move, so that all passes send a key in the same way.
+    private let semantics: Semantics
 
     /// Starts the first pass.
     package init(_ slots: SlotRange, from store: borrowing KVStore) {
         self.slots = slots
-        allocator = store.allocator
+        (allocator, semantics) = (store.allocator, store.semantics)
         removedNodes = store.databases.first.shards.removedNodes
         hook = store.databases.first.hook
         changes =
@@ -90,6 +79,7 @@ package final class SlotExport {
 
     deinit {
         if let changes { hook.remove(changes) }
+        if patched != nil { allocator.cache?.movingAddress = 0 }
         for value in longValues { value.copy.free(into: removedNodes, allocator) }
     }
 
@@ -101,7 +91,7 @@ package final class SlotExport {
     }
 
     /// True while a key's value needs further chunks. No other record may come in between.
-    private var isWithinKey: Bool { edited != nil || !longValues.isEmpty || !longStrings.isEmpty }
+    private var isWithinKey: Bool { edited != nil || !longValues.isEmpty || patched != nil }
 
     /// Starts another pass.
     /// - Parameter isFinal: True if the slots are frozen. The pass then ends with the retry records.
@@ -153,14 +143,11 @@ package final class SlotExport {
                 }
                 if changed == nil { changes?.unsent = next }
             }
-            if !longValues.isEmpty {
-                writeLongValue(byteCount)
-            } else if !longStrings.isEmpty {
-                record(.append) { [copy = longStrings[0]] in
-                    copy.writePart(byteCount * 7 / 8, to: &$0)
-                }
-                if longStrings[0].isSent { longStrings.removeFirst() }
+            // Comparing a string takes time even if it adds nothing to the chunk.
+            guard patched == nil else {
+                return store.databases.read(slots.database) { writeParts(byteCount * 7 / 8, $0) }
             }
+            if !longValues.isEmpty { writeLongValue(byteCount) }
             if let edited, edited.byteCount <= editableBytes { writeEdits(byteCount * 7 / 8) }
         } while keysLeft > 0 && next != nil && !isWithinKey
             && output.bytes.count < byteCount * 7 / 8
@@ -171,6 +158,7 @@ package final class SlotExport {
     private func probe(_ keyspace: borrowing Keyspace, _ byteCount: Int, _ keyCount: Int) -> Int {
         edited?.requireEdits(byteCount: byteCount)
         longValues.first?.copy.requireAll()
+        patched?.copy.entry(in: keyspace)?.requireAll()
         guard !isWithinKey else { return keyCount }
         var (count, bytes, sent) = (0, 0, previous)
         let isComplete: Bool = visitRest(of: keyspace.shards.slotIndex) { location in
@@ -178,7 +166,7 @@ package final class SlotExport {
             keyspace.shards.visit(location.slot, at: location.position) { entry in
                 guard sent.first?.digest != entry.stateDigest(KeyHash(entry.key)) else { return }
                 bytes += entry.contentBytes
-                if CollectionCopy.sends(entry), entry.contentBytes > byteCount {
+                if CollectionCopy.sends(entry, semantics), entry.contentBytes > byteCount {
                     entry.elements.require(0..<1)
                 } else {
                     entry.requireAll()
@@ -253,37 +241,54 @@ package final class SlotExport {
         guard let entry = last else { return remove(location, old ?? 0) }
         guard old != sum else { return }
         digest &+= sum
-        guard count == 1, let copy = CollectionCopy(entry, freeingInto: removedNodes) else {
-            if let old { remove(location, old) }
-            return keyspace.shards.visit(location.slot, at: location.position) {
-                write($0, byteCount)
+        if count == 1, let copy = CollectionCopy(entry, semantics, freeingInto: removedNodes) {
+            if let old, let earlier = collections[location], copy.follow(earlier) {
+                digest &-= old
+            } else {
+                if let old { remove(location, old) }
+                copy.start(with: entry, to: &output)
             }
-        }
-        if let old, let earlier = collections[location], copy.follow(earlier) {
-            digest &-= old
+            (collections[location], edited) = (copy, copy)
+        } else if count == 1, semantics.has(.slicedMoves),
+            let copy = StringCopy(entry, chunkBytes: byteCount)
+        {
+            if let old, let earlier = strings[location], copy.follow(earlier) {
+                digest &-= old
+            } else if let old {
+                remove(location, old)
+            }
+            (strings[location], patched) = (copy, (copy, location, sum))
         } else {
             if let old { remove(location, old) }
-            record(.key, of: copy) { copy.writeStart(of: entry, to: &$0) }
+            keyspace.shards.visit(location.slot, at: location.position) { write($0, byteCount) }
         }
-        (collections[location], edited) = (copy, copy)
     }
 
     private func writeEdits(_ byteCount: Int) {
         while let copy = edited, output.bytes.count <= byteCount {
-            if copy.lackingBytes > 0 {
-                copy.writeLacking(byteCount: byteCount, to: &output)
-            } else {
-                record(.edit, of: copy) {
-                    copy.writeEdit(byteCount: byteCount - $0.bytes.count, to: &$0)
-                }
-            }
-            if copy.isSent { edited = nil }
+            let mayContinue: Bool = copy.writeNext(byteCount: byteCount, to: &output)
+            if copy.isSent { edited = nil } else if !mayContinue { return }
         }
+    }
+
+    private func writeParts(_ byteCount: Int, _ keyspace: borrowing Keyspace) {
+        guard let string = patched.take() else { return }
+        allocator.cache?.movingAddress = 0
+        guard let entry = string.copy.entry(in: keyspace) else {
+            // Take back what was sent. The next pass sends the key's new value, if it has one.
+            if changes == nil { current.removeLast() }
+            return remove(string.location, string.digest)
+        }
+        string.copy.writeParts(of: entry.value, byteCount: byteCount, to: &output)
+        guard !string.copy.isSent else { return }
+        patched = string
+        allocator.cache?.movingAddress = entry.address
     }
 
     private func remove(_ location: Location, _ old: UInt64) {
         digest &-= old
         if !collections.isEmpty { collections[location] = nil }
+        if !strings.isEmpty { strings[location] = nil }
         record(.removal) {
             $0.write(location.slot)
             $0.write(location.position)
@@ -293,12 +298,8 @@ package final class SlotExport {
     private func write(_ entry: Entry, _ byteCount: Int) {
         let length: Int = entry.contentBytes
         guard length > byteCount else { return record(.key) { entry.write(0..<length, to: &$0) } }
-        if let copy = LongStringCopy(entry) {
-            record(.key) { copy.writeStart(of: entry, to: &$0) }
-            return longStrings.append(copy)
-        }
         var head: ByteWriter = ByteWriter()
-        Self.record(.key, lacking: length - 1, to: &head) { entry.write(0..<1, to: &$0) }
+        MoveRecord.key.write(to: &head, lacking: length - 1) { entry.write(0..<1, to: &$0) }
         let copy = Entry(entry, key: entry.key, revision: 0, canExpire: false, in: allocator)
         longValues.append(LongValue(head: head.bytes, copy: copy, written: 1))
     }
@@ -314,22 +315,7 @@ package final class SlotExport {
         }
     }
 
-    /// - Parameter copy: The collection that `write` is about. It may leave a long element to be written later.
-    private func record(
-        _ kind: RecordKind, of copy: CollectionCopy? = nil, _ write: (inout ByteWriter) -> Void
-    ) {
-        Self.record(kind, lacking: copy?.lackingBytes ?? 0, to: &output, write)
-    }
-
-    /// - Parameter lacking: The number of bytes of the record that the caller writes later.
-    private static func record(
-        _ kind: RecordKind, lacking: @autoclosure () -> Int, to writer: inout ByteWriter,
-        _ write: (inout ByteWriter) -> Void
-    ) {
-        writer.write(kind.rawValue)
-        writer.write(UInt64(0))
-        let start: Int = writer.bytes.count
-        write(&writer)
-        writer.overwrite(UInt64(writer.bytes.count - start + lacking()), at: start - 8)
+    private func record(_ kind: MoveRecord, _ write: (inout ByteWriter) -> Void) {
+        kind.write(to: &output, write)
     }
 }

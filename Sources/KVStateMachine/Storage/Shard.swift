@@ -115,7 +115,7 @@ struct Shard: ~Copyable {
     }
 
     /// Appends bytes to a value.
-    /// - Parameter finalLength: The length that the value is going to reach, if that is known.
+    /// - Parameter finalLength: The capacity that the value is going to need, if that is known.
     mutating func append(
         at position: KeyTable.Position, _ hash: KeyHash, _ bytes: ByteView, revision: UInt32,
         finalLength: Int = 0
@@ -124,10 +124,11 @@ struct Shard: ~Copyable {
         subtract(entry, hash)
         if !entry.append(bytes, in: epoch) {
             let length = entry.valueLength + bytes.count
-            let room: Int = Entry.room(forGrowing: length)
+            let limit: Int = length > LongValues.threshold ? .max : LongValues.threshold
             let other = Entry(
                 key: entry.key, value: entry.value, bytes,
-                room: length > LongValues.threshold ? max(finalLength, room) : room,
+                room: finalLength < length
+                    ? Entry.room(forGrowing: length) : min(finalLength, limit),
                 revision: revision, canExpire: entry.hasDeadline, in: allocator)
             replace(at: position, hash, with: other)
             entry = other
@@ -207,6 +208,20 @@ struct Shard: ~Copyable {
         deadlines.remove(entry)
         if slotIndex != nil { index(entry, hash, isPresent: false) }
         table.remove(at: position)
+        return entry
+    }
+
+    /// Replaces the entry of an existing key, which keeps its revision and its expiry time.
+    /// - Returns: The old entry, which must have been changeable. No shard owns it, and it has no expiry time.
+    mutating func exchangeEntry(of key: Key, with other: Entry) -> Entry {
+        guard let position = find(key) else { preconditionFailure("an exchange of a missing key") }
+        let entry: Entry = position.entry
+        subtract(entry, key.hash)
+        (other.epoch, other.revision) = (epoch, entry.revision)
+        deadlines.replace(entry, with: other)
+        entry.heapPosition = nil
+        table.replace(at: position, with: other)
+        add(other, key.hash)
         return entry
     }
 
@@ -309,7 +324,8 @@ struct Shard: ~Copyable {
 
 extension Shard {
     /// Stops the process if an incrementally maintained value differs from a recount.
-    func checkInvariants(number: Int) {
+    /// - Parameter isStaging: See ``PackedTree/checkInvariants(isStaged:)``.
+    func checkInvariants(number: Int, isStaging: Bool = false) {
         var count = 0
         var expiring = 0
         var sums = (digest: UInt64(0), payload: 0, memory: 0)
@@ -337,7 +353,7 @@ extension Shard {
             count += 1
             expiring += entry.hasDeadline ? 1 : 0
             sums.digest &+= entry.stateDigest(key.hash)
-            let nodeBytes = entry.tree?.checkInvariants() ?? 0
+            let nodeBytes = entry.tree?.checkInvariants(isStaged: isStaging) ?? 0
             sums.payload += entry.payloadBytes + nodeBytes
             sums.memory += entry.memoryBytes + nodeBytes
         }

@@ -118,7 +118,9 @@ extension KVStore {
     /// - Complexity: O(bytes of all keys and values).
     public func _checkInvariants() {
         for position in databases.positions where databases.exists(position) {
-            databases.read(position) { $0.checkInvariants() }
+            databases.read(position) {
+                $0.checkInvariants(isStaging: position == Databases.staging)
+            }
         }
         allocator.cache?.checkInvariants()
     }

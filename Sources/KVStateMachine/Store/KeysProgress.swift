@@ -12,10 +12,33 @@ struct KeysProgress {
     private var copying: (any StoreWork)?
     /// Set while all parts change one key, whose change is recorded once, at the end.
     private var watchedKey: NamedKeys?
+    private var hasBegun: Bool = false
+    /// Set while the elements are being sorted.
+    private var order: ElementOrder?
+    /// Replaces the arguments of the call.
+    private var sortedArguments: [UInt8]?
 
     /// - Returns: The reply if the command has finished, otherwise nil.
     mutating func executePart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore, isInTransaction: Bool = false
+    ) -> KVReply? {
+        if store.isTiered, !exchange(&hasBegun, with: true) {
+            order = ElementOrder(call, in: store)
+        }
+        if order != nil {
+            guard order?.proceed(with: call, steps: steps) == true else { return nil }
+            sortedArguments = order.take()?.arguments
+        }
+        guard let arguments = sortedArguments else {
+            return proceed(with: call, steps, on: &store, isInTransaction)
+        }
+        return arguments.withView { view in
+            call.with(view) { proceed(with: $0, steps, on: &store, isInTransaction) }
+        }
+    }
+
+    private mutating func proceed(
+        with call: CommandCall, _ steps: Int, on store: inout KVStore, _ isInTransaction: Bool
     ) -> KVReply? {
         guard let reply = replyOfPart(of: call, steps, on: &store, isInTransaction) else {
             return nil

@@ -154,7 +154,9 @@ enum SnapshotCodec {
             last = number
             try store.databases.change(position) {
                 keyspace throws(DecodingFailure) in
-                try restoreKeys(of: &keyspace, from: &reader, isManifest: isManifest)
+                try restoreKeys(
+                    of: &keyspace, from: &reader, isManifest: isManifest,
+                    isStaged: position == Databases.staging)
             }
         }
         if parts & scriptsInFormat != 0 {
@@ -213,7 +215,8 @@ enum SnapshotCodec {
     }
 
     private static func restoreKeys(
-        of keyspace: inout Keyspace, from reader: inout ByteReader, isManifest: Bool
+        of keyspace: inout Keyspace, from reader: inout ByteReader, isManifest: Bool,
+        isStaged: Bool = false
     ) throws(DecodingFailure) {
         let swappedAt: LogIndex = LogIndex(try reader.read())
         let (start, count): (Int, UInt64) = (reader.position, try reader.read())
@@ -228,7 +231,9 @@ enum SnapshotCodec {
                 let isRestored: Bool =
                     isManifest
                     ? try ManifestEntry.restore(from: &reader, into: &shards, cache) : false
-                if !isRestored { last = try restoreKey(from: &reader, after: last, into: &shards) }
+                if !isRestored {
+                    last = try restoreKey(from: &reader, after: last, isStaged, into: &shards)
+                }
                 cache.evictWhileRestoring()
                 // The member reports the cause.
                 if cache.files.hasFailed {
@@ -236,7 +241,9 @@ enum SnapshotCodec {
                 }
             }
         } else {
-            for _ in 0..<count { last = try restoreKey(from: &reader, after: last, into: &shards) }
+            for _ in 0..<count {
+                last = try restoreKey(from: &reader, after: last, isStaged, into: &shards)
+            }
         }
         // A shard with more than its share of the keys may have begun to grow.
         var steps: Int = .max
@@ -263,7 +270,7 @@ enum SnapshotCodec {
         guard isNew else {
             throw DecodingFailure("a key that is not staged yet", at: key.lowerBound)
         }
-        _ = try restoreKey(from: &reader, after: nil, into: &shards)
+        _ = try restoreKey(from: &reader, after: nil, false, into: &shards)
     }
 
     /// Skips the flags, the revision and the deadline of an entry.
@@ -273,7 +280,8 @@ enum SnapshotCodec {
 
     /// Adds one key, which must come after `last`.
     private static func restoreKey(
-        from reader: inout ByteReader, after last: RestoredKey?, into shards: inout Shards
+        from reader: inout ByteReader, after last: RestoredKey?, _ isStaged: Bool,
+        into shards: inout Shards
     ) throws(DecodingFailure) -> RestoredKey {
         let start = reader.position
         let (allocator, secret): (SlabAllocator, PlaceSecret) = (
@@ -288,7 +296,8 @@ enum SnapshotCodec {
             } else if hashFlags.isEmpty {
                 try PackedTree(restoring: &reader, type, in: allocator)
             } else {
-                try PackedTree(restoringFields: &reader, type, hashFlags, in: allocator)
+                try PackedTree(
+                    restoringFields: &reader, type, hashFlags, isStaged: isStaged, in: allocator)
             }
         let length: Int = tree == nil ? Int(try reader.read(UInt32.self)) : 0
         guard length <= KVStore.largestValueBytes else {

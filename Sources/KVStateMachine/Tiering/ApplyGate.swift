@@ -85,7 +85,9 @@ extension ValueCache {
     /// Evicts for a command, or for its next slice.
     /// - Returns: False if the command has to pause first, so that writes cannot outrun the disk.
     func makeRoom(keeping pages: Set<UInt> = []) -> Bool {
-        switch evict(steps: gate.mayWait ? 4096 : .max, keeping: pages) {
+        let before: Int = spilledBytes
+        defer { workingSet.noteSpill(of: spilledBytes - before, limit: workingSetLimit) }
+        return switch evict(steps: gate.mayWait ? 4096 : .max, keeping: pages) {
         case .relieved: true
         case .more: false
         case .backedUp: !(gate.mayWait && files.suspendApplying())

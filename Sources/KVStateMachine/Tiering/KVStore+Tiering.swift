@@ -71,6 +71,8 @@ extension KVStore: TieredStateMachine {
     func reportMemory(to cache: ValueCache) {
         cache.indexBytes = databases.sum { $0.shards.indexBytes } + search.byteCount
         cache.gate.unreportedCount = 0
+        // Keys may take half of the smallest `--resident-memory`, which leaves as much for values.
+        cache.workingSetLimit = limits.members.keys.smallest() ?? 0
         // Do not switch while a manifest is being written, because it may have an earlier machine version.
         if !cache.shortensFirstKeys, semantics.has(.valueRepair) {
             cache.shortensFirstKeys = cache.files.manifest == nil

@@ -41,9 +41,11 @@ internal import Raft
     @safe @exclusivity(unchecked) var probe: ValueProbe = ValueProbe()
     @safe @exclusivity(unchecked) var gate: ApplyGate = ApplyGate()
     @safe @exclusivity(unchecked) var workingSet: WorkingSet = WorkingSet()
+    /// The most memory for a collection that a log entry changes in random order: see ``WorkingSet``.
+    var workingSetLimit: Int = 0
     var compaction: ValueCompaction?
-    /// The ``Entry/address`` of a string that a move is appending to, or 0. Evicting it would rewrite it for each part.
-    var growingAddress: UInt = 0
+    /// The ``Entry/address`` of a string that a move is sending or staging, or 0. Each part would load it again.
+    var movingAddress: UInt = 0
     /// The store's revision at the latest command.
     @safe @exclusivity(unchecked) var revision: UInt32 = 0
     /// The names of the large collections in which damage has been found. Never iterated.
@@ -229,7 +231,7 @@ internal import Raft
             let slot: CacheSlot = item.slot
             let isPinned: Bool =
                 item.isLent || !pages.isEmpty && item.isAmong(pages)
-                || growingAddress != 0 && item.entryAddress == growingAddress
+                || movingAddress != 0 && item.entryAddress == movingAddress
             if isPinned || slot.lease != 0 && leases.isActive(slot.lease) {
                 heldCount += 1
                 continue

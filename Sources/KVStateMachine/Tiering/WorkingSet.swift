@@ -6,6 +6,8 @@ internal import Raft
 ///
 /// Each pause costs far more than a read from the page cache. Without a cache, each command would also evict the
 /// collections that the next one changes again. So such an entry gets a small cache, and reads cached values without a pause.
+///
+/// It also recognizes an entry that changes a collection in random order, and so writes its runs again and again.
 struct WorkingSet {
     private var entry: LogIndex = .zero
     private var pauseCount: Int = 0
@@ -16,16 +18,36 @@ struct WorkingSet {
     var isActive: Bool { pauseCount >= 64 }
 
     /// The memory that cached values may take even if the allowance is lower.
-    ///
-    /// It is small, because all groups of a node may use it at once.
-    var minimumBytes: Int { isActive ? 128 << 10 : 0 }
+    private(set) var minimumBytes: Int = 0
+    /// The bytes that the entry's evictions have written.
+    private var spilledBytes: Int = 0
+    /// The size of the largest collection that the entry has changed.
+    private var changedBytes: Int = 0
 
     @inline(__always)
     mutating func follow(_ index: LogIndex) {
-        if index != entry { (entry, pauseCount) = (index, 0) }
+        guard index != entry else { return }
+        (entry, pauseCount, minimumBytes, spilledBytes, changedBytes) = (index, 0, 0, 0, 0)
     }
 
-    mutating func notePause() { (pauseCount, readBytes) = (pauseCount + 1, 0) }
+    mutating func notePause() {
+        (pauseCount, readBytes) = (pauseCount + 1, 0)
+        // This cache is small, because all groups of a node may use it at once.
+        if isActive { minimumBytes = max(minimumBytes, 128 << 10) }
+    }
+
+    mutating func noteChange(ofCollection byteCount: Int) {
+        changedBytes = max(changedBytes, byteCount)
+    }
+
+    /// Makes space for the changed collection once the entry has written more than its size.
+    /// - Parameter limit: The most memory for that.
+    mutating func noteSpill(of byteCount: Int, limit: Int) {
+        spilledBytes += byteCount
+        let memoryBytes: Int = changedBytes / 2 * 3
+        guard spilledBytes > changedBytes, memoryBytes <= limit else { return }
+        minimumBytes = max(minimumBytes, memoryBytes)
+    }
 
     /// Whether a value may be read without a pause. The event loop runs again after 64 values or 1 MiB.
     mutating func admits(_ address: ValueAddress) -> Bool {

@@ -63,6 +63,7 @@ struct DecisionWork: StoreWork {
             workspace?.load(image, of: participant, into: &store)
         }
         guard let reply = reply ?? run(max(1, steps), on: &store) else { return nil }
+        guard workspace?.settle(&steps, in: &store) ?? true else { return nil }
         while let workspace, releasedCount < workspace.keyCount {
             guard steps > 0 else { return nil }
             workspace.release(releasedCount, in: &store)

@@ -33,6 +33,7 @@ final class Workspace {
     private var messages: [(participant: Int, command: KVCommand)] = []
     /// The running command, if it uses stand-ins.
     private var running: (command: KVCommand, uses: [(copy: WorkspaceKey, use: StandIn.Use)])?
+    private var own: OwnKeyCopies = OwnKeyCopies()
     private var copiedBytes: Int = 0
     private var resultBytes: Int = 0
     private var swappedCount: Int = 0
@@ -158,23 +159,7 @@ final class Workspace {
         guard copiedBytes <= TransactionLimits.copiedBytes else {
             return failure = .ended(.error(.copiesTooMuch))
         }
-        let added: Int = Self.change(name, in: &store) { key, keyspace in
-            let (before, revision): (Int, UInt32) = (
-                keyspace.shards.datasetBytes, keyspace.revision &- 1
-            )
-            let entry: Entry = Entry(
-                original, key: key.bytes, revision: revision, canExpire: original.hasDeadline,
-                in: keyspace.allocator)
-            let deadline: Int64? = original.hasDeadline ? original.deadline : nil
-            keyspace.withStorage { shards in
-                // The lookup lets a growing table take its next step.
-                _ = shards[key.hash].find(key)
-                shards[key.hash].adopt(entry, key.hash, deadline: deadline, revision: revision)
-            }
-            copy.digest = entry.stateDigest(key.hash)
-            return keyspace.shards.datasetBytes - before
-        }
-        store.databases.duplicateBytes += added
+        copy.digest = own.add(original, as: name, mayBorrow: wholes.isEmpty, in: &store)
     }
 
     // MARK: Commands
@@ -358,17 +343,18 @@ final class Workspace {
         }
     }
 
+    /// Prepares for ``release(_:in:)`` in slices, and returns true when it is done.
+    func settle(_ steps: inout Int, in store: inout KVStore) -> Bool {
+        own.settle(undoing: failure != nil, &steps, in: &store)
+    }
+
     /// Removes one copy. If it is a changed key of the home and there is no failure, it replaces the original.
     func release(_ index: Int, in store: inout KVStore) {
         let copy: WorkspaceKey = order[index]
         if failure == nil, copy.participant == nil, hasChanged(copy, in: store) {
             return KeyResult(key: copy.key, events: copy.events).install(in: &store)
         }
-        guard !copy.key.isWhole else { return }
-        Self.change(copy.key, in: &store) { key, keyspace in
-            guard let position = keyspace.withStorage({ $0[key.hash].find(key) }) else { return }
-            keyspace.remove(key, at: position)
-        }
+        if !copy.key.isWhole { own.remove(copy.key, from: &store) }
     }
 
     private func hasChanged(_ copy: WorkspaceKey, in store: borrowing KVStore) -> Bool {

@@ -2,8 +2,9 @@
 
 extension PackedTree {
     /// Traps if the elements are out of order, or if a node's summary does not match its contents.
+    /// - Parameter isStaged: True if a move may have sent only a part of the secondary tree.
     /// - Returns: The size of the collection in bytes.
-    func checkInvariants() -> Int {
+    func checkInvariants(isStaged: Bool = false) -> Int {
         precondition(!isSmall, "\(byteCount) bytes lie outside of their entry")
         precondition(countedBytes == byteCount, "\(byteCount) bytes counted as \(countedBytes)")
         guard !hasColdRuns else {
@@ -15,10 +16,11 @@ extension PackedTree {
         if type.layout != .fields || !isSmallHash { elements.checkOrder() }
         root.checkBranches()
         if type.layout == .fields {
-            precondition(elements.isValidHash, "a hash has duplicate or inconsistent fields")
+            precondition(
+                isStaged || elements.isValidHash, "a hash has duplicate or inconsistent fields")
             secondary?.elements.checkOrder()
             secondary?.root.checkBranches()
-        } else if let secondary {
+        } else if let secondary, !isStaged {
             precondition(secondary.count == count, "\(secondary.count) scores of \(count) members")
             secondary.elements.checkOrder()
             secondary.root.checkBranches()
@@ -31,7 +33,8 @@ extension PackedTree {
             }
         } else {
             precondition(
-                type.layout != .scores, "\(count) members of a large sorted set without an index")
+                type.layout != .scores || isStaged,
+                "\(count) members of a large sorted set without an index")
         }
         return byteCount
     }

@@ -299,6 +299,7 @@ extension PackedTree {
     /// Puts a root that is a page into a run, and notes what a snapshot has to know without the pages.
     func prepareForEviction() {
         guard !isSmall else { return }
+        allocator.cache?.workingSet.noteChange(ofCollection: byteCount)
         if type.layout == .fields { isUnsortedHash = !elements.isSortedByHash }
         prepareRoot()
         secondary?.prepareRoot()

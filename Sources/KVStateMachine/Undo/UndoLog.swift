@@ -25,6 +25,8 @@ final class UndoLog {
     private var saved: [SavedKeys?] = []
     /// The number of bytes saved of each long string, by database number and key. Never iterated.
     private var partBytes: [[UInt8]: Int] = [:]
+    /// In a ``Workspace``, the only keys whose writes are recorded; otherwise nil. Never iterated.
+    private var scope: Set<[UInt8]>?
     private let allocator: SlabAllocator
     private let edits: TreeEdits
 
@@ -42,6 +44,12 @@ final class UndoLog {
     }
 
     // MARK: Recording
+
+    /// Adds a string to the scope. Once the log has a scope, it ignores all other keys.
+    func include(_ key: [UInt8]) {
+        if scope == nil { scope = [] }
+        scope?.insert(key)
+    }
 
     /// - Parameter part: The bytes that are overwritten, if the rest stays. It is empty for an append or a new deadline.
     @inline(never)
@@ -78,6 +86,7 @@ final class UndoLog {
     /// The number that a key's database had at the savepoint; nil if the key needs no further record.
     @inline(__always)
     private func unsavedDatabase(of key: Key, in keyspace: borrowing Keyspace) -> UInt8? {
+        guard scope == nil else { return isInScope(key) ? keyspace.number : nil }
         guard let database = layout == nil ? keyspace.number : layout?.origin(of: keyspace.number)
         else { return nil }
         guard saved.isEmpty else {
@@ -91,6 +100,9 @@ final class UndoLog {
         return database
     }
 
+    @inline(never)
+    private func isInScope(_ key: Key) -> Bool { scope?.contains(key.bytes.bytes) == true }
+
     private static func index(of key: Key, in database: UInt8) -> Int {
         Int(database) * Shards.count + key.hash.shard
     }
@@ -99,6 +111,7 @@ final class UndoLog {
         let record: UndoRecord = UndoRecord(
             old == nil ? .absent : .value, key, old, in: database, allocator)
         add(record)
+        scope?.remove(key.bytes.bytes)
         // The copy keeps nodes alive, which may be those of a collection that the script has built itself.
         copiedBytes += old?.tree?.byteCount ?? 0
         guard !saved.isEmpty else { return }
@@ -168,6 +181,7 @@ final class UndoLog {
         edits.removeAll(into: nodes)
         if !saved.isEmpty { (saved, records) = ([], []) }
         if !partBytes.isEmpty { partBytes = [:] }
+        if scope != nil { scope = nil }
         (copiedBytes, nameBytes) = (0, 0)
         return true
     }

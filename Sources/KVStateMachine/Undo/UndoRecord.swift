@@ -82,17 +82,10 @@ struct UndoRecord {
             shard.overwrite(at: position, key.hash, from: offset, entry.value, revision: revision)
         case .length(let length):
             guard let position, position.entry.valueLength > length else { return }
-            position.entry.value[0..<length].bytes.withView {
-                _ = shard.overwrite(at: position, key.hash, $0, revision: revision)
-            }
+            shard.truncate(at: position, key.hash, to: length, revision: revision)
         }
     }
 
     /// The steps that restoring takes.
-    var steps: Int {
-        guard case .length(let length) = kind else {
-            return 1 + entry.valueLength / Semantics.bytesPerStep
-        }
-        return 1 + length / Semantics.bytesPerStep
-    }
+    var steps: Int { 1 + entry.valueLength / Semantics.bytesPerStep }
 }

@@ -120,6 +120,8 @@ package enum StoreFeature: Sendable {
     case allEvictionPolicies
     /// Values of up to 512 MiB.
     case largeValues
+    /// A move sends large strings, long elements and hashes with field TTLs in parts.
+    case slicedMoves
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release5Commands.version }
@@ -155,6 +157,7 @@ package enum StoreFeature: Sendable {
             .remoteCalls, .logHolds:
             16
         case .revisedSteps: 17
+        case .slicedMoves: 17
         case .steadyTTLs, .readTrials, .groupVersions, .release5Commands, .independentCommands,
             .atomicLimits, .swapRevisions, .keptScripts, .allEvictionPolicies, .largeValues:
             17

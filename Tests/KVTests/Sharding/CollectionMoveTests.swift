@@ -58,7 +58,9 @@ struct CollectionMoveTests {
     func `stages it in pieces, and then sends only the pages that have changed`(kind: Kind) throws {
         let move = try start(kind)
         move.target.disturbance = .restore
-        try move.finishPass { #expect(move.target.stagedCount == 1) }
+        // The index of a sorted set is staged as a second key, until it is complete.
+        try move.finishPass { #expect(1...2 ~= move.target.stagedCount) }
+        #expect(move.target.stagedCount == 1)
         #expect(move.export.passBytes > 160_000)
         for round in 0..<3 {
             try move.source.run(kind.add(800 + round))

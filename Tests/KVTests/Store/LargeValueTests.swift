@@ -231,6 +231,17 @@ extension KVReply {
         #expect(Self.isSame(try target.run("LINDEX {k}l 2"), value))
     }
 
+    @Test(.slow, arguments: [0, 2000])
+    func `undoing an append restores a string, also one that had become long`(missing: Int) throws {
+        let old = Array(value.dropLast(missing))
+        _ = kv.apply(try command("SET k", old))
+        let script = "redis.call('APPEND', 'k', ARGV[1]) redis.call('SETRANGE', 'k', 2^29, 'x')"
+        let reply = try kv.run("EVAL", script.bytes, "0".bytes, Array(value.prefix(3000)))
+        #expect(reply.isError)
+        #expect(Self.isSame(try kv.run("GET k"), old))
+        kv.store._checkInvariants()
+    }
+
     @Test(.long, arguments: [("SET k", "GET r"), ("XADD k 1-1 f", "XRANGE r - +")])
     func `DUMP and RESTORE keep a long value`(write: String, read: String) throws {
         _ = kv.apply(try command(write, value))

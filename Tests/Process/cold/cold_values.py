@@ -10,6 +10,7 @@
 # no_sharded_setting = "it starts sharded clusters itself"
 
 import argparse
+import random
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -309,7 +310,44 @@ def hit_rate(limit: int) -> None:
         expect_equal(counts(), [200, 400], "hits and misses")
 
 
+def scattered_writes(_: int) -> None:
+    """One command with 20,000 elements writes at most three times the size of its cold key."""
+    limit, size, count = 64 * MIB, 16_000_000, 100_000
+    numbers = random.Random(1).sample(range(count), 20_000)
+    with Cluster(2) as cluster:
+        limited, unlimited = cluster.members
+        # Under load, the cache of a member with this limit shrinks to about this size.
+        tiering.configure(limited, limit, cache=6 * MIB)
+        tiering.configure(unlimited, 0)
+        with cluster.start().leader().connect(TIMEOUT) as connection:
+            connection.call("BF.RESERVE", "filter", 0.01, 11_500_000)
+            # This stores nearly all blocks of the filter.
+            connection.call("BF.MADD", "filter", *range(count // 2))
+            for start in range(0, count, 5000):
+                batch = range(start, start + 5000)
+                connection.call("HSET", "hash", *(w for n in batch for w in (n, "x" * 150)))
+                connection.call("ZADD", "zset", *(w for n in batch for w in (n, f"{n:070}")))
+        for command in (
+            ["BF.MADD", "filter", *(number + count // 4 for number in numbers)],
+            ["HSET", "hash", *(word for number in numbers for word in (number, "y"))],
+            ["ZADD", "zset", *(word for number in numbers for word in (number, number))],
+        ):
+            tiering.take_snapshot(limited)
+            before = statistic(limited, "value_written_bytes")
+            compacted = statistic(limited, "value_compacted_bytes")
+            with limited.connect(TIMEOUT) as connection:
+                connection.call(*command)
+            # The snapshot writes what is still in the cache.
+            tiering.take_snapshot(limited)
+            written = statistic(limited, "value_written_bytes") - before
+            written -= statistic(limited, "value_compacted_bytes") - compacted
+            say(f"{command[0]} wrote {written / size:.1f} times the size of its key")
+            expect(size / 2 < written <= 3 * size, f"{command[0]} wrote {written} bytes")
+        cluster.wait_equal(TIMEOUT)
+
+
 NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, keys_are_evicted, bulk_writes, hit_rate]
+NEED_A_LIMIT += [scattered_writes]
 CHECKS = [
     different_limits,
     option_added_and_removed,

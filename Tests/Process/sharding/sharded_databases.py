@@ -6,7 +6,9 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 20
+# release_seconds = 60
 # settings = ["io-threads", "cold"]
+# arguments.nightly = "--fields 200000"
 
 import argparse
 import itertools
@@ -15,6 +17,7 @@ import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial, update_wrapper
 
 import _harness  # noqa: F401
 import environment
@@ -297,6 +300,46 @@ def cancelled(_):
         expect_equal([group.id for group in cluster.groups()], [1, 2], "the groups with keys")
 
 
+def large_keys(cluster, field_count):
+    """A huge hash with a field TTL, and a large string, move at the first attempt under writes."""
+    length, counter = 8 * field_count, itertools.count(1)
+    is_done = threading.Event()
+
+    def write():
+        with connect(cluster, 1, node=2) as writer:
+            while True:
+                number = next(counter)
+                writer.call("APPEND", "string", "x")
+                writer.call("SETRANGE", "string", number * 7919 % length, "y")
+                writer.call("HINCRBY", "hash", 1, 1)
+                if is_done.is_set():
+                    return number
+
+    with connect(cluster, 1) as proxy, ThreadPoolExecutor(1) as pool:
+        proxy.call("FLUSHDB")
+        for start in range(0, field_count, 5000):
+            numbers = range(start, min(field_count, start + 5000))
+            proxy.call("HSET", "hash", *(word for number in numbers for word in (number, 0)))
+        proxy.call("HEXPIRE", "hash", 100_000, "FIELDS", 1, 0)
+        proxy.call("SETRANGE", "string", length - 1, "x")
+        earlier = cluster.progress()["last_move"]
+        writes = pool.submit(write)
+        try:
+            cluster.move_database(1)
+        finally:
+            is_done.set()
+        count = writes.result()
+        expect_equal(cluster.progress()["last_move"] - earlier, 1, "the number of attempts")
+        expect_reply(proxy, "HLEN hash", field_count)
+        expect_reply(proxy, "HGET hash 1", b"%d" % count)
+        expect(proxy.call("HTTL", "hash", "FIELDS", 1, 0)[0] > 0, "the field has lost its TTL")
+        wanted = bytearray(length - 1) + b"x" * (count + 1)
+        for number in range(1, count + 1):
+            wanted[number * 7919 % length] = ord("y")
+        expect(proxy.call("GET", "string") == wanted, "the string has lost a write")
+        proxy.call("FLUSHDB")
+
+
 CHECKS = [
     url,
     cluster_client_flush,
@@ -311,10 +354,16 @@ CHECKS += [busy_writers, backup_while_moving, one_move_at_once, one_group, cance
 
 
 def body(options: argparse.Namespace) -> None:
+    sized = update_wrapper(partial(large_keys, field_count=options.fields), large_keys)
     with Sharded(4, 4) as cluster:
-        run_checks(select_checks(CHECKS, options.names), cluster.start())
+        run_checks(select_checks([*CHECKS, sized], options.names), cluster.start())
         cluster.wait_replicas_equal()
 
 
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_check_names(parser)
+    parser.add_argument("--fields", type=int, default=4_000_000, help="the size of the huge hash")
+
+
 if __name__ == "__main__":
-    run(__doc__, body, add_check_names, limit=900)
+    run(__doc__, body, add_options, limit=900)

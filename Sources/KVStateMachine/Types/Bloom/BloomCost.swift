@@ -14,8 +14,9 @@ enum BloomCost {
 
     /// Assumes that every item is new, and that each of its bits needs a new block.
     /// - Parameter steps: Grows by the work of the check.
+    /// - Returns: The header with all layers that the items may need.
     static func checkAddition(of count: Int, to header: BloomHeader, steps: inout Int)
-        throws(KVError)
+        throws(KVError) -> BloomHeader
     {
         var (header, rest, bytes): (BloomHeader, Int, Int) = (header, count, 0)
         while let layer = header.layers.last {
@@ -27,6 +28,7 @@ enum BloomCost {
             guard rest > 0, (try? header.grow(itemCount: 0)) != nil else { break }
         }
         if bytes > maximumAddedBytes { throw refusal(count / (bytes / maximumAddedBytes + 1)) }
+        return header
     }
 
     private static func refusal(_ count: Int) -> KVError {

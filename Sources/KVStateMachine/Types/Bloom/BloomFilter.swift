@@ -18,20 +18,26 @@ struct BloomFilter {
     }
 
     /// What a lookup needs to know about a layer.
-    private struct Layer {
+    struct Layer {
         /// The offset of its bytes among those of all layers.
         let start: Int
         let byteCount: Int
         let modulus: UInt64
         let hashCount: UInt64
 
+        /// The offset of one of an item's bits among those of all layers.
+        @inline(__always)
+        func offset(ofBit index: UInt64, of item: Item) -> Int {
+            8 &* start &+ Int((item.first &+ index &* item.step) % modulus)
+        }
+
         @inline(__always)
         func bit(_ index: UInt64, of item: Item) -> (block: Int, byte: Int, mask: UInt8) {
-            let bit: UInt64 = (item.first &+ index &* item.step) % modulus
-            let offset: Int = start + Int(bit / 8)
+            let bit: Int = offset(ofBit: index, of: item)
+            let offset: Int = bit >> 3
             return (
                 BloomBlock.number(holding: offset), offset % BloomBlock.byteCount,
-                1 &<< UInt8(bit % 8)
+                1 &<< UInt8(bit & 7)
             )
         }
     }
@@ -150,5 +156,16 @@ struct BloomFilter {
 
     static func store(header: [UInt8], in tree: PackedTree) {
         BloomBlock.withKey(0) { key in header.withView { _ = tree.put(key.name, $0) } }
+    }
+}
+
+extension BloomFilter.Layer {
+    init(_ index: Int, of header: BloomHeader) {
+        let layer: BloomHeader.Layer = header.layers[index]
+        self.init(
+            start: header.layers[..<index].reduce(0) { $0 + $1.byteCount },
+            byteCount: layer.byteCount,
+            modulus: layer.shift > 0 ? 1 << layer.shift : layer.bitCount, hashCount: layer.hashCount
+        )
     }
 }

@@ -25,7 +25,14 @@ enum BloomReads: CommandFamily {
             let elements: Elements? = try? keyspace.elements(of: call.key(), .bloom)
             if let elements, let header = try? BloomFilter(elements).header() {
                 keyspace.charge(elements: header.layers.count)
-                try BloomCost.checkLookup(of: call.count, in: header)
+                let count: Int = call.count
+                try BloomCost.checkLookup(of: count, in: header)
+                if keyspace.hasColdValues,
+                    BloomBatch.suits(call, count: count, header, in: keyspace)
+                {
+                    let batch: BloomBatch = BloomBatch(adding: false, KeptArguments(call), header)
+                    return lookUp(batch, in: elements, keyspace)
+                }
             }
             return lookUp(call, in: elements ?? Elements(.bloom, page: .empty), keyspace)
         },
@@ -86,6 +93,17 @@ enum BloomReads: CommandFamily {
                 var rest: KeptArguments = items
                 _ = take(&rest, steps) { _ in }
             }
+        }
+    }
+
+    private static func lookUp(
+        _ start: BloomBatch, in elements: Elements, _ keyspace: borrowing Keyspace
+    ) -> KVAnswer {
+        var batch: BloomBatch = start
+        return .inParts(in: keyspace) { _, steps in
+            batch.proceed(&steps, on: .reading(elements)).map(KVAnswer.reply)
+        } isReady: { keyspace, steps in
+            keyspace.prepareSlice(reading: elements) { batch.probe(elements, steps: steps) }
         }
     }
 

@@ -83,6 +83,8 @@ private struct ItemAddition: LongWork {
     private let key: [UInt8]
     private var items: KeptArguments
     private var replies: [KVReply] = []
+    /// nil if the items are added one by one.
+    private var batch: BloomBatch?
 
     init(
         to key: Key, _ parameters: BloomParameters, _ items: CommandCall,
@@ -92,16 +94,18 @@ private struct ItemAddition: LongWork {
         let count: Int = items.count
         var steps: Int = 0
         defer { keyspace.charge(elements: steps) }
-        try keyspace.change(key, .bloom) { tree throws(KVError) in
-            guard tree.isEmpty else {
-                let header: BloomHeader = try BloomFilter(tree.elements).header()
-                return try BloomCost.checkAddition(of: count, to: header, steps: &steps)
-            }
-            guard parameters.mayCreate else { throw .noFilter }
-            let header: BloomHeader = try parameters.header()
-            try BloomCost.checkAddition(of: count, to: header, steps: &steps)
-            BloomFilter.store(header: header.bytes, in: tree)
+        let (header, grown): (BloomHeader, BloomHeader) = try keyspace.change(key, .bloom) {
+            tree throws(KVError) in
+            guard !tree.isEmpty || parameters.mayCreate else { throw .noFilter }
+            let header: BloomHeader =
+                try tree.isEmpty ? parameters.header() : BloomFilter(tree.elements).header()
+            let grown: BloomHeader = try BloomCost.checkAddition(
+                of: count, to: header, steps: &steps)
+            if tree.isEmpty { BloomFilter.store(header: header.bytes, in: tree) }
+            return (header, grown)
         }
+        guard BloomBatch.suits(items, count: count, grown, in: keyspace) else { return }
+        batch = BloomBatch(adding: true, self.items, header)
     }
 
     static func probe(_ items: inout CommandCall, _ elements: Elements, steps: Int) {
@@ -114,6 +118,7 @@ private struct ItemAddition: LongWork {
 
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         keyspace.prepareSlice(changing: key) { elements in
+            if let batch { return batch.probe(elements, steps: steps) }
             var rest: KeptArguments = items
             rest.take { Self.probe(&$0, elements, steps: steps) }
         }
@@ -121,6 +126,10 @@ private struct ItemAddition: LongWork {
 
     mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard steps > 0 else { return nil }
+        if var batch = batch.take() {
+            defer { self.batch = batch }
+            return keyspace.changeAgain(key, .bloom) { batch.proceed(&steps, on: .writing($0)) }
+        }
         var (lookups, added, isRefused): (Int, [KVReply], Bool) = (0, [], false)
         let limit: Int = steps
         keyspace.changeAgain(key, .bloom) { tree in

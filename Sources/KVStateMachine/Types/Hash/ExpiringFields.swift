@@ -27,12 +27,12 @@ struct ExpiringFields {
     /// The indexes of the fields that are not due.
     /// - Complexity: O(log n).
     func liveIndexes(at now: Int64) -> Range<Int> {
-        elements.search(ElementKey(score: UInt64(now) + 1, .empty)).place..<count
+        min(elements.search(ElementKey(score: UInt64(now) + 1, .empty)).place, count)..<count
     }
 
     /// The deadline of a field, whether it is due or not.
     func deadline(of name: ByteView) -> Int64? {
-        Self.withNameKey(name) { elements.find($0).map { Int64($0.value.leadingWord) } }
+        Self.withNameKey(name) { elements.find($0).map { Int64(clamping: $0.value.leadingWord) } }
     }
 
     /// A field that is not due.

@@ -69,7 +69,7 @@ struct FieldExpiry: BitwiseCopyable, Equatable {
         guard let fields = tree.elements.expiringFields else { return nil }
         count = fields.count
         earliest = fields.field(at: 0).deadline ?? .max
-        latest = tree.count > 0 ? .max : fields.field(at: count - 1).deadline ?? .max
+        latest = tree.count > 0 ? .max : fields.field(at: max(0, count - 1)).deadline ?? .max
     }
 }
 

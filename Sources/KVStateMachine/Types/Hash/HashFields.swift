@@ -15,10 +15,13 @@ struct HashField {
     }
 
     /// A field from the half of ``ExpiringFields`` that is sorted by deadline.
+    ///
+    /// An incompletely staged hash may have an element of the other half there, which must not trap.
     init(expiring element: Element) {
-        name = element.name[ExpiringFields.deadlineBytes..<element.name.count]
+        let count: Int = element.name.count
+        name = element.name[min(ExpiringFields.deadlineBytes, count)..<count]
         value = element.value
-        deadline = Int64(element.name.leadingWord)
+        deadline = Int64(clamping: element.name.leadingWord)
     }
 }
 

@@ -24,10 +24,11 @@ extension HashFlags {
 
 extension PackedTree {
     /// Reads a hash that has flags from a snapshot.
+    /// - Parameter isStaged: True if a move may have sent only a part of its ``ExpiringFields``.
     /// - Throws: If the bytes are not such a hash.
     convenience init(
         restoringFields reader: inout ByteReader, _ type: DataType, _ flags: HashFlags,
-        in allocator: SlabAllocator
+        isStaged: Bool = false, in allocator: SlabAllocator
     ) throws(DecodingFailure) {
         let start: Int = reader.position
         let persistentBytes: UInt64 = try reader.read()
@@ -54,7 +55,7 @@ extension PackedTree {
                 root: try load(.orderedIndex, expiringBytes, .order), secondary: nil)
         }
         self.init(root: root, secondary: expiring)
-        guard HashFlags(of: elements) == flags, elements.isValidHash else {
+        guard HashFlags(of: elements) == flags, isStaged || elements.isValidHash else {
             throw DecodingFailure("a hash with distinct fields that matches its flags", at: start)
         }
     }
