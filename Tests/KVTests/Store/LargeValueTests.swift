@@ -235,7 +235,7 @@ extension KVReply {
     func `undoing an append restores a string, also one that had become long`(missing: Int) throws {
         let old = Array(value.dropLast(missing))
         _ = kv.apply(try command("SET k", old))
-        let script = "redis.call('APPEND', 'k', ARGV[1]) redis.call('SETRANGE', 'k', 2^29, 'x')"
+        let script = "redis.call('APPEND', 'k', ARGV[1]) redis.call('SET', ('k'):rep(70000), 1)"
         let reply = try kv.run("EVAL", script.bytes, "0".bytes, Array(value.prefix(3000)))
         #expect(reply.isError)
         #expect(Self.isSame(try kv.run("GET k"), old))
