@@ -114,20 +114,24 @@ public struct LuaMachine: ~Copyable {
         ) {
             defer { index += 1 }
             return unsafe words.word(at: index)
+        } long: {
+            unsafe Array($0)
         }
         extendLifetime(words)
     }
 
     /// The same without copies of the keys and arguments.
-    /// - Parameter next: Returns the keys and then the arguments, one for each call.
+    /// - Parameters:
+    ///   - next: Returns the keys and then the arguments, one for each call.
+    ///   - long: Returns an array with the bytes of a long argument, which the script shares.
     package mutating func start(
         _ script: LuaScript, keyCount: Int, argumentCount: Int, random: UInt64, spent: Int,
-        next: () -> UnsafeRawBufferPointer
+        next: () -> UnsafeRawBufferPointer, long: (UnsafeRawBufferPointer) -> [UInt8]
     ) {
         start(named: script.digest, random: random, spent: spent) { machine throws(Fault) in
-            let keys: Value = try unsafe machine.list(count: keyCount, next)
+            let keys: Value = try unsafe machine.list(count: keyCount, next, long)
             try machine.heap.set(machine.world.globals, machine.world.keys, keys)
-            let arguments: Value = try unsafe machine.list(count: argumentCount, next)
+            let arguments: Value = try unsafe machine.list(count: argumentCount, next, long)
             try machine.heap.set(machine.world.globals, machine.world.arguments, arguments)
             try machine.push(machine.load(script.program))
         }
@@ -165,13 +169,18 @@ public struct LuaMachine: ~Copyable {
         return table
     }
 
-    private mutating func list(count: Int, _ next: () -> UnsafeRawBufferPointer) throws(Fault)
-        -> Value
-    {
+    private mutating func list(
+        count: Int, _ next: () -> UnsafeRawBufferPointer,
+        _ long: (UnsafeRawBufferPointer) -> [UInt8]
+    ) throws(Fault) -> Value {
         let table: Value = try heap.table()
         for index in 0..<count {
             try surcharge(10)
-            try heap.set(table, at: index + 1, heap.string(unsafe ByteView(next())))
+            let word: UnsafeRawBufferPointer = unsafe next()
+            let string: Value =
+                try unsafe word.count > SharedStrings.threshold
+                ? heap.string(long(word)) : heap.string(ByteView(word))
+            try heap.set(table, at: index + 1, string)
         }
         return table
     }

@@ -9,12 +9,15 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
         /// Each word follows its length in four little-endian bytes.
         fileprivate var bytes: Block<UInt8> = Block(capacity: 256)
         fileprivate var ends: Block<Int> = Block()
+        /// The words that stay in their own arrays, with their indexes. Each is an empty word in `bytes`.
+        fileprivate var shared: [(index: Int, word: [UInt8])] = []
+        fileprivate var sharedBytes: Int = 0
 
         /// The length of all words together.
-        var byteCount: Int { bytes.count &- 4 &* ends.count }
+        var byteCount: Int { bytes.count &- 4 &* ends.count &+ sharedBytes }
 
         /// Whether the storage is small enough to keep for the next command.
-        var isSmall: Bool { bytes.count <= 20 << 10 && ends.count <= 1 << 10 }
+        var isSmall: Bool { bytes.count &+ sharedBytes <= 20 << 10 && ends.count <= 1 << 10 }
 
         @inline(__always)
         func append(_ word: ByteView) {
@@ -23,6 +26,13 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
         }
 
         func append(_ word: [UInt8]) { unsafe word.withUnsafeBytes { append(unsafe ByteView($0)) } }
+
+        /// Appends a word without copying it. The storage is then not ``isSmall``, and must not be used again.
+        func append(sharing word: [UInt8]) {
+            shared.append((ends.count, word))
+            sharedBytes += word.count
+            append([UInt8]())
+        }
 
         /// Appends the decimal digits of a number.
         func append(_ number: Int64) { NumberText.withDigits(of: number) { append($0) } }
@@ -57,7 +67,9 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
     public static func == (a: LuaWords, b: LuaWords) -> Bool { a.elementsEqual(b) }
 
     /// A copy of a word.
-    public subscript(index: Int) -> [UInt8] { unsafe withUnsafeWords { unsafe Array($0(index)) } }
+    public subscript(index: Int) -> [UInt8] {
+        unsafe sharedWord(at: index) ?? withUnsafeWords { unsafe Array($0(index)) }
+    }
 
     /// Calls `body` with a function that returns the word at an index. The words are valid only during the call.
     @inlinable @inline(__always)
@@ -69,13 +81,21 @@ public struct LuaWords: RandomAccessCollection, Sendable, Equatable {
     }
 
     /// All words but the first, each after its length in four little-endian bytes. It is valid while this value lives.
-    package var unsafeArguments: UnsafeRawBufferPointer {
-        unsafe buffer(storage.ends[0]..<storage.bytes.count)
+    ///
+    /// It is nil if a long word is in a buffer of its own.
+    package var unsafeArguments: UnsafeRawBufferPointer? {
+        unsafe storage.sharedBytes > 0 ? nil : buffer(storage.ends[0]..<storage.bytes.count)
     }
 
     @usableFromInline
     func word(at index: Int) -> UnsafeRawBufferPointer {
-        unsafe buffer((index == 0 ? 0 : storage.ends[index - 1]) + 4..<storage.ends[index])
+        if let shared = sharedWord(at: index) { return unsafe shared.withUnsafeBytes { unsafe $0 } }
+        return unsafe buffer((index == 0 ? 0 : storage.ends[index - 1]) + 4..<storage.ends[index])
+    }
+
+    @inline(__always)
+    private func sharedWord(at index: Int) -> [UInt8]? {
+        storage.sharedBytes > 0 ? storage.shared.first { $0.index == index }?.word : nil
     }
 
     private func buffer(_ range: Range<Int>) -> UnsafeRawBufferPointer {

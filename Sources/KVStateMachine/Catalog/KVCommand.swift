@@ -241,9 +241,10 @@ extension CommandCall {
     init?(_ command: CommandID, borrowing words: LuaWords, at now: Int64, _ version: MachineVersion)
         throws(KVError)
     {
-        let arguments: ByteView = unsafe ByteView(words.unsafeArguments)
-        guard arguments.count <= KVStore.maximumKeyBytes, let check = command.spec.action.check
+        guard let buffer = unsafe words.unsafeArguments, buffer.count <= KVStore.maximumKeyBytes,
+            let check = command.spec.action.check
         else { return nil }
+        let arguments: ByteView = unsafe ByteView(buffer)
         let step: Int = command.spec.keys.step
         guard step < 2 || (words.count - 1).isMultiple(of: step) else { throw .wrongArity(command) }
         var trial: CommandCall = CommandCall(command, arguments, now: 0)

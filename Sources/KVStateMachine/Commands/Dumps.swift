@@ -45,7 +45,8 @@ enum DumpCommands: CommandFamily {
             // Elsewhere the largest number means "no TTL", so SET would not remove this one.
             if deadline == .max, call.semantics.has(.boundaryFixes) { deadline = .max - 1 }
             return try RestoreWork(
-                key.bytes.bytes, deadline: deadline, payload: payload.bytes, call.semantics)
+                key.bytes.bytes, deadline: deadline,
+                payload: keyspace.allocator.longValues.bytes(of: payload), call.semantics)
         }.keyFlags(.overwrite).recreating.loading(.nothing),
     ]
 }

@@ -22,7 +22,7 @@ struct SortedElements {
     private var sort = MergeSort<Item>()
     /// Bytes of the patterns and weights so far. One long weight may belong to any number of elements.
     private var processedBytes = 0
-    private var resultBytes = 0
+    private var resultSize: ReplyBudget = ReplyBudget()
     /// What ``SortLimit`` leaves for further weights, in bytes.
     private var weightAllowance: Int
     /// The results that have not been taken. Each element has one for each `GET` pattern: a value or null.
@@ -134,7 +134,8 @@ struct SortedElements {
         guard isInOrder else { return false }
         let sliceBytes: Int? = steps < 1 << 32 ? sliceBytes : nil
         if !exchange(&isOrdered, with: true), sliceBytes != nil, options.namesKeys { return false }
-        return try answer(&steps, until: sliceBytes.map { resultBytes + $0 } ?? .max, in: keyspace)
+        return try answer(
+            &steps, until: sliceBytes.map { resultSize.byteCount + $0 } ?? .max, in: keyspace)
     }
 
     private mutating func gather(_ steps: inout Int, in keyspace: borrowing Keyspace)
@@ -209,18 +210,19 @@ struct SortedElements {
         if resultCount == 0 { results.reserveCapacity(min(places.count * patterns.count, 1024)) }
         while resultCount < places.count * patterns.count {
             let (row, column) = resultCount.quotientAndRemainder(dividingBy: patterns.count)
-            guard steps > 0 || semantics.lacks(.boundedWork) && column > 0, resultBytes < limit
+            guard steps > 0 || semantics.lacks(.boundedWork) && column > 0,
+                resultSize.byteCount < limit
             else {
                 return false
             }
             steps -= 1
             let element = sort.items[places.lowerBound + row].element
             let value = try look(up: patterns[column], for: element, &steps, in: keyspace)
-            resultBytes += value?.count ?? 0
+            resultSize.add(value: value?.count ?? 0)
             results.append(value.map(result) ?? .reply(.null))
             resultCount += 1
-            guard resultBytes <= semantics.maximumReplyBytes || column < patterns.count - 1 else {
-                throw semantics.replyTooLarge
+            guard !resultSize.isTooLarge(semantics) || column < patterns.count - 1 else {
+                throw .replyTooLarge
             }
         }
         return true
@@ -230,7 +232,7 @@ struct SortedElements {
     private func result(_ value: ByteView) -> KVAnswer {
         guard let arena else { return .value(value) }
         // The command is about to fail.
-        guard resultBytes <= semantics.maximumReplyBytes else { return .reply(.null) }
+        guard !resultSize.isTooLarge(semantics) else { return .reply(.null) }
         guard options.target == nil else { return .value(value) }
         guard isTiered else { return .value(arena.copy(value)) }
         if isLogged { arena.count(value.count + 2 * KVReply.overhead) }

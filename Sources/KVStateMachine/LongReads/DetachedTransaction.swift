@@ -9,7 +9,7 @@ package final class DetachedTransaction: DetachedRead {
     private var replies: [KVReply]
     /// The unfinished reads in reverse order, so the next one to run is last.
     private var items: [Item]
-    private var replyBytes: Int
+    private var size: ReplyBudget = ReplyBudget()
     /// When the next item got its first slice, in milliseconds.
     private var itemStart: UInt64?
     /// How many items in a row have had to wait for other leases.
@@ -17,13 +17,13 @@ package final class DetachedTransaction: DetachedRead {
 
     init(_ replies: [KVReply], awaiting items: [Item]) {
         (self.replies, self.items) = (replies, items.reversed())
-        replyBytes = KVReply.array(replies).valueBytes
+        size.add(KVReply.array(replies))
     }
 
     /// A timeout fails only its own item: see ``advance(to:)``.
     package var timeoutMilliseconds: Int? { nil }
 
-    package var heldBytes: Int { replyBytes + (items.last?.read.heldBytes ?? 0) }
+    package var heldBytes: Int { size.byteCount + (items.last?.read.heldBytes ?? 0) }
 
     /// Ends the current item if its time is up. Call it before each slice.
     /// - Parameter now: The member's clock in milliseconds.
@@ -51,9 +51,10 @@ package final class DetachedTransaction: DetachedRead {
 
     private func finishItem(with reply: KVReply) {
         guard let item = items.popLast() else { return }
-        let total: Int = replyBytes + reply.valueBytes
-        let fits: Bool = total <= Semantics.current.maximumReplyBytes
-        replies[item.index] = fits ? reply : .error(Semantics.current.replyTooLarge)
-        (replyBytes, itemStart) = (fits ? total : replyBytes, nil)
+        var total: ReplyBudget = size
+        total.add(reply)
+        let fits: Bool = !total.isTooLarge(.current)
+        replies[item.index] = fits ? reply : .error(.replyTooLarge)
+        (size, itemStart) = (fits ? total : size, nil)
     }
 }

@@ -121,5 +121,26 @@ extension Entry {
     }
 }
 
+extension KVStore {
+    /// Makes the reply to a read from its answer. If that is the long string of the read's key, the reply shares its array.
+    @inline(__always)
+    func reply(to call: CommandCall, from answer: KVAnswer) -> KVReply {
+        guard case .value(let value) = answer, value.isLong else { return KVReply(answer) }
+        return .bytes(sharedString(value, of: call) ?? value.bytes)
+    }
+
+    @inline(never)
+    private func sharedString(_ value: ByteView, of call: CommandCall) -> [UInt8]? {
+        var first: CommandCall = call
+        first.position = 0
+        let key: Key = first.key()
+        guard let entry = databases.read(call.command.database, { $0.peek(key) }), entry.isString,
+            let bytes = entry.longBytes,
+            bytes.withView({ $0.address == value.address && $0.count == value.count })
+        else { return nil }
+        return bytes
+    }
+}
+
 /// Stands for the class of an array's storage. An `AnyObject` would be copied when it is passed, and never look unique.
 private final class ArrayStorage {}

@@ -2,7 +2,7 @@
 
 /// Prepares the memory for a command's long arguments in slices, before the command runs.
 ///
-/// A string is copied and hashed completely. An element is encoded by the command, so its memory is only touched.
+/// A string, an argument of a script and a payload of `RESTORE` are copied and hashed completely. An element is encoded by the command, so its memory is only touched.
 final class LongArguments {
     private enum Job {
         case string(address: UInt, StringBuilder)
@@ -19,21 +19,39 @@ final class LongArguments {
     /// The call's bytes must stay where they are until its command has ended.
     init(of call: CommandCall) { call.forEachCommand { add($0) } }
 
+    /// Prepares the memory for the copies of one element.
+    init(elementOf length: Int, copies: Int) { addSpares(copies, for: length) }
+
+    private func addSpares(_ count: Int, for length: Int) {
+        jobs += repeatElement(.spare(capacity: length + Self.slackBytes), count: count)
+    }
+
     private func add(_ call: CommandCall) {
-        guard call.command.makesDataGrow, call.arguments.isLong else { return }
-        let group: CommandSpec.Group = call.command.spec.group
+        let command: CommandID = call.command
+        guard command.makesDataGrow || command.isScript, call.arguments.isLong else { return }
+        let group: CommandSpec.Group = command.spec.group
+        let keepsArrays: Bool = group == .string || command.isScript || command.name == "restore"
         // A sorted set also has the member in its index, and a stream entry is encoded in two stages.
         let copies: Int = group == .sortedSet || group == .stream ? 2 : group.type == nil ? 0 : 1
         var rest: CommandCall = call
         while !rest.isEmpty {
             let argument: ByteView = rest.next()
             guard argument.isLong else { continue }
-            if group == .string {
+            if keepsArrays {
                 jobs.append(.string(address: argument.address, StringBuilder(patch: argument)))
             }
-            jobs += repeatElement(
-                .spare(capacity: argument.count + Self.slackBytes), count: copies)
+            addSpares(copies, for: argument.count)
         }
+    }
+
+    /// Like ``proceed(_:for:)``, for work that counts its steps.
+    func proceed(spending steps: inout Int, for values: LongValues) -> Bool {
+        while steps > 0 {
+            let slice: Int = min(steps, 1 << 10)
+            if proceed(slice, for: values) { return true }
+            steps -= slice
+        }
+        return false
     }
 
     /// - Returns: Whether everything is prepared.

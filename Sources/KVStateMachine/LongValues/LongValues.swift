@@ -46,6 +46,12 @@ final class LongValues {
     /// Frees what the command has not used.
     func endCommand() { (offers, spares) = ([], []) }
 
+    var offerCount: Int { offers.count }
+
+    /// Frees what a part of the command, such as a script's call, has not used.
+    /// - Parameter count: The ``offerCount`` before that part was prepared.
+    func endPart(keepingOffers count: Int) { (offers, spares) = (Array(offers.prefix(count)), []) }
+
     /// Calls `body` with a view of the array, which an entry or page can store without copying it.
     func offering<Result>(
         _ bytes: [UInt8], digest: ValueDigest? = nil, _ body: (ByteView) -> Result
@@ -82,6 +88,10 @@ final class LongValues {
         bytes.append(view)
         return (bytes, nil)
     }
+
+    /// Returns the bytes of a view, without a copy if it is long and its array is known.
+    @inline(__always)
+    func bytes(of view: ByteView) -> [UInt8] { view.isLong ? array(of: view).bytes : view.bytes }
 
     /// Keeps the bytes of a page until ``release(_:)``. They must not be changed.
     func retain(_ view: ByteView) -> ByteView {

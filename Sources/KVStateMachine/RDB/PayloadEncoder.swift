@@ -13,7 +13,7 @@ final class PayloadEncoder {
     private var collection: (encoder: any CollectionEncoder, elements: Elements)?
     /// The rest of a long string, which has yet to go into `output`.
     private var long: ArraySlice<UInt8> = []
-    /// The size of the long elements so far. Only they may take the payload beyond ``KVStore/maximumReplyBytes``.
+    /// The size of the collection's long elements.
     private var longBytes: Int = 0
     private let semantics: Semantics
 
@@ -35,11 +35,12 @@ final class PayloadEncoder {
             output.endPayload()
             return
         }
-        // The encoding is rarely less than a quarter of the elements' size, and trying would block writes for too long.
-        guard contentBytes <= semantics.maximumReplyBytes + 3 * KVStore.maximumReplyBytes else {
-            throw semantics.replyTooLarge
-        }
         let elements: Elements = entry.elements
+        for part in [elements, elements.expiringFields?.elements] {
+            longBytes += part.map { $0.longBytes(of: 0..<$0.count) } ?? 0
+        }
+        // The encoding is rarely less than a quarter of the elements' size, and trying would block writes for too long.
+        if isTooLarge(contentBytes - 3 * KVStore.maximumReplyBytes) { throw .replyTooLarge }
         let layout: CollectionLayout = CollectionLayout(
             type: entry.type, mainBytes: elements.byteCount,
             expiringBytes: elements.expiringFields?.elements.byteCount ?? 0,
@@ -76,8 +77,8 @@ final class PayloadEncoder {
 
     private var byteCount: Int { takenCount + output.count }
 
-    private var maximumBytes: Int {
-        min(semantics.maximumReplyBytes, KVStore.maximumReplyBytes + longBytes)
+    private func isTooLarge(_ bytes: Int) -> Bool {
+        ReplyBudget(bytes, long: longBytes).isTooLarge(semantics)
     }
 
     /// - Returns: The reply, once it is complete.
@@ -89,9 +90,7 @@ final class PayloadEncoder {
             if long.isEmpty { output.endPayload() }
         }
         while let (encoder, elements) = collection {
-            guard byteCount <= maximumBytes else {
-                return .error(longBytes > 0 ? semantics.replyTooLarge : .replyTooLarge)
-            }
+            if isTooLarge(byteCount) { return .error(.replyTooLarge) }
             guard steps > 0 else { return nil }
             switch encoder.need {
             case .element(let position):
@@ -118,13 +117,12 @@ final class PayloadEncoder {
         part.visit(first..<Int.max) { element in
             encoder.take(element, to: &output)
             next.move(past: element)
-            if element.bytes.count > LongValues.threshold { longBytes += element.bytes.count }
             // The fields of a stream entry are copied one by one.
             let bytesPerStep: Int =
                 elements.type.layout == .orderedPairs ? 64 : Semantics.bytesPerStep
             steps -= 1 + element.bytes.count / bytesPerStep
             return steps > 0 && encoder.need == .element(next)
-                && takenCount + output.count <= maximumBytes
+                && !isTooLarge(takenCount + output.count)
         }
     }
 

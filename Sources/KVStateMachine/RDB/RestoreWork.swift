@@ -13,6 +13,10 @@ final class RestoreWork: LongWork {
     private let deadline: Int64?
     private var decoder: RDBPayloadDecoder
     private var string: [UInt8]?
+    /// The long string or element for which the decoder waits.
+    private var long: RestoredString?
+    /// The digest of the latest long string; nil once its element has been added to a collection.
+    private var digest: ValueDigest?
     private var restorer: (any CollectionRestorer)?
     /// The size of the elements restored so far, plus ``elementBytes`` of overhead for each.
     private var restoredBytes: Int = 0
@@ -40,6 +44,7 @@ final class RestoreWork: LongWork {
         do throws(RDBError) { decoder = try RDBPayloadDecoder(payload, limits: limits) } catch {
             throw KVError(error)
         }
+        if semantics.has(.largeValues) { decoder.pause(atStringsAbove: LongValues.threshold) }
     }
 
     func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
@@ -53,7 +58,7 @@ final class RestoreWork: LongWork {
             if elements.type.layout == .fields { elements.probeHash(at: keyspace.now) }
             guard restorer.searches else { return }
             var (trial, left): (RDBPayloadDecoder, Int) = (decoder, steps)
-            while left > 0, let element = try? trial.next() {
+            while left > 0, trial.awaitedString == nil, let element = try? trial.next() {
                 left -= element.steps + element.byteCount / 1024
                 restorer.probe(element)
             }
@@ -64,6 +69,12 @@ final class RestoreWork: LongWork {
         do throws(KVError) {
             while steps > 0 {
                 guard try restorer?.proceed(&steps) ?? true else { return nil }
+                if let stored = decoder.awaitedString {
+                    try decode(stored, &steps, for: keyspace.allocator.longValues)
+                    // The next slice first loads the values that the element needs.
+                    if steps < 1 << 32 { return nil }
+                    continue
+                }
                 let before: Int = decoder.work + restoredBytes
                 guard let element = try nextElement() else { return try finish(in: &keyspace) }
                 restoredBytes += element.byteCount + Self.elementBytes * element.stringCount
@@ -79,14 +90,34 @@ final class RestoreWork: LongWork {
                     )
                 }
                 try add(element, in: keyspace)
+                if digest != nil, string == nil, decoder.awaitedString == nil {
+                    endLongElement(in: keyspace.allocator.longValues)
+                }
             }
             return nil
         } catch {
+            if digest != nil { endLongElement(in: keyspace.allocator.longValues) }
             if let restorer {
                 keyspace.shards.removedNodes.add(restorer.tree.takeAll() + restorer.takeScratch())
             }
             return .error(error)
         }
+    }
+
+    /// Does a slice of the long string for which the decoder waits.
+    private func decode(_ stored: RDBStoredString, _ steps: inout Int, for values: LongValues)
+        throws(KVError)
+    {
+        let current: RestoredString = long ?? RestoredString(stored, of: decoder.kind)
+        long = current
+        guard try current.proceed(&steps, for: values) else { return }
+        decoder.supply(current.bytes)
+        (long, digest) = (nil, current.digest)
+    }
+
+    private func endLongElement(in values: LongValues) {
+        digest = nil
+        values.endPart(keepingOffers: values.offerCount)
     }
 
     private func nextElement() throws(KVError) -> RDBElement? {
@@ -125,7 +156,7 @@ final class RestoreWork: LongWork {
             } else {
                 keyspace.remove(key)
                 let values: LongValues = keyspace.allocator.longValues
-                values.offering(string ?? []) {
+                values.offering(string ?? [], digest: digest) {
                     keyspace.store(key, at: nil, $0, deadline: deadline)
                 }
             }

@@ -56,16 +56,10 @@ package final class ElementAnswer {
             + (expiring.map { $0.fields.elements.byteCount(of: $0.live) } ?? 0)
     }
 
-    /// Bytes of the runs that have a long element. It never reads the disk.
-    var longRunBytes: Int {
-        var bytes: Int = 0
-        func add(_ run: TreeNode, _: Int) -> Bool {
-            if run.extent.bytes > LongValues.threshold { bytes += run.extent.bytes }
-            return true
-        }
-        elements.visitRuns(places, add)
-        if let (fields, live) = expiring { fields.elements.visitRuns(live, add) }
-        return bytes
+    /// Bytes of the long elements.
+    var longBytes: Int {
+        elements.longBytes(of: places)
+            + (expiring.map { $0.fields.elements.longBytes(of: $0.live) } ?? 0)
     }
 
     /// Whether the elements are those of a large collection in a store with value files.

@@ -68,11 +68,15 @@ extension KVError {
     /// Matching a pattern was aborted, because it needed too many comparisons.
     static let patternTooLong = KVError(
         limit: "ERR pattern is too expensive to match; use a shorter or simpler pattern")
-    /// The reply has more bytes than ``KVStore/maximumReplyBytes``.
-    package static let replyTooLarge: KVError = replyExceeds(KVStore.maximumReplyBytes)
+    /// The reply exceeds the limit of ``ReplyBudget``.
+    package static let replyTooLarge: KVError = KVError(
+        "TOOLARGE reply exceeds the limit of \(KVStore.maximumReplyBytes) bytes; request fewer elements"
+    )
     /// A command was executed, but its reply was dropped because the replies of its transaction or script are too
     /// large.
-    static let replyGone: KVError = replyDropped(above: KVStore.maximumReplyBytes)
+    static let replyGone: KVError = KVError(
+        "REPLYGONE the command was executed, but its reply was dropped: the replies of a transaction or script are limited to \(KVStore.maximumReplyBytes) bytes"
+    )
     /// The memory limit is reached. The text omits "not executed", because a script may have written before it fails.
     package static let outOfMemory = KVError(
         limit: "OOM command not allowed when used memory > 'maxmemory'")
@@ -84,18 +88,6 @@ extension KVError {
     package static func commandExceeds(_ limit: Int) -> KVError {
         KVError(
             "TOOLARGE command exceeds the limit of \(limit) bytes; split it into smaller commands"
-        )
-    }
-
-    package static func replyExceeds(_ limit: Int) -> KVError {
-        KVError(
-            "TOOLARGE reply exceeds the limit of \(limit) bytes; request fewer elements"
-        )
-    }
-
-    package static func replyDropped(above limit: Int) -> KVError {
-        KVError(
-            "REPLYGONE the command was executed, but its reply was dropped: the replies of a transaction or script are limited to \(limit) bytes"
         )
     }
 

@@ -161,6 +161,7 @@ extension KVReply: WireCodable {
             writer.write(UInt8(2))
             writer.write(number)
         case .bytes(let bytes):
+            assert(WorkProbe.note(bytes: bytes.count))
             writer.write(UInt8(3))
             writer.write(counted: bytes)
         case .array(let replies):

@@ -129,7 +129,7 @@ extension KVAnswer {
     ) -> KVAnswer {
         var found: [KVReply] = []
         var left = places
-        var size: ReplyBudget = ReplyBudget(semantics)
+        var size: ReplyBudget = ReplyBudget()
         return .inParts(in: keyspace) { _, steps in
             while !left.isEmpty, found.count < most {
                 guard steps > 0 else { return nil }
@@ -139,14 +139,14 @@ extension KVAnswer {
                     next += 1
                     if let reply = body(element) {
                         let bytes = reply.valueBytes
-                        size.add(bytes + KVReply.overhead)
+                        size.add(bytes + KVReply.overhead, long: reply.longBytes)
                         byteSteps += semantics.steps(forBytes: bytes)
                         found.append(reply)
                     }
-                    return found.count < most && size.excess == nil && byteSteps < steps
+                    return found.count < most && !size.isTooLarge(semantics) && byteSteps < steps
                 }
                 steps -= (end - left.lowerBound) * stepsEach + byteSteps
-                if let error = size.excess { return .reply(.error(error)) }
+                if size.isTooLarge(semantics) { return .reply(.error(.replyTooLarge)) }
                 left = next..<left.upperBound
             }
             return .reply(finish(found))

@@ -1,31 +1,104 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Adds up the values of one reply, and checks them against its limits.
+package import Raft
+
+/// Adds up one reply, or the replies of one transaction, and applies the limit on their size.
 ///
-/// Only long values may take a reply beyond ``KVStore/maximumReplyBytes``. Otherwise the limit that one largest value needs
-/// would let any read of many small values take that much memory.
+/// A reply may have ``KVStore/maximumReplyBytes``. With ``StoreFeature/largeValues``, long values do not count, up to the
+/// length of the largest value in total. Adding never makes an oversized reply fit, so callers may check at any point.
 package struct ReplyBudget {
-    /// The size of all values so far.
+    /// The size of everything so far.
     package private(set) var byteCount: Int = 0
     private var longBytes: Int = 0
-    private let maximumBytes: Int
 
-    /// - Parameter maximumBytes: The limit that includes long values.
-    package init(maximumBytes: Int) { self.maximumBytes = maximumBytes }
+    package init() {}
 
-    init(_ semantics: Semantics) { maximumBytes = semantics.maximumReplyBytes }
+    /// - Parameter long: How many of the bytes belong to long values.
+    init(_ bytes: Int, long: @autoclosure () -> Int) { add(bytes, long: long()) }
 
+    /// - Parameter long: How many of the bytes belong to long values.
     @inline(__always)
-    package mutating func add(_ bytes: Int) {
+    mutating func add(_ bytes: Int, long: @autoclosure () -> Int) {
         byteCount += bytes
-        if bytes > LongValues.threshold { longBytes += bytes }
+        if bytes > LongValues.threshold { longBytes += min(bytes, long()) }
     }
 
-    /// The error for the limit that the values exceed, if any.
+    /// Adds one string or element of a length.
     @inline(__always)
-    package var excess: KVError? {
-        guard byteCount > min(maximumBytes, KVStore.maximumReplyBytes) else { return nil }
-        if byteCount > maximumBytes { return .replyExceeds(maximumBytes) }
-        return byteCount - longBytes > KVStore.maximumReplyBytes ? .replyTooLarge : nil
+    package mutating func add(value bytes: Int, overhead: Int = 0) {
+        add(bytes, long: bytes)
+        byteCount += overhead
+    }
+
+    @inline(__always)
+    mutating func add(_ reply: KVReply) { add(reply.valueBytes, long: reply.longBytes) }
+
+    @inline(__always)
+    mutating func add(_ answer: KVAnswer) { add(answer.valueBytes, long: answer.longBytes) }
+
+    mutating func add(_ other: ReplyBudget) { add(other.byteCount, long: other.longBytes) }
+
+    @inline(__always)
+    func isTooLarge(_ semantics: Semantics) -> Bool {
+        byteCount > KVStore.maximumReplyBytes
+            && (byteCount - longBytes > KVStore.maximumReplyBytes
+                || byteCount > semantics.maximumReplyBytes)
+    }
+
+    package func isTooLarge(in version: MachineVersion) -> Bool { isTooLarge(Semantics(version)) }
+}
+
+extension KVReply {
+    /// The part of ``valueBytes`` that belongs to long strings.
+    var longBytes: Int {
+        switch self {
+        case .bytes(let bytes), .marked(let bytes, _):
+            bytes.count > LongValues.threshold ? bytes.count : 0
+        case .array(let replies), .grouped(let replies, _): replies.reduce(0) { $0 + $1.longBytes }
+        case .ok, .null, .integer, .type, .error, .unmet, .double, .noArray, .published, .boolean: 0
+        }
+    }
+}
+
+extension KVAnswer {
+    /// The part of ``valueBytes`` that belongs to long strings and elements.
+    var longBytes: Int {
+        switch self {
+        case .value(let value): value.isLong ? value.count : 0
+        case .array(let answers): answers.reduce(0) { $0 + $1.longBytes }
+        case .elements(let elements): elements.longBytes
+        case .streams(let streams): streams.reduce(0) { $0 + $1.entries.longBytes }
+        case .later: 0
+        case .reply(let reply): reply.longBytes
+        }
+    }
+}
+
+extension Elements {
+    /// The size of the long elements in a range of indexes.
+    ///
+    /// A long element is alone in its page and in its run. So this never reads the disk, and is the same on all members.
+    func longBytes(of places: Range<Int>) -> Int {
+        func bytes(below node: TreeNode, from start: Int) -> Int {
+            guard node.extent.bytes > LongValues.threshold,
+                places.overlaps(start..<start + node.extent.count)
+            else { return 0 }
+            guard node.extent.count > 1 else { return node.extent.bytes }
+            var (sum, next): (Int, Int) = (0, start)
+            for branch in node.branches {
+                sum += bytes(below: branch.node, from: next)
+                next += branch.extent.count
+            }
+            return sum
+        }
+        return root.map { bytes(below: $0, from: 0) } ?? 0
+    }
+
+    /// Returns true if the elements in a range of indexes fit within the reply size limit.
+    func fitsAnswer(_ places: Range<Int>, _ semantics: Semantics) -> Bool {
+        let overhead: Int = KVReply.overhead * places.count
+        return byteCount + overhead <= KVStore.maximumReplyBytes
+            || !ReplyBudget(byteCount(of: places) + overhead, long: longBytes(of: places))
+                .isTooLarge(semantics)
     }
 }

@@ -28,24 +28,24 @@ final class ReplyBuilder {
     /// The stack of unfinished arrays, with the innermost last.
     private var levels: [Level] = []
     private var result: KVReply?
-    /// How many more bytes the reply may have.
-    private var room: Int
+    /// The size so far; nil if it is not limited.
+    private var size: ReplyBudget?
     /// The answer that is being copied; nil for a list.
     private var answer: KVAnswer?
     private lazy var pinned: PinnedValues = answer.map(PinnedValues.init) ?? .all
     /// True for a builder that only tells a probe which elements another one will copy.
     private var isProbe: Bool = false
 
-    /// - Parameter limit: The result is an error if the reply would have more bytes.
-    init(_ part: Part, _ semantics: Semantics, limit: Int = .max) {
+    /// - Parameter isLimited: True if the result is an error for a reply that is too large.
+    init(_ part: Part, _ semantics: Semantics, isLimited: Bool = false) {
         self.semantics = semantics
-        room = limit
+        size = isLimited ? ReplyBudget() : nil
         if case .answer(let answer) = part { self.answer = answer }
         _ = begin(part)
     }
 
     private init(probing other: ReplyBuilder) {
-        (semantics, room, isProbe) = (other.semantics, other.room, true)
+        (semantics, size, isProbe) = (other.semantics, other.size, true)
         levels = other.levels.map { Level(source: $0.source, grouping: $0.grouping, next: $0.next) }
     }
 
@@ -69,7 +69,7 @@ final class ReplyBuilder {
 
     /// - Returns: The reply, when it is complete.
     func proceed(_ steps: inout Int) -> KVReply? {
-        while room >= 0, let level = levels.indices.last {
+        while !isTooLarge, let level = levels.indices.last {
             guard steps > 0 else { return nil }
             let next = levels[level].next
             switch levels[level].source {
@@ -96,12 +96,14 @@ final class ReplyBuilder {
             let done = levels.removeLast()
             add(done.grouping.map { .grouped(done.replies, $0) } ?? .array(done.replies))
         }
-        return room < 0 ? .error(semantics.replyTooLarge) : result
+        return isTooLarge ? .error(.replyTooLarge) : result
     }
+
+    private var isTooLarge: Bool { size?.isTooLarge(semantics) == true }
 
     /// - Returns: How many bytes were copied.
     private func begin(_ part: Part) -> Int {
-        room -= KVReply.overhead
+        size?.add(KVReply.overhead, long: 0)
         switch part {
         case .list(let count, let grouping, let item):
             levels.append(Level(source: .items(count: count, item), grouping: grouping))
@@ -113,11 +115,11 @@ final class ReplyBuilder {
             }
             return begin(.list(count: answers.count, .keyed) { .answer(answers[$0]) })
         case .answer(.elements(let elements)):
-            room -= KVAnswer.elements(elements).valueBytes
+            size?.add(KVAnswer.elements(elements))
             levels.append(Level(source: .elements(elements), grouping: elements.grouping))
         case .answer(let answer):
             let bytes = answer.valueBytes
-            room -= bytes
+            size?.add(bytes, long: answer.longBytes)
             add(KVReply(answer))
             return bytes
         }

@@ -68,3 +68,21 @@ extension KVError {
         }
     }
 }
+
+extension KVError {
+    /// Creates the error for an ACL denial in a script, in Redis' wording.
+    init(inScript refusal: Refusal) {
+        let reason =
+            switch refusal {
+            case .command: "can't run this command or subcommand"
+            case .key:
+                "can't access at least one of the keys mentioned in the command arguments"
+            case .channel: "can't publish to the channel mentioned in the command"
+            case .option(let name): "may not use \(name), which reads any key"
+            }
+        self.init("ERR The user executing the script \(reason)")
+    }
+
+    static let notInScript = KVError(
+        "ERR This Redis command is not allowed from script")
+}

@@ -47,17 +47,22 @@ final class ScriptMachine {
     /// - Returns: The steps of starting that count against the transaction too.
     func start(
         _ program: Program, keyCount: Int, argumentCount: Int, from call: inout CommandCall,
-        seed random: UInt64, spent: Int
+        seed random: UInt64, spent: Int, sharing values: LongValues
     ) -> Int {
         switch program {
         case .script(let script):
             unsafe lua.start(
                 script, keyCount: keyCount, argumentCount: argumentCount, random: random,
                 spent: spent
-            ) { unsafe call.next().buffer }
+            ) {
+                unsafe call.next().buffer
+            } long: {
+                unsafe values.bytes(of: ByteView($0))
+            }
         case .function(let function, let library):
             let keys: [[UInt8]] = (0..<keyCount).map { _ in call.next().bytes }
-            let arguments: [[UInt8]] = (0..<argumentCount).map { _ in call.next().bytes }
+            let arguments: [[UInt8]] = (0..<argumentCount).map { _ in values.bytes(of: call.next())
+            }
             lua.start(
                 function, of: library, keys: keys, arguments: arguments, random: random,
                 spent: spent)

@@ -24,6 +24,8 @@ struct ScriptRun: StoreWork {
     private var surcharge: Int = 0
     /// The command that the script has called, while it waits for its values.
     private var waiting: KVCommand?
+    /// The call with long arguments that is being prepared.
+    private var longCall: LongCall?
     /// Set in a transaction across groups.
     private var workspace: Workspace?
 
@@ -61,6 +63,11 @@ struct ScriptRun: StoreWork {
             if let feed {
                 guard feed.isReady(in: store) else { return nil }
                 if feed.proceed(&steps, to: machine, store.semantics) { self.feed = nil }
+                continue
+            }
+            if let longCall {
+                guard proceed(longCall, &steps, on: &store) else { return nil }
+                if workspace?.failure != nil { return .null }
                 continue
             }
             if let command = waiting.take() {
@@ -177,18 +184,7 @@ struct ScriptRun: StoreWork {
     private func permission(for words: LuaWords, in store: borrowing KVStore) -> LuaReply {
         guard store.semantics.has(.functions) else { return .boolean(true) }
         charge(for: words)
-        let invalid: String = "Invalid command passed to"
-        func error(_ text: String) -> LuaReply {
-            .error(Array("ERR \(text) redis.acl_check_cmd()".utf8))
-        }
-        guard let command = CommandID(named: words[0]), store.scripting.knows(command) else {
-            return error(invalid)
-        }
-        guard store.scripting.accepts(command, wordCount: words.count) else {
-            return error(
-                store.semantics.has(.redis8Scripting) ? "Wrong number of args for" : invalid)
-        }
-        return .boolean(caller?.refusal(of: command, Array(words), store.semantics) == nil)
+        return .permission(of: caller, for: words, in: store)
     }
 
     private func charge(for words: LuaWords) {
@@ -271,7 +267,34 @@ struct ScriptRun: StoreWork {
             defer { extendLifetime(words) }
             return execute(call, of: nil, isRead: command.kind == .read, on: &store)
         }
-        var encoded: KVCommand = try KVCommand(command, words, version: store.version)
+        if words.byteCount > LongValues.threshold, store.semantics.has(.largeValues) {
+            longCall = try LongCall(command, words, in: store)
+            return nil
+        }
+        return try call(command, KVCommand(command, words, version: store.version), on: &store)
+    }
+
+    /// - Returns: True once the command has been executed or refused.
+    @inline(never)
+    private mutating func proceed(_ long: LongCall, _ steps: inout Int, on store: inout KVStore)
+        -> Bool
+    {
+        do throws(KVError) {
+            guard let command = try long.proceed(&steps, in: store.version) else { return false }
+            let reply: KVReply? = try call(long.id, command, on: &store)
+            guard waiting.take() == nil else { return false }
+            if let reply { answer(reply, store.semantics) }
+        } catch {
+            answer(.error(error), store.semantics)
+        }
+        longCall.take()?.end()
+        return true
+    }
+
+    private mutating func call(_ command: CommandID, _ plain: KVCommand, on store: inout KVStore)
+        throws(KVError) -> KVReply?
+    {
+        var encoded: KVCommand = plain
         if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }
         if command.spec.usesIndexes, store.isSharded {
             throw own(KVError(limit: "ERR scripts cannot use the indexes of a sharded cluster"))
@@ -331,7 +354,7 @@ struct ScriptRun: StoreWork {
         guard
             let long = LoggedAnswer(
                 answer, isInTransaction: true, store.semantics, scriptLimits: limits)
-        else { return KVReply(answer) }
+        else { return store.reply(to: call, from: answer) }
         if limits != nil, workspace == nil { feed = ElementFeed(answer, to: machine) }
         if feed == nil { store.unfinished = long }
         return .null
@@ -366,22 +389,4 @@ struct ScriptRun: StoreWork {
             throw own(.notInScript)
         }
     }
-}
-
-extension KVError {
-    /// Creates the error for an ACL denial in a script, in Redis' wording.
-    fileprivate init(inScript refusal: Refusal) {
-        let reason =
-            switch refusal {
-            case .command: "can't run this command or subcommand"
-            case .key:
-                "can't access at least one of the keys mentioned in the command arguments"
-            case .channel: "can't publish to the channel mentioned in the command"
-            case .option(let name): "may not use \(name), which reads any key"
-            }
-        self.init("ERR The user executing the script \(reason)")
-    }
-
-    fileprivate static let notInScript = KVError(
-        "ERR This Redis command is not allowed from script")
 }

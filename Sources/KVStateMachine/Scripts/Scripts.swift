@@ -118,7 +118,7 @@ enum ScriptCommands: CommandFamily {
             let startupSteps = machine.start(
                 script, keyCount: keyCount, argumentCount: wordCount - keyCount, from: &call,
                 seed: machine.nextSeed(in: store.databases.first),
-                spent: store.scripting.transactionSteps ?? 0)
+                spent: store.scripting.transactionSteps ?? 0, sharing: store.allocator.longValues)
             store.lookups.handledBytes += startupSteps / ScriptRun.stepsOfMicrosecond * 1024
             return ScriptRun(
                 on: machine, rights, for: caller, database: call.command.database,

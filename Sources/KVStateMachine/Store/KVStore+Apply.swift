@@ -7,6 +7,12 @@ extension KVStore {
     /// False for a read, because each member has its own limit on the size of a read's reply.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
 
+    /// Returns a lower bound on the length of an encoded reply.
+    public static func minimumEncodedLength(of output: KVReply) -> Int {
+        // An item counts as `overhead` bytes, and takes at least one.
+        output.valueBytes / KVReply.overhead
+    }
+
     /// Executes one committed command.
     ///
     /// It allocates memory only for the stored data and the reply.
@@ -163,7 +169,7 @@ extension KVStore {
             throw refusal
         }
         guard let long = LoggedAnswer(answer, isInTransaction: isInTransaction, semantics) else {
-            return KVReply(answer)
+            return reply(to: call, from: answer)
         }
         return proceed(long, steps)
     }
@@ -228,6 +234,7 @@ extension KVStore {
             if isTooLong(answer) { return .replyTooLarge }
             return answerRoom.take(answer) ? nil : .noRoomForAnswer
         }
-        return answer.valueBytes > semantics.maximumReplyBytes ? semantics.replyTooLarge : nil
+        let size: ReplyBudget = ReplyBudget(answer.valueBytes, long: answer.longBytes)
+        return size.isTooLarge(semantics) ? .replyTooLarge : nil
     }
 }

@@ -10,7 +10,7 @@ extension KVStore {
     public static let maximumValueBytes = 32 << 20
     /// The maximum size of a command up to machine version 16: 63 MiB. See ``maximumCommandBytes(in:)``.
     public static let maximumCommandBytes = 63 << 20
-    /// The maximum size of a reply up to machine version 16: 64 MiB. See ``maximumReplyBytes(in:)``.
+    /// The maximum size of a reply without its values above 32 MiB: 64 MiB. See ``maximumReplyBytes(in:)``.
     public static let maximumReplyBytes = 64 << 20
 
     /// Returns the maximum length of a value or any other argument in bytes: 512 MiB from machine version 17.
@@ -26,6 +26,8 @@ extension KVStore {
     }
 
     /// Returns the maximum total size of the values in one reply in bytes: 576 MiB from machine version 17.
+    ///
+    /// Only values above 32 MiB can take a reply beyond ``maximumReplyBytes``.
     /// - Parameter version: The active machine version.
     public static func maximumReplyBytes(in version: MachineVersion) -> Int {
         Semantics(version).maximumReplyBytes
@@ -60,25 +62,17 @@ extension Semantics {
     /// The fields and values of a stream entry together.
     var maximumEntryBytes: Int { has(.largeValues) ? maximumCommandBytes : maximumValueBytes }
 
+    /// Includes long values. Only ``ReplyBudget`` decides whether a reply is too large.
     var maximumReplyBytes: Int {
         KVStore.maximumReplyBytes + (has(.largeValues) ? KVStore.largestValueBytes : 0)
     }
 
     var commandTooLarge: KVError { .commandExceeds(maximumCommandBytes) }
-    var replyTooLarge: KVError { .replyExceeds(maximumReplyBytes) }
-    var replyGone: KVError { .replyDropped(above: maximumReplyBytes) }
 }
 
 extension KVReply {
-    /// True if this is the error for a reply that exceeds the limit of any machine version.
+    /// True if this is the error for a reply that exceeds the limit.
     package var isTooLarge: Bool {
-        guard case .error(let error) = self else { return false }
-        return error == .replyTooLarge || error == Semantics.current.replyTooLarge
-    }
-
-    /// True if this is the error for a reply that was dropped under any machine version.
-    var isGone: Bool {
-        guard case .error(let error) = self else { return false }
-        return error == .replyGone || error == Semantics.current.replyGone
+        if case .error(let error) = self { error == .replyTooLarge } else { false }
     }
 }

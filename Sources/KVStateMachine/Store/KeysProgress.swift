@@ -7,7 +7,7 @@ struct KeysProgress {
     // The combined replies of the parts so far.
     private var sum: Int64 = 0
     private var list: [KVReply] = []
-    private var listBytes = 0
+    private var listSize: ReplyBudget = ReplyBudget()
     /// What is left to do for a part that reads long values.
     private var copying: (any StoreWork)?
     /// Set while all parts change one key, whose change is recorded once, at the end.
@@ -101,9 +101,8 @@ struct KeysProgress {
             return .integer(sum)
         case .array(let replies):
             list += replies
-            for case .bytes(let bytes) in replies { listBytes += bytes.count }
-            return listBytes > semantics.maximumReplyBytes
-                ? .error(semantics.replyTooLarge) : .array(list)
+            for case .bytes(let bytes) in replies { listSize.add(value: bytes.count) }
+            return listSize.isTooLarge(semantics) ? .error(.replyTooLarge) : .array(list)
         case .ok, .null, .bytes, .type, .error, .unmet, .grouped, .double, .noArray,
             .published, .marked, .boolean:
             return reply

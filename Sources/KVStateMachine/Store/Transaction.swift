@@ -166,8 +166,8 @@ struct TransactionProgress {
     /// Where in the arguments the next item begins.
     private var position = 0
     private var replies: [KVReply] = []
-    /// The total size of the values in the replies so far.
-    private var readBytes = 0
+    /// The size of the replies so far, including those that were refused or dropped.
+    private var size: ReplyBudget = ReplyBudget()
     /// The progress of the command at `position`, if it runs in parts.
     private var keys: KeysProgress?
     private var work: (any StoreWork)?
@@ -229,7 +229,7 @@ struct TransactionProgress {
         // replies.
         if hasDroppedReply, reply.isError, scope != .whole, store.semantics.has(.transactionBatches)
         {
-            return store.semantics.replyTooLarge
+            return .replyTooLarge
         }
         if hasDroppedReply, command.kind == .read { return nil }
         // Version 16 goes by the text, and a script can return any text.
@@ -271,8 +271,8 @@ struct TransactionProgress {
                         ?? true
                 else { return .null }
                 left -= 1 + its.arguments.count / Self.argumentBytesPerStep
-                if readBytes > store.semantics.maximumReplyBytes, its.command.kind == .read {
-                    let refusal: KVReply = .error(store.semantics.replyTooLarge)
+                if size.isTooLarge(store.semantics), its.command.kind == .read {
+                    let refusal: KVReply = .error(.replyTooLarge)
                     _ = workspace?.finish(with: refusal)
                     replies.append(store.semantics.worded(refusal))
                 } else {
@@ -323,15 +323,14 @@ struct TransactionProgress {
         // The slicing decides whether an oversized read is refused before it is copied or only here. Both must count
         // alike.
         let isRefused = command.kind == .read && reply.isTooLarge
-        let bytes = isRefused ? semantics.maximumReplyBytes + 1 : reply.valueBytes
-        readBytes += bytes
-        guard readBytes > semantics.maximumReplyBytes, command.kind == .read || bytes > 0 else {
+        let bytes = isRefused ? KVStore.maximumReplyBytes + 1 : reply.valueBytes
+        size.add(bytes, long: reply.longBytes)
+        guard size.isTooLarge(semantics), command.kind == .read || bytes > 0 else {
             return replies.append(command.isScripting ? reply : semantics.worded(reply))
         }
         if command.kind != .read { hasDroppedReply = true }
         // A read can be reported as refused, because it has changed nothing. A write has run, and only loses its reply.
         replies.append(
-            semantics.worded(
-                .error(command.kind == .read ? semantics.replyTooLarge : semantics.replyGone)))
+            semantics.worded(.error(command.kind == .read ? .replyTooLarge : .replyGone)))
     }
 }

@@ -5,7 +5,7 @@ struct TransactionReading {
     private var items: KeptArguments
     /// The answers that the caller has not taken yet.
     private var answers: [KVAnswer] = []
-    private var valueBytes: Int = 0
+    private var size: ReplyBudget = ReplyBudget()
     /// The unfinished part of the newest answer.
     private var rest: LongAnswer?
     /// The newest item, if it is answered a few values at a time.
@@ -101,10 +101,10 @@ struct TransactionReading {
             return nil
         }
         var count: Int = 0
-        let pauseBytes: Int = valueBytes + Self.sliceBytes
+        let pauseBytes: Int = size.byteCount + Self.sliceBytes
         defer { if store.isTiered { window = max(16, 2 * count) } }
         while true {
-            var hasToPause: Bool = count >= window || store.isTiered && valueBytes > pauseBytes
+            var hasToPause: Bool = count >= window || store.isTiered && size.byteCount > pauseBytes
             if let rest {
                 guard let found = rest.proceed(&steps, in: store) else { return nil }
                 self.rest = nil
@@ -164,17 +164,14 @@ struct TransactionReading {
         steps -= 1 + (store.lookups.passed - passed + argumentBytes) / 64
         isQuery = usesIndexes
         guard let long else { return answer }
-        valueBytes += long.valueBytes
-        guard valueBytes <= Semantics.current.maximumReplyBytes else {
-            return .reply(.error(Semantics.current.replyTooLarge))
-        }
+        size.add(long.size)
+        if size.isTooLarge(.current) { return .reply(.error(.replyTooLarge)) }
         values = long
         return nil
     }
 
     private mutating func add(_ answer: KVAnswer) {
-        valueBytes += answer.valueBytes
-        let isTooLarge: Bool = valueBytes > Semantics.current.maximumReplyBytes
-        answers.append(isTooLarge ? .reply(.error(Semantics.current.replyTooLarge)) : answer)
+        size.add(answer)
+        answers.append(size.isTooLarge(.current) ? .reply(.error(.replyTooLarge)) : answer)
     }
 }

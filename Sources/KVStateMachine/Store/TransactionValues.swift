@@ -3,7 +3,7 @@
 /// An `MGET` with a long reply in a transaction that only reads. It is answered a few values at a time.
 struct TransactionValues {
     /// What the whole answer counts against the limit on replies.
-    let valueBytes: Int
+    let size: ReplyBudget
     /// The answers that the caller has not taken yet.
     private(set) var answers: [KVAnswer] = []
     /// True once ``takePrefix()`` has been called.
@@ -20,16 +20,17 @@ struct TransactionValues {
         guard let cache = store.allocator.cache, call.command.spec.keys.areIndependent,
             call.command.spec.loads.isTrial
         else { return nil }
-        var (rest, count, bytes): (CommandCall, Int, Int) = (call, 0, 0)
+        var (rest, count, size): (CommandCall, Int, ReplyBudget) = (call, 0, ReplyBudget())
         store.databases.read(call.command.database) { keyspace in
             while !rest.isEmpty {
                 let entry: Entry? = keyspace.peek(rest.key())
                 count += 1
-                if let entry, entry.isString { bytes += entry.valueLength }
+                if let entry, entry.isString { size.add(value: entry.valueLength) }
             }
         }
-        guard bytes > cache.loadBytes else { return nil }
-        (self.count, valueBytes) = (count, bytes + count * KVReply.overhead)
+        guard size.byteCount > cache.loadBytes else { return nil }
+        size.add(count * KVReply.overhead, long: 0)
+        (self.count, self.size) = (count, size)
         (keys, end) = (KeptArguments(call), call.arguments.count)
     }
 

@@ -133,18 +133,10 @@ extension KVStore {
     /// True if an answer must be refused as too long. A collection may exceed memory, but a reply has to fit.
     package func isTooLong(_ answer: KVAnswer) -> Bool {
         switch answer {
-        case .elements(let elements): isTiered && Self.isTooLong(answer.byteCount, [elements])
-        case .streams(let streams):
-            isTiered && Self.isTooLong(answer.byteCount, streams.lazy.map(\.entries))
+        case .elements, .streams:
+            isTiered && ReplyBudget(answer.byteCount, long: answer.longBytes).isTooLarge(.current)
         case .value, .array, .reply, .later: false
         }
-    }
-
-    /// Only long elements may make an answer exceed ``maximumReplyBytes``, because they cannot be read in pages.
-    private static func isTooLong(_ byteCount: Int, _ parts: some Sequence<ElementAnswer>) -> Bool {
-        guard byteCount > maximumReplyBytes else { return false }
-        let longBytes: Int = parts.reduce(0) { $0 + $1.longRunBytes }
-        return byteCount - min(longBytes, largestValueBytes) > maximumReplyBytes
     }
 
     /// True if all values that `body` reads are in memory. `body` is called at most once, and its results are

@@ -263,9 +263,11 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     public mutating func finish(_ command: CommandHead, with output: Output) {
         if command.keepsOutput || isRecording {
             var writer = ByteWriter(capacity: 16)
-            Machine.write(output: output, to: &writer)
+            let isWanted: Bool =
+                isRecording || Machine.minimumEncodedLength(of: output) <= maximumReplyBytes
+            if isWanted { Machine.write(output: output, to: &writer) }
             if isRecording { record(writer, of: command) }
-            if command.keepsOutput { keep(writer, of: command) }
+            if command.keepsOutput { keep(isWanted ? writer : nil, of: command) }
             guard isWaitedFor(command) else { return }
         }
         kept.append(AppliedCommand(sequence: command.sequence, outcome: .executed(output)))
@@ -288,12 +290,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     }
 
     @usableFromInline
-    mutating func keep(_ output: ByteWriter, of command: CommandHead) {
-        cache(output.failure == nil ? output.bytes : nil, of: command)
+    mutating func keep(_ output: ByteWriter?, of command: CommandHead) {
+        cache(output?.failure == nil ? output?.bytes : nil, of: command)
     }
 
     /// The size of the longest output that is cached for retries.
-    var maximumReplyBytes: Int { sessions.table.limits.replyBytes }
+    @usableFromInline var maximumReplyBytes: Int { sessions.table.limits.replyBytes }
 
     mutating func cache(_ reply: [UInt8]?, of command: CommandHead) {
         if command.form == .ofToken {

@@ -68,6 +68,8 @@ struct CallJudge {
         var index: LogIndex?
         /// The checksum of the command's output on the reference state machine, which applies every entry without faults.
         var outputDigest: UInt32?
+        /// True if the command was too long for one entry when it was proposed.
+        var isLarge: Bool = false
     }
 
     private struct Stream {
@@ -132,6 +134,7 @@ struct CallJudge {
         if isLarge { streams[stream, default: Stream()].hasLargeCommand = true }
         for offset in 0..<sequences.count {
             streams[stream, default: Stream()].calls.append(first + offset)
+            calls[first + offset].isLarge = isLarge
         }
         if let count = streams[stream]?.calls.count, UInt64(count) + 1 != sequences.upperBound {
             fail("sequences count commands", "\(sequences)", "up to \(count)")
@@ -166,6 +169,12 @@ struct CallJudge {
                     "only commands that were proposed are in the log",
                     "sequence \(record.sequence) of \(hexadecimal(record.stream.rawValue)) at "
                         + "\(entry.index)", "a command that a member accepted")
+            }
+            if (role == .end) != calls[call].isLarge {
+                fail(
+                    "exactly the commands that exceed an entry travel in parts",
+                    "call \(call) at \(entry.index)",
+                    calls[call].isLarge ? "parts and an end record" : "one record")
             }
             // Later commands of the stream may overtake a large one.
             if role == .end ? calls[call].index != nil : record.sequence <= last {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
 import RESP
 import Raft
 import Testing
 
 @testable import KVServer
+@testable import KVStateMachine
 
 /// The sizes are scaled down: a command is large from 3,000 bytes on, and a value from 1,000.
 @Suite struct `Large values in the gateway` {
@@ -97,11 +97,120 @@ import Testing
         #expect(call(encoded("SET k V"), other, harness) == "+OK")
     }
 
-    @Test func `A large value in a transaction needs none of the memory for queued commands`() {
+    @Test(arguments: [0, 1700, 2200, 2350])
+    func `A transaction queues every command that is shorter than one that it would queue`(
+        usedBytes: Int
+    ) {
+        let harness: GatewayHarness = makeHarness()
+        let (other, client) = (harness.connect(), harness.connect())
+        #expect(other.call("WATCH " + String(repeating: "k", count: usedBytes + 1)) == "+OK")
+        let served: [Bool] = [10, 90, 120, 500, 900, 2600, 5000].map { length in
+            let block: [UInt8] = encoded(
+                "MULTI", "SET a V", "EXEC", value: String(value.prefix(length)))
+            return call(block, client, harness) == "+OK|+QUEUED|*1|+OK"
+        }
+        #expect(served == [true] + Array(repeating: usedBytes < 2350, count: 6))
+    }
+
+    @Test func `Long values in a transaction may exceed the memory for queued commands`() {
         let harness: GatewayHarness = makeHarness()
         let block: [UInt8] = encoded(
-            "MULTI", "SET a V", "SET b V", "EXEC", value: String(value.prefix(2600)))
-        #expect(call(block, harness.connect(), harness) == "+OK|+QUEUED|+QUEUED|*2|+OK|+OK")
+            "MULTI", "SET a V", "SET b V", "SET c V", "SET d V", "EXEC",
+            value: String(value.prefix(900)))
+        #expect(call(block, harness.connect(), harness).hasSuffix("|+QUEUED|*4|+OK|+OK|+OK|+OK"))
+    }
+
+    @Test func `The client with the turn gets memory although those that wait for it hold all`() {
+        let harness: GatewayHarness = GatewayHarness { $0.clientMemory = 1 << 20 }
+        let (holder, waiting) = (harness.connect(), harness.connect())
+        func send(_ line: String, _ client: GatewayHarness.Client) {
+            let bytes: [UInt8] = encoded(line, value: String(repeating: "v", count: 600_000))
+            for start in stride(from: 0, to: bytes.count, by: 50_000) {
+                guard client.interest?.reads != false else { return }
+                client.send(Array(bytes[start...].prefix(50_000)))
+                harness.run()
+            }
+        }
+        for client in [holder, waiting] {
+            #expect(client.call("MULTI") == "+OK")
+            send("SET a V", client)
+        }
+        send("SET b V", holder)
+        #expect(holder.answer == "+QUEUED|+QUEUED" && waiting.answer == "")
+        #expect(holder.call("EXEC") == "*2|+OK|+OK")
+        #expect(waiting.call("EXEC") == "+QUEUED|*1|+OK")
+    }
+
+    @Test func `A reply that is too long for a retry is not encoded for it`() {
+        let harness: GatewayHarness = GatewayHarness()
+        let client: GatewayHarness.Client = harness.connect()
+        #expect(client.call("SETRANGE k 199999 x") == ":200000")
+        func work(_ line: String) -> Int {
+            client.ask(line)
+            defer { #expect(client.receivedBytes.count > 200_000) }
+            return WorkProbe.measure { harness.run() }
+        }
+        #expect(work("KV.IDEM t GETEX k") < work("GETEX k") + 100_000)
+        #expect(client.call("KV.IDEM t GETEX k").hasPrefix("-REPLYGONE"))
+    }
+
+    @Test func `A member takes the upload of one other node at a time`() throws {
+        let harness: GatewayHarness = makeHarness()
+        let backEnd: BackEnd = harness.backEnd
+        let links: [Int] = [backEnd.clients.openLink(), backEnd.clients.openLink()]
+        func send(_ notices: Notice..., on link: Int) throws {
+            let batch: RequestBatch = RequestBatch(frontEnd: 0)
+            for notice in notices {
+                batch.entries.append(.message)
+                batch.messages.append(.notice(slot: 0, notice))
+            }
+            var writer: ByteWriter = ByteWriter()
+            batch.write(to: &writer)
+            var reader: ByteReader = ByteReader(writer.bytes)
+            let received: RequestBatch = try RequestBatch.read(from: &reader)
+            received.frontEnd = link
+            backEnd.receive(received)
+        }
+        func grantedLinks() -> [Int] {
+            links.filter { link in
+                backEnd.takeReplies(for: link)?.messages.contains {
+                    if case .event(_, .largeTurnGranted) = $0 { true } else { false }
+                } == true
+            }
+        }
+        func heldBytes() -> [Int?] { links.map { backEnd.clients[$0, 0].upload?.count } }
+        let part: Notice = .requestPart(RequestPart(offset: 0, totalBytes: 9, bytes: [1, 2]))
+        for link in links {
+            try send(
+                .connected(generation: 1, clientID: 0), .largeTurn(isWanted: true), part, on: link)
+        }
+        #expect(grantedLinks() == [links[0]] && heldBytes() == [2, nil])
+        try send(.largeTurn(isWanted: false), .largeTurn(isWanted: true), on: links[0])
+        try send(part, on: links[1])
+        #expect(grantedLinks() == [links[1]] && heldBytes() == [nil, 2])
+        try send(.disconnected, on: links[1])
+        #expect(grantedLinks() == [links[0]])
+    }
+
+    @Test func `In a transaction, a large command with a bad argument fails alone`() {
+        let harness: GatewayHarness = makeHarness()
+        let block: [UInt8] = encoded("MULTI", "SET a V", "SET b V EX x", "STRLEN a", "EXEC")
+        #expect(
+            call(block, harness.connect(), harness).hasSuffix(
+                "|*3|+OK|-ERR value is not an integer or out of range|:5000"))
+    }
+
+    @Test func `A computed collection lives until its long elements have been copied`() throws {
+        let (kv, member) = (StoreBench(), [UInt8](repeating: 7, count: 1 << 20 + 1))
+        try kv.run("SADD s", member)
+        weak var result: ElementAnswer?
+        let writing: AnswerWriting = try KVCommand("SUNION", "s").withCall(at: kv.now) { call in
+            let answer: KVAnswer = kv.store.answer(&call).found(in: kv.store)
+            if case .elements(let elements) = answer { result = elements }
+            return AnswerWriting(answer, ReplyWriter(), byteCount: 33 << 20)
+        }
+        while !writing.proceed() { try #require(result != nil) }
+        #expect(result == nil && writing.bytes.count > member.count)
     }
 
     @Test func `A retry with a token or in a session takes effect once`() {

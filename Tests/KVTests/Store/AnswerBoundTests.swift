@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import Raft
 import SwiftRaftLua
 import Testing
 
@@ -47,7 +46,7 @@ import Testing
     @Test func `a field counts as often as it is asked for`() throws {
         _ = try kv.run("HSET h f", Array(repeating: 65, count: 1 << 20))
         let isRefused =
-            try kv.ask("HMGET h" + String(repeating: " f", count: 577)).isTooLarge
+            try kv.ask("HMGET h" + String(repeating: " f", count: 65)) == .error(.replyTooLarge)
         #expect(isRefused)
     }
 
@@ -59,15 +58,14 @@ import Testing
 
     @Test func `a read in a transaction is measured before it is copied`() throws {
         _ = try kv.run("XADD s * f", Array(repeating: 65, count: 1 << 20))
-        let streams = String(repeating: " s", count: 577) + String(repeating: " 0", count: 577)
+        let streams = String(repeating: " s", count: 65) + String(repeating: " 0", count: 65)
         let read = try KVCommand("XREAD STREAMS\(streams)".words)
         let reply = read.withCall(at: kv.now) { kv.store.execute(&$0, isInTransaction: true) }
-        let isRefused = reply.isTooLarge
+        let isRefused = reply == .error(.replyTooLarge)
         #expect(isRefused)
     }
 
     @Test func `a long error counts among the answers of a transaction`() throws {
-        kv.version = MachineVersion(16)
         try kv.run("SET k", Array(repeating: 65, count: (1 << 20) - 1))
         let lines = Array(repeating: "GET k", count: 64) + ["EVAL return{err=('x'):rep(2000)} 0"]
         let transaction = try `Transactions as commands of the store`.transaction([], lines)
@@ -79,12 +77,11 @@ import Testing
     }
 
     @Test(.slow) func `the name of a consumer counts for each of its entries`() throws {
-        kv.version = MachineVersion(16)
         _ = try kv.run("XGROUP CREATE s g 0 MKSTREAM")
         for _ in 0..<1100 { _ = try kv.run("XADD s * f v") }
         let name = String(repeating: "c", count: 65_000)
         for _ in 0..<2 { _ = try kv.run("XREADGROUP GROUP g \(name) COUNT 550 STREAMS s >") }
-        let isRefused = try kv.run("XPENDING s g - + 1100") == .error(.replyTooLarge)
+        let isRefused = try kv.ask("XPENDING s g - + 1100") == .error(.replyTooLarge)
         #expect(isRefused)
     }
 }

@@ -50,6 +50,21 @@ extension KVReply {
         return (reply ?? .null, slices)
     }
 
+    /// - Returns: The reply, and the most bytes that the store has copied or hashed in one slice.
+    private func longestSlice(of command: KVCommand) -> (reply: KVReply, bytes: Int) {
+        kv.index += 1
+        kv.tick()
+        let context = ApplyContext(
+            index: LogIndex(kv.index), term: Term(1), now: ClusterTime(milliseconds: kv.now),
+            version: kv.version, steps: 1024)
+        var reply: KVReply?
+        var most: Int = WorkProbe.measure { reply = kv.store.begin(command, context) }
+        while reply == nil {
+            most = max(most, WorkProbe.measure { reply = kv.store.proceed(1024) })
+        }
+        return (reply ?? .null, most)
+    }
+
     @Test func `the limits depend on the machine version`() throws {
         kv.version = MachineVersion(16)
         #expect(try kv.run("SETRANGE k 33554432 x").text?.hasSuffix("33554432 bytes") == true)
@@ -251,5 +266,111 @@ extension KVReply {
         }
         #expect(kv.apply(try command("RESTORE r 0", payload)) == .ok)
         #expect(Self.isSame(lastString(of: try kv.run(read)), value))
+    }
+
+    private func transaction(_ lines: String...) throws -> KVCommand {
+        KVCommand(atomically: try lines.map { try KVCommand($0.words) })
+    }
+
+    /// How to store a value, and a command whose reply has it three times.
+    private static let repeatedReads: [(write: String, read: String)] = [
+        ("SET k", "MGET k k k"), ("SET k", "SORT one BY no GET k* GET k* GET k*"),
+        ("HSET k f", "HMGET k f f f"), ("HSET k f", "HGETEX k FIELDS 3 f f f"),
+        ("SADD k", "SRANDMEMBER k -3"), ("XADD k 1-1 f", "XREAD STREAMS k k k 0 0 0"),
+    ]
+
+    @Test(.slow, arguments: repeatedReads.indices)
+    func `only long values take a reply beyond 64 MiB`(number: Int) throws {
+        let (write, read) = Self.repeatedReads[number]
+        try kv.run("RPUSH one", [])
+        let block: KVCommand = try transaction("SET x 1", read)
+        _ = kv.apply(try command(write, value))
+        let served: Int = kv.apply(block).valueBytes
+        #expect(served > 3 * Self.length)
+        try kv.run("DEL k")
+        _ = kv.apply(try command(write, value.withView { $0[0..<22 << 20].bytes }))
+        let refusal: String = kv.apply(block).text ?? ""
+        #expect(refusal.contains("reply exceeds the limit of 67108864 bytes"))
+    }
+
+    @Test(.slow) func `a pop counts the long elements of its range, and no others`() throws {
+        let short: [UInt8] = value.withView { $0[0..<22 << 20].bytes }
+        for element in [short, short, short, value, value] {
+            _ = kv.apply(try command("RPUSH k", element))
+        }
+        let isRefused: Bool = try kv.run("LPOP k 3").isTooLarge && kv.run("LPOP k 5").isTooLarge
+        let count: Int = try kv.run("RPOP k 4").items.count
+        #expect(isRefused && count == 4)
+    }
+
+    @Test(.slow) func `a transaction gets a long string without a copy`() throws {
+        _ = kv.apply(try command("SET k", value))
+        let (reply, bytes) = longestSlice(of: try transaction("GET k", "DEL k", "SET k x"))
+        let isSame: Bool = Self.isSame(reply.items.first, value)
+        #expect(isSame && bytes < 4 << 20)
+    }
+
+    @Test(.slow) func `a script shares a long string that it reads and returns`() throws {
+        func address(_ reply: KVReply) -> UInt? {
+            if case .bytes(let bytes) = reply { bytes.withView(\.address) } else { nil }
+        }
+        _ = kv.apply(try command("SET k", value))
+        let (stored, returned) = try (
+            kv.run("GETEX k"), kv.run("EVAL return(redis.call('GET','k')) 0")
+        )
+        try kv.run("SETRANGE k 0 changed")
+        let isSame: Bool = Self.isSame(returned, value) && address(returned) == address(stored)
+        #expect(isSame)
+    }
+
+    @Test(.slow) func `a script writes a long argument in slices`() throws {
+        let script: String = "return(redis.call('MSET','a','','k',ARGV[1],'b',2))"
+        let (whole, command) = (StoreBench(), try command("EVAL \(script) 0", value))
+        let (reply, bytes) = longestSlice(of: command)
+        #expect(reply == .ok && bytes < 4 << 20)
+        #expect(whole.apply(command) == .ok && kv.stateHash == whole.stateHash)
+        #expect(try kv.run("MGET a b") == .array([.text(""), .text("2")]))
+        #expect(Self.isSame(try kv.run("GET k"), value))
+        let refused = try self.command("EVAL return(redis.pcall('GET',ARGV[1])) 0", value)
+        #expect(kv.apply(refused).text?.contains("TOOLARGE key") == true)
+    }
+
+    /// A payload of `RESTORE`, without a checksum.
+    private static func payload(_ parts: [UInt8]...) -> [UInt8] {
+        var bytes: [UInt8] = []
+        for part in parts + [[11, 0, 0, 0, 0, 0, 0, 0, 0, 0]] { part.withView { bytes.append($0) } }
+        return bytes
+    }
+
+    private static func encoded(length count: Int) -> [UInt8] {
+        [0x80] + withUnsafeBytes(of: UInt32(count).bigEndian, Array.init)
+    }
+
+    @Test(.long) func `RESTORE decodes a long string in slices`() throws {
+        let restore = try command(
+            "RESTORE k 0", Self.payload([0], Self.encoded(length: value.count), value))
+        let (reply, bytes) = longestSlice(of: restore)
+        #expect(reply == .ok && bytes < 4 << 20)
+        #expect(Self.isSame(try kv.run("GET k"), value))
+        kv.store._checkInvariants()
+    }
+
+    @Test(.long) func `RESTORE expands long elements in slices, and refuses damaged ones`() throws {
+        // One literal byte, and references that repeat it 264 times each.
+        let (repeats, reference): (Int, [UInt8]) = (128_000, [0xE0, 0xFF, 0])
+        let stored: [UInt8] = [0, 97] + repeatElement(reference, count: repeats).joined()
+        let count: Int = 1 + 264 * repeats
+        func hash(length: Int) -> [UInt8] {
+            Self.payload(
+                [4, 2, 1, 102, 0xC3], Self.encoded(length: stored.count),
+                Self.encoded(length: length), stored,
+                [1, 103, 1, 120])
+        }
+        let (reply, slices) = runInSlices(try command("RESTORE k 0", hash(length: count)), on: kv)
+        #expect(reply == .ok && slices > 64)
+        #expect(Self.isSame(try kv.run("HGET k f"), Array(repeating: 97, count: count)))
+        #expect(try kv.run("HGET k g") == .text("x"))
+        let damaged: KVCommand = try command("RESTORE d 0", hash(length: count + 1))
+        #expect(runInSlices(damaged, on: kv).0 == .error(.badPayload))
     }
 }

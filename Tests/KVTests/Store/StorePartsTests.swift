@@ -148,7 +148,6 @@ extension StoreBench {
 
     @Test func `an answer that grows too long part by part is refused`() throws {
         let bench = StoreBench()
-        bench.version = MachineVersion(16)
         try bench.run("SET a", [UInt8](repeating: 7, count: KVStore.maximumValueBytes))
         var reply = bench.begin(try KVCommand("MGET", "a", "a", "a", "a"), steps: 1)
         while reply == nil { reply = bench.proceed(1) }
@@ -157,7 +156,6 @@ extension StoreBench {
 
     @Test(.slow) func `members that no answer has room for stay where they are`() throws {
         let bench = StoreBench()
-        bench.version = MachineVersion(16)
         for byte in UInt8(1)...3 {
             try bench.run("SADD s", [UInt8](repeating: byte, count: 23 << 20))
         }
@@ -201,7 +199,6 @@ extension StoreBench {
 
     @Test(.slow) func `answers without any bytes take memory, too`() throws {
         let bench = StoreBench()
-        bench.version = MachineVersion(16)
         try bench.run("SADD s", [])
         let make = `Transactions as commands of the store`.transaction(_:_:)
         let lines = ["SET x 1"] + Array(repeating: "SRANDMEMBER s -1048576", count: 4)

@@ -88,7 +88,6 @@ import Testing
         throws
     {
         let kv = StoreBench()
-        kv.version = MachineVersion(16)
         let value = [UInt8](repeating: 1, count: KVStore.maximumValueBytes)
         try kv.run("SET k", value)
         let command = try Self.transaction("GET k", "INCR n", "GET k", "GET k", "INCR n")
@@ -101,11 +100,9 @@ import Testing
         let isRight =
             kv.apply(command)
             == .array([.bytes(value), .integer(1), .bytes(value), refusal, .integer(2)])
-        // Outside the log, the newest version applies. It allows a longer reply only for long values.
-        let reads = try Self.transaction("MGET k k k", "STRLEN k")
         let isRightBesideTheLog =
-            kv.store.answer(reads)
-            == .array([.error(.replyTooLarge), .integer(Int64(value.count))])
+            kv.store.answer(try Self.transaction("GET k", "GET k", "GET k"))
+            == .array([.bytes(value), .bytes(value), refusal])
         #expect(isRight && isRightBesideTheLog)
     }
 
@@ -114,7 +111,6 @@ import Testing
         arguments: ["SMEMBERS s", "SRANDMEMBER s 1", "HGETALL h", "HVALS h", "LRANGE l 0 -1"])
     func `elements count towards that as strings do`(line: String) throws {
         let kv = StoreBench()
-        kv.version = MachineVersion(16)
         let value = [UInt8](repeating: 1, count: 30 << 20)
         try kv.run("SADD s", value)
         try kv.run("HSET h f", value)
@@ -140,7 +136,6 @@ import Testing
         throws
     {
         let kv = StoreBench()
-        kv.version = MachineVersion(16)
         let value = [UInt8](repeating: 1, count: KVStore.maximumValueBytes)
         try kv.run("SET k", value)
         let command = try Self.transaction(

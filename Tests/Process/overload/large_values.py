@@ -9,13 +9,14 @@
 # mode = "both"
 # settings = ["io-threads", "cold"]
 # no_sharded_setting = "it starts its own sharded cluster"
-# arguments.nightly = "follower routes limit overwritten"
+# arguments.nightly = "follower routes limit queued elements overwritten"
 # arguments.release = ""
 
 import http.client
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from threading import Barrier
 
 import _harness  # noqa: F401
 import wire
@@ -176,6 +177,89 @@ def concurrent(value, options):
         cluster.wait_equal(TIMEOUT)
 
 
+def uploads(value, options):
+    """Two nodes without a replica write to one group at once, and take turns there."""
+    with Sharded(3, 2, replicas=1) as cluster, ThreadPoolExecutor(4) as pool:
+        configure(cluster, options)
+        group = cluster.start().owner("{k}")
+        senders = [member for member in cluster.members if member.id not in group.members]
+        expect_equal(len(senders), 2, "the number of nodes without a replica")
+
+        def write(number):
+            with cluster.proxy(senders[number % 2], TIMEOUT) as connection:
+                expect_same(connection, ["SET", f"{{k}}{number}", value], "OK")
+                # A connection that stays open must not keep the turn.
+                written.wait(TIMEOUT)
+                expect_same(connection, ["GETDEL", f"{{k}}{number}"], value)
+
+        written = Barrier(4)
+        list(pool.map(write, range(4)))
+
+
+def interrupted(value, options):
+    """A command whose upload to another node breaks off is not left in doubt."""
+    with Sharded(3, 2, replicas=1) as cluster:
+        configure(cluster, options)
+        group = cluster.start().owner("{k}")
+        member = next(member for member in cluster.members if member.id not in group.members)
+        with cluster.proxy(member, TIMEOUT) as connection:
+            expect_same(connection, ["EXISTS", "{k}"], 0)
+            command = wire.encode("SET", "{k}", value)
+            connection.send_bytes(command[:-1])
+            cluster.node(group.leader).pause()
+            connection.send_bytes(command[-1:])
+            reply = str(connection.receive())
+            cluster.node(group.leader).resume()
+            expect("not executed" in reply, reply)
+
+
+def elements(value, options):
+    """Stored and computed collections return their elements whole in a large reply."""
+    items = sorted(value[start : start + 2 * MIB] for start in range(17))
+    expect_equal(len(set(items)), len(items), "the number of different elements")
+    reads = ["SMEMBERS s", "SUNION s", "SINTER s s", "SDIFF s none", "SRANDMEMBER s 17"]
+    reads += ["ZUNION 1 z", "ZINTER 2 z s", "ZDIFF 2 z none", "ZUNION 1 s WITHSCORES"]
+    reads += ["ZRANGE z 0 -1", "ZRANDMEMBER z 17", "SORT_RO s ALPHA"]
+    reads += ["LRANGE l 0 -1", "HGETALL h", "HVALS h", "HRANDFIELD h 17 WITHVALUES"]
+    reads += ["XRANGE x - +", "XREAD STREAMS x 0"]
+
+    def long_strings(reply):
+        if isinstance(reply, list):
+            return [string for item in reply for string in long_strings(item)]
+        return [reply] if isinstance(reply, bytes) and len(reply) > MIB else []
+
+    with Cluster(1) as cluster:
+        configure(cluster, options)
+        with cluster.start(TIMEOUT).members[0].connect(TIMEOUT) as connection:
+            for number, item in enumerate(items):
+                for write in ("SADD s", "ZADD z 0", "RPUSH l", f"HSET h {number}", "XADD x * f"):
+                    connection.call(*write.split(), item)
+            for read in reads:
+                expect(sorted(long_strings(connection.call(*read.split()))) == items, read)
+            connection.call("MULTI")
+            connection.call("SUNION", "s")
+            expect(sorted(long_strings(connection.call("EXEC"))) == items, "SUNION in MULTI")
+
+
+def queued(_value, options):
+    """A transaction takes values that exceed the memory for queued commands, of any size."""
+    with Cluster(1) as cluster, ThreadPoolExecutor(3) as pool:
+        configure(cluster, options)
+        member = cluster.members[0]
+        member.environment["KVD_CLIENT_MEMORY"] = "16mi"
+        cluster.start(TIMEOUT)
+
+        def write(mebibytes):
+            append = ["APPEND", mebibytes, bytes(mebibytes * MIB)]
+            block = [["MULTI"], append, append, ["EXEC"]]
+            with member.connect(TIMEOUT) as connection:
+                connection.send_bytes(b"".join(wire.encode(*command) for command in block))
+                replies = [connection.receive() for _ in block]
+            expect_equal(replies[-1], [mebibytes * MIB, 2 * mebibytes * MIB], "EXEC")
+
+        list(pool.map(write, [3, 20, 40]))
+
+
 def tls(value, options):
     """A follower takes a value over TLS."""
     with Encrypted() as cluster:
@@ -203,7 +287,8 @@ def overwritten(value, options):
                 expect(reader.receive()[-1] in (value, None), "MGET returns another value")
 
 
-CHECKS = [follower, routes, limit, commands, forwarded, concurrent, tls, overwritten]
+CHECKS = [follower, routes, limit, commands, forwarded, concurrent, uploads, queued, tls]
+CHECKS += [interrupted, elements, overwritten]
 
 
 def body(options):

@@ -119,7 +119,12 @@ extension LuaMachine {
             let value = argument(call, index)
             let start: Int = command.byteCount
             if value.isString {
-                command.append(heap.bytes(of: value))
+                let word: ByteView = heap.bytes(of: value)
+                if let array = heap.arena.shared.array(of: word) {
+                    command.append(sharing: array)
+                } else {
+                    command.append(word)
+                }
             } else if hasRedis8Libraries, let number = value.number, number.isFinite {
                 try surcharge(value.integer == nil ? 150 : 20)
                 if abs(number) <= 0x1p53, let whole = Int64(exactly: number) {
@@ -213,7 +218,8 @@ extension LuaMachine {
         case .string:
             room -= heap.bytes(of: value).count
             try surcharge(heap.bytes(of: value).count / 8)
-            return .bulk(heap.bytes(of: value).array)
+            let bytes: ByteView = heap.bytes(of: value)
+            return .bulk(heap.arena.shared.array(of: bytes) ?? bytes.array)
         case .number: return .integer(Int64(exactly: value.double.rounded(.towardZero)) ?? .min)
         case .boolean:
             if protocolVersion == 3 { return .boolean(value.isTrue) }

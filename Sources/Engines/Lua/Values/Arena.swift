@@ -5,9 +5,10 @@
 /// Freed space is not reused within a script. When the buffer is full, allocations come from `malloc`.
 @safe struct Arena {
     private let base: UnsafeMutableRawPointer
+    let shared: SharedStrings = SharedStrings()
     private var used: Int = 0
     private var pinned: Int = 0
-    /// True if an allocation since the last ``reset()`` has come from `malloc`.
+    /// True if an allocation since the last ``reset()`` has not come from the buffer.
     private(set) var hasOverflowed: Bool = false
 
     private static var capacity: Int { 64 << 10 }
@@ -41,6 +42,19 @@
     func free(_ memory: UnsafeMutableRawPointer) {
         let offset: UInt = unsafe UInt(bitPattern: memory) &- UInt(bitPattern: base)
         if offset >= UInt(Self.capacity) { unsafe memory.deallocate() }
+    }
+
+    /// Returns the bytes of an array as the memory of a string.
+    mutating func share(_ array: [UInt8]) -> UnsafeMutableRawPointer {
+        hasOverflowed = true
+        return unsafe shared.keep(array)
+    }
+
+    @inline(__always)
+    func free(_ text: Heap.Text) {
+        let bytes: ByteView = unsafe ByteView(text.base, count: text.count)
+        if text.count > SharedStrings.threshold, shared.release(bytes) { return }
+        unsafe free(text.base)
     }
 
     /// Keeps what has been allocated so far through every ``reset()``.

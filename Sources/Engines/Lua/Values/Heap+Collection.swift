@@ -26,7 +26,7 @@ extension Heap {
         let arena: Arena = arena
         texts.sweep { text in
             freed += text.count + Self.textOverhead
-            unsafe arena.free(text.base)
+            arena.free(text)
         }
         tables.sweep { table in
             freed += table.bytes + MemoryLayout<Table>.stride

@@ -64,7 +64,7 @@ struct Heap: ~Copyable {
 
     deinit {
         for index in 0..<texts.count where texts.isUsed(index) {
-            unsafe arena.free(texts[index].base)
+            arena.free(texts[index])
         }
         for index in 0..<tables.count where tables.isUsed(index) { tables[index].free() }
         for index in 0..<closures.count where closures.isUsed(index) {
@@ -105,7 +105,7 @@ struct Heap: ~Copyable {
             }
         }
         if arena.hasOverflowed {
-            texts.reset { [arena] in unsafe arena.free($0.base) }
+            texts.reset { [arena] in arena.free($0) }
             closures.reset { [arena] in unsafe arena.free($0.cells) }
         } else {
             texts.reset()
@@ -167,11 +167,19 @@ struct Heap: ~Copyable {
     }
 
     mutating func string(_ array: [UInt8]) throws(Fault) -> Value {
-        try unsafe array.span.bytes.withUnsafeBytes {
+        if array.count > SharedStrings.threshold { return try string(sharing: array) }
+        return try unsafe array.span.bytes.withUnsafeBytes {
             (buffer: UnsafeRawBufferPointer) throws(Fault) in
             guard let base = buffer.baseAddress else { return try string("") }
             return try string(unsafe ByteView(base, count: buffer.count))
         }
+    }
+
+    @inline(never)
+    private mutating func string(sharing array: [UInt8]) throws(Fault) -> Value {
+        try budget.surcharge(array.count / 16)
+        defer { extendLifetime(array) }
+        return try unsafe intern(ByteView(keeping: array)) { unsafe $0.share(array) }
     }
 
     /// The string with these bytes, which are copied if it is new.
@@ -183,6 +191,18 @@ struct Heap: ~Copyable {
 
     /// The same for a caller that has charged at least one step for 16 bytes.
     mutating func prepaidString(_ bytes: ByteView) throws(Fault) -> Value {
+        try unsafe intern(bytes) { arena in
+            let base = unsafe arena.allocate(byteCount: bytes.count)
+            unsafe base.copyMemory(from: bytes.base, byteCount: bytes.count)
+            return unsafe base
+        }
+    }
+
+    /// - Parameter store: Returns memory with the bytes, if the string is new.
+    @inline(__always)
+    private mutating func intern(
+        _ bytes: ByteView, _ store: (inout Arena) -> UnsafeMutableRawPointer
+    ) throws(Fault) -> Value {
         let hash: UInt32 = Self.hash(bytes, seed: seed)
         let home: Int = Int(hash) & (chains.count &- 1)
         let head: UInt32 = chains[home]
@@ -195,8 +215,7 @@ struct Heap: ~Copyable {
             link = text.next
         }
         try charge(bytes.count + Self.textOverhead)
-        let base = unsafe arena.allocate(byteCount: bytes.count)
-        unsafe base.copyMemory(from: bytes.base, byteCount: bytes.count)
+        let base = unsafe store(&arena)
         let index = texts.insert(
             unsafe Text(base: base, count: bytes.count, hash: hash, next: head))
         if texts.count > chains.count {

@@ -14,6 +14,12 @@ package struct RDBInput {
     private var earlierChecksum: CRC64 = CRC64()
     /// The first limit that was exceeded since the last call of ``takeExcess()``.
     private var excess: String?
+    /// The caller decodes an ``element()`` above this length. Only for input from memory.
+    var longBytes: Int = .max
+    /// The long string that the caller has to ``supply(_:)``.
+    private(set) var awaited: RDBStoredString?
+    /// The long strings of the current element, each with the offset of its stored bytes.
+    private var supplied: [(start: Int, bytes: [UInt8])] = []
 
     /// Reads from memory, up to the offset `end`.
     package init(_ bytes: [UInt8], end: Int = .max, limits: RDBLimits) {
@@ -104,6 +110,33 @@ package struct RDBInput {
         return []
     }
 
+    /// Like ``string()``, but a long string may become ``awaited``. Call ``endElement(from:)`` after the element's last string.
+    mutating func element() throws(RDBError) -> [UInt8] {
+        if let string = try string(atMost: limits.stringBytes, pausingAbove: longBytes) {
+            return string
+        }
+        noteLongString()
+        return []
+    }
+
+    /// The state to which ``endElement(from:)`` may return.
+    var mark: (index: Int, expandedBytes: Int) { (index, expandedBytes) }
+
+    /// - Returns: False if the element lacks a long string. The input is then at the element's start again.
+    mutating func endElement(from mark: (index: Int, expandedBytes: Int)) -> Bool {
+        guard awaited == nil else {
+            (index, expandedBytes) = mark
+            return false
+        }
+        if !supplied.isEmpty { supplied = [] }
+        return true
+    }
+
+    /// Takes the decoded bytes of the ``awaited`` string.
+    mutating func supply(_ bytes: [UInt8]) {
+        if let string = awaited.take() { supplied.append((string.rest.lowerBound, bytes)) }
+    }
+
     /// Reads a packed collection. One over the limit is skipped, read as nil, and reported by ``takeExcess()``.
     mutating func packed(_ form: PackedElements.Form) throws(RDBError) -> PackedElements? {
         guard let bytes = try string(atMost: limits.packedBytes) else {
@@ -115,7 +148,9 @@ package struct RDBInput {
     }
 
     /// Returns nil, and skips the string, if it is longer than `limit`.
-    mutating func string(atMost limit: Int) throws(RDBError) -> [UInt8]? {
+    mutating func string(atMost limit: Int, pausingAbove longBytes: Int = .max) throws(RDBError)
+        -> [UInt8]?
+    {
         let code: UInt8 = try byte()
         if 0xC0...0xC2 ~= code { return [UInt8](decimal: try integer(1 << Int(code & 3))) }
         let isCompressed: Bool = code == 0xC3
@@ -125,8 +160,15 @@ package struct RDBInput {
             try skip(stored)
             return nil
         }
+        guard length <= longBytes else {
+            return try longString(stored: stored, length: length, isCompressed: isCompressed)
+        }
         guard isCompressed else { return try bytes(stored) }
-        let text: [UInt8] = try Self.expand(try bytes(stored), to: length)
+        var string: RDBStoredString = try RDBStoredString(
+            0..<stored, of: try bytes(stored), length: length, isCompressed: true)
+        var text: [UInt8] = []
+        text.reserveCapacity(length)
+        _ = try string.decode(into: &text, until: .max)
         expandedBytes += length
         return text
     }
@@ -175,33 +217,17 @@ package struct RDBInput {
         return buffer[start..<index]
     }
 
-    /// Decompresses LZF, which consists of literal runs and references to earlier output.
-    private static func expand(_ stored: [UInt8], to length: Int) throws(RDBError) -> [UInt8] {
-        let malformed: RDBError = RDBError("a compressed string is malformed")
-        var text: [UInt8] = []
-        // Three bytes expand to at most 264.
-        guard length / 88 <= stored.count else { throw malformed }
-        text.reserveCapacity(length)
-        var index: Int = 0
-        while index < stored.count {
-            let code: Int = Int(stored[index])
-            let operands: Int = code < 32 ? code + 1 : code >> 5 == 7 ? 2 : 1
-            guard operands < stored.count - index else { throw malformed }
-            if code < 32 {
-                guard operands <= length - text.count else { throw malformed }
-                text += stored[(index + 1)...(index + operands)]
-            } else {
-                var run: Int = 2 + code >> 5 + (operands == 2 ? Int(stored[index + 1]) : 0)
-                let distance: Int = (code & 31) << 8 + Int(stored[index + operands]) + 1
-                guard distance <= text.count, run <= length - text.count else { throw malformed }
-                while run > 0 {
-                    text.append(text[text.count - distance])
-                    run -= 1
-                }
-            }
-            index += 1 + operands
-        }
-        guard text.count == length else { throw malformed }
-        return text
+    /// Skips a long string. It reads as empty, and becomes the ``awaited`` one, unless it has been supplied.
+    private mutating func longString(stored: Int, length: Int, isCompressed: Bool) throws(RDBError)
+        -> [UInt8]
+    {
+        let start: Int = index
+        try skip(stored)
+        if isCompressed { expandedBytes += length }
+        if let known = supplied.first(where: { $0.start == start }) { return known.bytes }
+        guard awaited == nil else { return [] }
+        awaited = try RDBStoredString(
+            start..<index, of: buffer, length: length, isCompressed: isCompressed)
+        return []
     }
 }

@@ -32,6 +32,15 @@ package struct RDBPayloadDecoder {
     /// The number of bytes that have been verified, read and decompressed.
     package var work: Int { verifiedBytes + input.position + input.expandedBytes }
 
+    /// Leaves longer strings and elements to the caller, which can decode them in slices. Streams are decoded as usual.
+    package mutating func pause(atStringsAbove length: Int) { input.longBytes = length }
+
+    /// The string for which the decoder has paused. Until ``supply(_:)``, it returns only ``RDBElement/progress``.
+    package var awaitedString: RDBStoredString? { input.awaited }
+
+    /// Takes the decoded bytes of the ``awaitedString``.
+    package mutating func supply(_ bytes: [UInt8]) { input.supply(bytes) }
+
     /// Returns nil after the last element. As in Redis, bytes between the value and the version are ignored.
     package mutating func next() throws(RDBError) -> RDBElement? {
         if value != nil { return try value?.next(from: &input) }

@@ -37,17 +37,24 @@ struct ValueDecoder {
         if let part = try filter?.next(from: &input) { return part }
         guard let left = remaining else { return try readHeader(from: &input) }
         guard left > 0 else { return nil }
+        let start: (index: Int, expandedBytes: Int) = input.mark
+        let element: RDBElement? = try readElement(from: &input)
+        guard input.endElement(from: start) else { return .progress }
         remaining = left - 1
+        return element
+    }
+
+    private mutating func readElement(from input: inout RDBInput) throws(RDBError) -> RDBElement? {
         switch type {
-        case .string: return .string(try input.string())
-        case .list: return .listItem(try input.string())
-        case .set: return .setMember(try input.string())
+        case .string: return .string(try input.element())
+        case .list: return .listItem(try input.element())
+        case .set: return .setMember(try input.element())
         case .sortedSet:
-            return try Self.scored(try input.string(), try Self.textScore(from: &input))
+            return try Self.scored(try input.element(), try Self.textScore(from: &input))
         case .sortedSet2:
-            let member: [UInt8] = try input.string()
+            let member: [UInt8] = try input.element()
             return try Self.scored(member, Double(bitPattern: try input.bigEndian(8).byteSwapped))
-        case .hash: return .field(try input.string(), value: try input.string(), expiry: nil)
+        case .hash: return .field(try input.element(), value: try input.element(), expiry: nil)
         case .hashWithExpiries, .hashWithExpiries2: return try expiringField(from: &input)
         case .hashZipmap: node = try input.packed(.zipmap)
         case .setIntset: node = try input.packed(.intset)
@@ -58,7 +65,7 @@ struct ValueDecoder {
             node = try input.packed(.listpack)
         case .listQuicklist2:
             switch try input.number() {
-            case 1: return .listItem(try input.string())
+            case 1: return .listItem(try input.element())
             case 2: node = try input.packed(.listpack)
             default: throw RDBError("a list node has an unknown container")
             }
@@ -133,7 +140,7 @@ struct ValueDecoder {
 
     private func expiringField(from input: inout RDBInput) throws(RDBError) -> RDBElement {
         if dialect == .valkey {
-            let (name, value): ([UInt8], [UInt8]) = (try input.string(), try input.string())
+            let (name, value): ([UInt8], [UInt8]) = (try input.element(), try input.element())
             let expiry: Int64 = try input.integer(8)
             return .field(name, value: value, expiry: expiry == -1 ? nil : try Self.checked(expiry))
         }
@@ -141,7 +148,7 @@ struct ValueDecoder {
         let stored: Int64 = Int64(truncatingIfNeeded: try input.number())
         let time: Int64 = type == .hashWithExpiries2 ? earliestExpiry &+ stored &- 1 : stored
         let expiry: Int64? = stored == 0 ? nil : try Self.checked(time)
-        return .field(try input.string(), value: try input.string(), expiry: expiry)
+        return .field(try input.element(), value: try input.element(), expiry: expiry)
     }
 
     private static func checked(_ expiry: Int64) throws(RDBError) -> Int64 {

@@ -56,7 +56,7 @@ struct CallTrial: StoreWork {
                 call: call, reply: reply,
                 isLimit: semantics.has(.atomicLimits) && reply.limitError(under: semantics) != nil)
             let fits: Bool =
-                answer.byteCount <= freeBytes && !reply.isGone && !reply.isTooLarge
+                answer.byteCount <= freeBytes && reply != .error(.replyGone) && !reply.isTooLarge
             participant.images[image].outline?.answers.append(
                 fits ? answer : KeyOutline.Answer(call: call, reply: nil))
             guard fits else { return }

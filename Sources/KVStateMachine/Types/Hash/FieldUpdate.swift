@@ -12,8 +12,8 @@ struct FieldUpdate: LongWork {
     private var left: Int
     private var isChecking: Bool
     private var hasWritten: Bool = false
-    /// The bytes of the values that the checking pass has found.
-    private var replyBytes: Int = 0
+    /// The size of the values that the checking pass has found.
+    private var replySize: ReplyBudget = ReplyBudget()
     private var replies: [KVReply] = []
 
     /// A field with a TTL is two elements, and a change removes and adds both.
@@ -110,8 +110,8 @@ struct FieldUpdate: LongWork {
         guard request.operation.returnsValues else {
             return request.conditions.contains(field == nil ? .fxx : .fnx) ? .integer(0) : nil
         }
-        replyBytes += field?.value.count ?? 0
-        return replyBytes > semantics.maximumReplyBytes ? .error(semantics.replyTooLarge) : nil
+        replySize.add(value: field?.value.count ?? 0)
+        return replySize.isTooLarge(semantics) ? .error(.replyTooLarge) : nil
     }
 
     /// - Returns: How many bytes of values were copied.

@@ -36,11 +36,11 @@ enum HashCommands: CommandFamily {
         ) { keyspace, call throws(KVError) in
             let fields: HashFields = try keyspace.fields(of: call.key())
             var answers: [KVAnswer] = []
-            var size: ReplyBudget = ReplyBudget(keyspace.semantics(of: call))
+            var size: ReplyBudget = ReplyBudget()
             while !call.isEmpty {
                 let answer = fields.value(of: call.next())
-                size.add(answer.valueBytes)
-                if let error = size.excess { throw error }
+                size.add(value: answer.valueBytes)
+                if size.isTooLarge(keyspace.semantics(of: call)) { throw .replyTooLarge }
                 answers.append(answer)
             }
             return .array(answers)

@@ -178,7 +178,7 @@ private struct PoppedMembers: LongWork {
     private var elements: Elements?
     private var places: RandomPlaces
     private var members: [[UInt8]] = []
-    private var byteCount = 0
+    private var replySize: ReplyBudget = ReplyBudget()
     private var removedCount = 0
 
     init(_ key: [UInt8], _ elements: Elements, _ places: RandomPlaces) {
@@ -211,10 +211,8 @@ private struct PoppedMembers: LongWork {
             let member = elements.element(at: place).name
             steps -= 1 + semantics.steps(forBytes: member.count)
             members.append(member.bytes)
-            byteCount += member.count + KVReply.overhead
-            guard byteCount <= semantics.maximumReplyBytes else {
-                return .error(semantics.replyTooLarge)
-            }
+            replySize.add(value: member.count, overhead: KVReply.overhead)
+            if replySize.isTooLarge(semantics) { return .error(.replyTooLarge) }
         }
         keyspace.changeAgain(key, .set) { tree in
             while steps > 0, removedCount < members.count {

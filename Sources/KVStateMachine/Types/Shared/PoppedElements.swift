@@ -24,7 +24,7 @@ struct PoppedElements: LongWork {
         _ semantics: Semantics, _ tell: @escaping Tell, finish: @escaping ([KVReply]?) -> KVReply
     ) throws(KVError) {
         places = elements.places(count, at: end)
-        guard elements.fitsAnswer(places, semantics) else { throw semantics.replyTooLarge }
+        guard elements.fitsAnswer(places, semantics) else { throw .replyTooLarge }
         unread = places
         self.elements = elements
         type = elements.type
@@ -124,7 +124,7 @@ extension PoppedElements {
                 return finish(replies)
             }
             let places = tree.elements.places(count, at: end)
-            guard tree.elements.fitsAnswer(places, semantics) else { throw semantics.replyTooLarge }
+            guard tree.elements.fitsAnswer(places, semantics) else { throw .replyTooLarge }
             guard tree.byteCount <= limit || tree.elements.byteCount(of: places) <= limit else {
                 return nil
             }

@@ -66,7 +66,7 @@ enum RandomElements {
         var places = RandomPlaces(
             Int(count.magnitude), below: size, mayRepeat: count < 0, random)
         var replies: [KVReply] = []
-        var bytes = 0
+        var replySize: ReplyBudget = ReplyBudget()
         let semantics = keyspace.semantics(of: call)
         return .inParts(in: keyspace, firstSteps: elements.firstSliceSteps(for: call)) { _, steps in
             while steps > 0 {
@@ -75,10 +75,8 @@ enum RandomElements {
                 }
                 let element: Element = element(at: place)
                 steps -= 1 + semantics.steps(forBytes: element.bytes.count)
-                bytes += element.bytes.count + KVReply.overhead
-                guard bytes <= semantics.maximumReplyBytes else {
-                    return .reply(.error(semantics.replyTooLarge))
-                }
+                replySize.add(value: element.bytes.count, overhead: KVReply.overhead)
+                if replySize.isTooLarge(semantics) { return .reply(.error(.replyTooLarge)) }
                 replies.append(.bytes(element.name.bytes))
                 guard options.hasValues else { continue }
                 replies.append(

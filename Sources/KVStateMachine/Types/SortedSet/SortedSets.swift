@@ -290,10 +290,4 @@ extension Elements {
     fileprivate func scoreReply(of member: ByteView) -> KVReply {
         score(of: member).map { .double($0) } ?? .null
     }
-
-    /// Returns true if the elements in a range of indexes fit within the reply size limit.
-    func fitsAnswer(_ places: Range<Int>, _ semantics: Semantics) -> Bool {
-        let room = semantics.maximumReplyBytes - KVReply.overhead * places.count
-        return byteCount <= room || byteCount(of: places) <= room
-    }
 }

@@ -163,7 +163,7 @@ private struct StreamReport {
             let report = Self.map(
                 outline + [.word("entries")], .answer(.elements(entries)),
                 .answer(.reply(.word("groups"))), list(elements.groups, group))
-            let builder = ReplyBuilder(report, semantics, limit: semantics.maximumReplyBytes)
+            let builder = ReplyBuilder(report, semantics, isLimited: true)
             return .inParts(in: keyspace) { builder.proceed(&$1).map(KVAnswer.reply) }
         }
         let head = outline + [.word("entries"), KVReply(.elements(entries)), .word("groups")]

@@ -133,14 +133,14 @@ extension StringCommands {
         throws(KVError) -> KVAnswer
     {
         var answers: [KVAnswer] = []
-        var size: ReplyBudget = ReplyBudget(keyspace.semantics(of: call))
+        var size: ReplyBudget = ReplyBudget()
         while !call.isEmpty {
             guard let entry = keyspace.entry(of: call.key()), entry.isString else {
                 answers.append(.reply(.null))
                 continue
             }
-            size.add(entry.valueLength)
-            if let error = size.excess { throw error }
+            size.add(value: entry.valueLength)
+            if size.isTooLarge(keyspace.semantics(of: call)) { throw .replyTooLarge }
             answers.append(.value(entry.value))
         }
         return .array(answers)

@@ -47,9 +47,9 @@ struct NoticeReceiver {
             clients.remove(client)
         case .backlog(let backlog): client.learn(backlog)
         case .wantsMemory(let bytes): memory.reserveInput(bytes, for: client)
-        case .largeTurn(let isWanted):
-            isWanted ? memory.largeTurns.add(client) : memory.largeTurns.remove(client)
-        case .requestPart(let part): client.receive(part)
+        case .largeTurn(let isWanted): memory.setLargeTurn(isWanted: isWanted, for: client)
+        case .requestPart(let part):
+            if memory.uploadTurns.holder === client { client.receive(part) }
         case .loanReturned(let loan): memory.loans.end(loan, of: client)
         case .forwards: pubSub.forwardingClients.insert(client.id)
         case .subscribed(let topic, let names): pubSub.list(client, in: topic, names)

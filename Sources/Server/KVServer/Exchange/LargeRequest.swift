@@ -68,7 +68,8 @@ package struct LargeValueOptions: Sendable {
     package var commandBytes: Int = KVStore.maximumCommandBytes
     /// A longer value or reply is large.
     package var valueBytes: Int = KVStore.maximumValueBytes
-    /// The strings of a large reply are shared from this length on.
+    /// The strings of a large reply are shared from this length on. A longer command goes into a ``LargeRequest`` if its
+    /// transaction lacks memory for it, so this must not be below the limit on inline commands, which cannot be streamed.
     package var stringBytes: Int = 64 << 10
     /// The bytes that go to another node in one round trip.
     package var partBytes: Int = 1 << 20

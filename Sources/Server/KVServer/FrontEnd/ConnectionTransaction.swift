@@ -104,7 +104,6 @@ struct ConnectionTransaction {
     mutating func beginLargeCommand() -> LargeRequest? {
         guard isQueuing else { return nil }
         let request: LargeRequest = large ?? LargeRequest.forClient()
-        byteCount = max(0, byteCount - commands.arguments.count)
         request.storage += commands.takeArguments()
         large = request
         return request

@@ -136,12 +136,7 @@ final class AnswerWriting {
 
     private func append(_ elements: ElementAnswer, _ part: Range<Int>) {
         guard mayHaveLongStrings else { return writer.append(elements, part, to: &bytes) }
-        var index: Int = 0
-        elements.forEach(part) { answer in
-            pending.write(to: &bytes) { writer.beginPair(index, elements.grouping, to: &$0) }
-            index += 1
-            pending.append(answer, writer, to: &bytes)
-        }
+        pending.append(part, of: elements, writer, to: &bytes)
     }
 
     private func begin(_ answer: KVAnswer) {

@@ -8,6 +8,8 @@ struct PendingStrings {
     private struct Item {
         /// `.value`, or `.reply(.bytes)`.
         let string: KVAnswer
+        /// The collection that a value points into. It may be a temporary result, which nothing else keeps.
+        let owner: ElementAnswer?
         var following: [UInt8]
     }
 
@@ -25,19 +27,38 @@ struct PendingStrings {
 
     /// Has `body` append to the end of the reply, which is `out` unless a string is pending.
     @inline(__always)
-    mutating func write(to out: inout [UInt8], _ body: (inout [UInt8]) -> Void) {
+    private mutating func write(to out: inout [UInt8], _ body: (inout [UInt8]) -> Void) {
         if items.isEmpty { body(&out) } else { body(&items[items.count - 1].following) }
     }
 
-    /// Encodes an answer, except for the contents of its long strings.
+    /// Encodes an answer, except for the contents of its long strings. Its values must be the store's own.
     @inline(__always)
     mutating func append(_ answer: KVAnswer, _ writer: ReplyWriter, to out: inout [UInt8]) {
+        append(answer, of: nil, writer, to: &out)
+    }
+
+    /// Encodes some elements in the same way, and keeps their collection until they have been copied.
+    mutating func append(
+        _ part: Range<Int>, of elements: ElementAnswer, _ writer: ReplyWriter, to out: inout [UInt8]
+    ) {
+        var index: Int = 0
+        elements.forEach(part) { answer in
+            write(to: &out) { writer.beginPair(index, elements.grouping, to: &$0) }
+            index += 1
+            append(answer, of: elements, writer, to: &out)
+        }
+    }
+
+    @inline(__always)
+    private mutating func append(
+        _ answer: KVAnswer, of owner: ElementAnswer?, _ writer: ReplyWriter, to out: inout [UInt8]
+    ) {
         switch answer {
         case .value(let value) where value.count > Self.sliceBytes:
-            postpone(answer, count: value.count, writer, &out)
+            postpone(answer, of: owner, count: value.count, writer, &out)
         case .reply(.bytes(let bytes)) where bytes.count > Self.sliceBytes:
-            postpone(answer, count: bytes.count, writer, &out)
-        case .array(let answers): append(array: answers, writer, to: &out)
+            postpone(answer, of: owner, count: bytes.count, writer, &out)
+        case .array(let answers): append(array: answers, of: owner, writer, to: &out)
         case .value, .reply, .elements, .streams, .later:
             write(to: &out) { writer.append(answer, to: &$0) }
         }
@@ -61,19 +82,21 @@ struct PendingStrings {
 
     @inline(never)
     private mutating func append(
-        array answers: [KVAnswer], _ writer: ReplyWriter, to out: inout [UInt8]
+        array answers: [KVAnswer], of owner: ElementAnswer?, _ writer: ReplyWriter,
+        to out: inout [UInt8]
     ) {
         write(to: &out) { writer.beginArray(answers.count, to: &$0) }
-        for answer in answers { append(answer, writer, to: &out) }
+        for answer in answers { append(answer, of: owner, writer, to: &out) }
     }
 
     @inline(never)
     private mutating func postpone(
-        _ string: KVAnswer, count: Int, _ writer: ReplyWriter, _ out: inout [UInt8]
+        _ string: KVAnswer, of owner: ElementAnswer?, count: Int, _ writer: ReplyWriter,
+        _ out: inout [UInt8]
     ) {
         var frame: [UInt8] = []
         let middle: Int = writer.bulk(ofCount: count, to: &frame)
         write(to: &out) { $0 += frame[..<middle] }
-        items.append(Item(string: string, following: Array(frame[middle...])))
+        items.append(Item(string: string, owner: owner, following: Array(frame[middle...])))
     }
 }

@@ -11,7 +11,9 @@ final class ClientMemory {
     /// The bytes that any client may claim.
     let limit: Int
     let loans: ValueLoans
-    var largeTurns: LargeTurns = LargeTurns()
+    private(set) var largeTurns: LargeTurns = LargeTurns()
+    /// The turns of other nodes' clients. Each has a turn of its own node, so one queue for both could deadlock two nodes.
+    private(set) var uploadTurns: LargeTurns = LargeTurns()
 
     private let member: MemberState
     private let clients: ClientTable
@@ -66,8 +68,23 @@ final class ClientMemory {
 
     /// True if the client may use `bytes` more bytes.
     func hasRoom(for bytes: Int, _ client: Client) -> Bool {
-        client.replyBytes + bytes <= assuredBytes || favored === client
-            || heldBytes + bytes <= limit
+        client.replyBytes + bytes <= assuredBytes || heldBytes + bytes <= limit
+            || mayExceedLimit(client)
+    }
+
+    /// The client with the large turn must not wait for memory, because those that wait for the turn may hold all of it.
+    private func mayExceedLimit(_ client: Client) -> Bool {
+        favored === client || largeTurns.holder === client
+    }
+
+    /// Queues the client for its turn to hold a ``LargeRequest``, or ends its turn.
+    func setLargeTurn(isWanted: Bool, for client: Client) {
+        if client.outbox.isLink {
+            client.upload = nil
+            isWanted ? uploadTurns.add(client) : uploadTurns.remove(client)
+        } else {
+            isWanted ? largeTurns.add(client) : largeTurns.remove(client)
+        }
     }
 
     /// True if the client may have a reply that has been computed already. One that exceeds the limit is held alone.
@@ -119,7 +136,7 @@ final class ClientMemory {
         guard claim.isForInput, member.view.routing != nil else {
             return hasRoom(for: claim.bytes, claim.client)
         }
-        return claim.client.replyBytes + claim.bytes <= assuredBytes || favored === claim.client
+        return claim.client.replyBytes + claim.bytes <= assuredBytes || mayExceedLimit(claim.client)
             || heldBytes + claim.bytes <= limit / 4
     }
 
@@ -132,7 +149,7 @@ final class ClientMemory {
 
     func forget(_ client: Client) {
         loans.endAll(of: client)
-        largeTurns.remove(client)
+        setLargeTurn(isWanted: false, for: client)
         if favored === client { favored = nil }
     }
 
@@ -142,6 +159,7 @@ final class ClientMemory {
 
     private func grantInOrder() {
         if let favored, usesLittle(favored) { self.favored = nil }
+        if let holder = largeTurns.holder { grantAll(to: holder) }
         while let claim = waiting.first {
             if claim.client.isOpen {
                 guard hasRoom(for: claim) else { break }

@@ -7,6 +7,8 @@ struct LargeTurns {
     /// The first has the turn.
     private var clients: [Client] = []
 
+    var holder: Client? { clients.first }
+
     var hasWaitingClients: Bool { clients.count > 1 }
 
     mutating func add(_ client: Client) {

@@ -45,18 +45,17 @@ final class LongRead {
     // For `keys`: the position of the next key, and the result if it is a sum.
     private var position = 0
     private var sum: Int64 = 0
-    private var size: ReplyBudget
+    private var size: ReplyBudget = ReplyBudget()
     /// The stage to return to, while a slice of keys with a large value is encoded.
     private var pausedKeys: Stage?
-    private let maximumBytes: Int
+    private let version: MachineVersion
 
     static var keysPerSlice: Int { 1024 }
     /// The values of a read with longer arguments are loaded slice by slice.
     static var preloadedArgumentBytes: Int { 256 << 10 }
 
-    init(_ stage: Stage, _ ticket: Ticket, _ spooler: ReplySpooler?, maximumBytes: Int) {
-        self.maximumBytes = maximumBytes
-        size = ReplyBudget(maximumBytes: maximumBytes)
+    init(_ stage: Stage, _ ticket: Ticket, _ spooler: ReplySpooler?, in version: MachineVersion) {
+        self.version = version
         self.stage = stage
         self.ticket = ticket
         writer = ReplyWriter(version: ticket.version)
@@ -264,11 +263,13 @@ final class LongRead {
         case .array(let answers):
             count(answers.count)
             let before: Int = size.byteCount
-            for case .value(let value) in answers { size.add(value.count) }
-            if let error = size.excess { return error }
+            for case .value(let value) in answers { size.add(value: value.count) }
+            if size.isTooLarge(in: version) { return .replyTooLarge }
             let valueBytes: Int = size.byteCount
             // Growing later would copy all of it in one step.
-            if valueBytes > KVStore.maximumValueBytes { encoded.reserveCapacity(maximumBytes) }
+            if valueBytes > KVStore.maximumValueBytes {
+                encoded.reserveCapacity(KVStore.maximumReplyBytes(in: version))
+            }
             if valueBytes - before > KVStore.maximumValueBytes {
                 pausedKeys = stage
                 write(answers, next: nil)

@@ -238,7 +238,7 @@ final class ReadAnswerer {
             restarted ?? ReadHistory(startedAt: member.now, isQuery: command.isQuery(with: kept))
         let work: LongRead = LongRead(
             .keys(command, kept), ticket, spooler,
-            maximumBytes: KVStore.maximumReplyBytes(in: member.view.machineVersion))
+            in: member.view.machineVersion)
         if let error = answer.flatMap(work.accept) {
             send(.reply(.error(error)), byteCount: 0, ticket)
             return true

@@ -169,10 +169,9 @@ final class WriteAdmission {
             member.node.withStore { unsafe estimate.add(command.id, arguments, elements, in: $0) }
         } else if let reads = details?.reads, !reads.isEmpty {
             member.node.withStore { unsafe estimate.add(reads, of: arguments, in: $0) }
-            let limit: Int = KVStore.maximumReplyBytes(in: member.view.machineVersion)
-            guard estimate.measuredBytes <= limit else {
+            if estimate.transactionSize.isTooLarge(in: member.view.machineVersion) {
                 ticket.refuse(
-                    ErrorText.transactionDiscarded(because: KVError.replyExceeds(limit).text))
+                    ErrorText.transactionDiscarded(because: KVError.replyTooLarge.text))
                 return .done
             }
         }

@@ -151,21 +151,25 @@ enum TransactionCommands {
         // This includes the overhead of an inserted reply.
         let overhead: Int = 48 + (DataCommands.caller(of: id, on: connection)?.name.count ?? 0)
         let isShared: Bool = connection.large?.command?.shared != nil
-        let byteCount = (0..<(isShared ? 0 : arguments.count)).reduce(overhead) {
+        // A command in a `LargeRequest` counts as the longest one that cannot go there. So where a command is refused,
+        // every longer one is refused too.
+        let sharedBytes: Int = overhead + connection.context.options.largeValues.stringBytes
+        let copiedBytes: Int = (0..<(isShared ? 0 : arguments.count)).reduce(overhead) {
             unsafe $0 + 4 + arguments[$1].count
         }
+        let byteCount: Int = isShared ? sharedBytes : copiedBytes
         if connection.transaction.large != nil, !mayEndTransaction(id),
-            connection.transaction.argumentBytes + byteCount > LargeRequest.maximumBytes
+            connection.transaction.argumentBytes + copiedBytes > LargeRequest.maximumBytes
         {
             return reject(
                 id, KVError.commandExceeds(LargeRequest.maximumBytes).text, on: connection)
         }
         guard connection.canCollect(byteCount) || mayEndTransaction(id) else {
             if connection.transaction.bytesInFlight > 0 { return .wait }
-            if byteCount > connection.context.options.largeValues.valueBytes, id.mayBeShared,
+            if arguments.byteCount > connection.context.options.largeValues.stringBytes,
+                id.mayBeShared, connection.canCollect(sharedBytes),
                 connection.context.view.supportsLargeValues, connection.large?.command == nil
             {
-                // A large value must not depend on the memory for queued commands.
                 connection.announceLargeCommand()
                 return .wait
             }
@@ -240,9 +244,9 @@ enum TransactionCommands {
     private static func queueForStore(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection
     ) -> KVError? {
-        if connection.large != nil, LargeCommands.queue(id, on: connection) { return nil }
         var encoded = ByteWriter()
         do throws(KVError) {
+            if connection.large != nil, try LargeCommands.queue(id, on: connection) { return nil }
             let command = try DataCommands.encode(
                 id, arguments, on: connection, to: &encoded)
             connection.transaction.append(

@@ -110,9 +110,15 @@ enum LargeCommands {
                     encoded: UnsafeRawBufferPointer(rebasing: bytes[start...]),
                     at: connection.context.clusterTime)
                 return .share(
-                    found.id, StreamedCommand.Shared(argumentsStart: start, answer: answer))
+                    found.id,
+                    StreamedCommand.Shared(argumentsStart: start, answer: .success(answer)))
             } catch {
-                return .refuse(found.id, error)
+                guard connection.transaction.isQueuing, !error.isLimit else {
+                    return .refuse(found.id, error)
+                }
+                return .share(
+                    found.id, StreamedCommand.Shared(argumentsStart: start, answer: .failure(error))
+                )
             }
         }
     }
@@ -143,7 +149,9 @@ enum LargeCommands {
 
     /// Makes the streamed command the next one of the connection's transaction, if its bytes can stay where they are.
     /// - Returns: False if the arguments have to be copied.
-    static func queue(_ id: CommandID, on connection: Connection) -> Bool {
+    /// - Throws: If the arguments are invalid.
+    static func queue(_ id: CommandID, on connection: Connection) throws(KVError) -> Bool {
+        if case .failure(let error) = connection.large?.command?.shared?.answer { throw error }
         guard let (streamed, shared, command) = take(id, on: connection) else { return false }
         let byteCount: Int = streamed.request.storage.count - shared.argumentsStart
         var header: ByteWriter = ByteWriter()
@@ -160,13 +168,13 @@ enum LargeCommands {
     )? {
         // The front end also sends commands of its own while it starts a client's, such as `SCRIPT LOAD`.
         guard id.mayBeShared, let streamed = connection.large?.command,
-            let shared = streamed.shared
+            let shared = streamed.shared, case .success(let answer) = shared.answer
         else { return nil }
         var id: CommandID = id
         id.hasCaller = DataCommands.caller(of: id, on: connection) != nil
         streamed.isTaken = true
         let command: LogCommand = LogCommand(
-            id, shared.answer, readConsistency: nil, makesDataGrow: id.makesDataGrow)
+            id, answer, readConsistency: nil, makesDataGrow: id.makesDataGrow)
         return (streamed, shared, command)
     }
 }

@@ -43,7 +43,8 @@ final class StreamedCommand {
     struct Shared {
         /// The offset of the first argument, behind any `KV.ONCE` or `KV.IDEM`.
         let argumentsStart: Int
-        let answer: CommandSpec.AnswerSize
+        /// It fails only in a transaction, which queues the error as the command's reply.
+        let answer: Result<CommandSpec.AnswerSize, KVError>
     }
 
     let request: LargeRequest

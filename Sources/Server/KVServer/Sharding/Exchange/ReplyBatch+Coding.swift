@@ -110,7 +110,8 @@ extension ByteWriter {
             write(tag: 2, id.index, id.generation, UInt8(4), keys)
         case .tracking(.invalidate(.all)): write(tag: 2, id.index, id.generation, UInt8(5))
         case .replyPart(let part): write(tag: 2, id.index, id.generation, UInt8(6), part)
-        case .tracking, .raw, .pause, .monitorLine, .memoryGranted, .largeTurnGranted: break
+        case .largeTurnGranted: write(tag: 2, id.index, id.generation, UInt8(7))
+        case .tracking, .raw, .pause, .monitorLine, .memoryGranted: break
         }
     }
 
@@ -158,6 +159,7 @@ extension ByteReader {
         case 4: return .tracking(.invalidate(.keys(try next())))
         case 5: return .tracking(.invalidate(.all))
         case 6: return .replyPart(try next())
+        case 7: return .largeTurnGranted
         case _: throw invalid("event")
         }
     }

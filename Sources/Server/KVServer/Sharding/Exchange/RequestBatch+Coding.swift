@@ -74,7 +74,8 @@ extension Notice {
         case .breakChain: writer.write(tag: 13, slot)
         case .operationEnded: writer.write(tag: 11, slot)
         case .requestPart(let part): writer.write(tag: 14, slot, part)
-        case .wantsMemory, .largeTurn, .loanReturned, .forwards, .denied, .audit, .monitored,
+        case .largeTurn(let isWanted): writer.write(tag: 15, slot, isWanted)
+        case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
             .stoppedMonitoring, .inputEnded,
             .subscribed:
             preconditionFailure("a notice for the directory on a link")
@@ -99,6 +100,7 @@ extension Notice {
         case 12: self = .lockedChain(try reader.read())
         case 13: self = .breakChain
         case 14: self = .requestPart(try reader.next())
+        case 15: self = .largeTurn(isWanted: try reader.next())
         case _: throw reader.invalid("notice")
         }
     }

@@ -14,8 +14,8 @@ final class GroupLink {
     var connections: Set<UInt32> = []
     /// True if the replica is on another node.
     let isRemote: Bool
-    /// Only one connection of a member has a large command at a time.
-    var upload: RequestUpload?
+    /// Only one connection of a member has a large command at a time. So all but the last one have yet to be ended.
+    var uploads: [RequestUpload] = []
     fileprivate var receivedBatches: UInt64 = 0
 
     init(_ id: LinkID, group: GroupNumber, node: MemberID) {
@@ -226,7 +226,7 @@ final class GroupLinks {
     func send(isFlushed: Bool) {
         for link in links {
             if isFlushed { link.outbox.acknowledge() }
-            if link.isRemote { continueUpload(on: link) }
+            if link.isRemote, !link.uploads.isEmpty { continueUploads(on: link) }
             guard isFlushed || link.outbox.isUrgent, let batch = link.outbox.takeBatch() else {
                 continue
             }
@@ -235,11 +235,19 @@ final class GroupLinks {
         }
     }
 
-    private func continueUpload(on link: GroupLink) {
-        guard var upload = link.upload.take(), connections[upload.connection] != nil,
-            !upload.proceed(partBytes: context.options.largeValues.partBytes, &link.outbox)
-        else { return }
-        link.upload = upload
+    private func continueUploads(on link: GroupLink) {
+        for var upload in exchange(&link.uploads, with: []) {
+            // The back end ends the turn of a connection that it has forgotten.
+            guard let router = connections[upload.connection]?.router,
+                link.connections.contains(upload.connection.index)
+            else { continue }
+            guard router.traffic.inFlight.contains(upload.number) else {
+                upload.end(&link.outbox)
+                continue
+            }
+            upload.proceed(partBytes: context.options.largeValues.partBytes, &link.outbox)
+            link.uploads.append(upload)
+        }
     }
 
     private func receive(_ batch: ReplyBatch, on link: GroupLink) {
@@ -279,6 +287,10 @@ final class GroupLinks {
             connections[id]?.router?.watch?.receive(event, on: link)
         case .event(let id, .replyPart(let part)):
             connections[id]?.router?.traffic.parts.add(part, from: link.id)
+        case .event(let id, .largeTurnGranted):
+            for index in link.uploads.indices where link.uploads[index].connection == id {
+                link.uploads[index].takeTurn()
+            }
         // A router limits its requests in flight by itself.
         case .event(_, .pause): break
         case .event:

@@ -45,6 +45,11 @@ struct InFlightRequests {
 
     func isFirst(_ number: UInt32) -> Bool { !isEmpty && index(of: number) == 0 }
 
+    func contains(_ number: UInt32) -> Bool {
+        guard index(of: number) < entries.count else { return false }
+        return if case .answered = entries[index(of: number)] { false } else { true }
+    }
+
     /// True if a request is in flight, and is not a part of one for several groups.
     func isSingle(_ number: UInt32) -> Bool {
         guard index(of: number) < entries.count else { return false }

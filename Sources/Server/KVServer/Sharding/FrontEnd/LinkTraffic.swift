@@ -78,7 +78,7 @@ struct LinkTraffic {
     @inline(__always)
     func transmit(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
         if let details, link.isRemote, let large = details.large {
-            link.upload = RequestUpload(request, details, large, of: connection)
+            link.uploads.append(RequestUpload(request, details, large, of: connection))
         } else if let details {
             link.outbox.send(.request(slot: connection.index, request, details))
         } else {

@@ -63,9 +63,12 @@ struct RouterEvents {
         router.tracking?.closed(link, wasRefused: wasRefused)
         for (number, request) in router.traffic.inFlight.suffix() where request.link === link {
             if hasTimedOut { markOverdue() }
-            if !wasRefused { cover(.linkClosedInDoubt) }
+            let isUnsent: Bool = link.uploads.contains {
+                $0.connection == router.connection.id && $0.number == number && !$0.isSent
+            }
+            if !wasRefused, !isUnsent { cover(.linkClosedInDoubt) }
             unsafe router.receive(
-                wasRefused ? .redirected([]) : .failed(.outcomeUnknown),
+                wasRefused || isUnsent ? .redirected([]) : .failed(.outcomeUnknown),
                 UnsafeRawBufferPointer(start: nil, count: 0), number: number)
         }
     }
